@@ -1,6 +1,6 @@
 import { ShoalError } from './errors.ts'
 
-/** A body whose bytes are all in memory. A small one travels in the frame of its head. */
+/** A body that is entirely in memory. A small one is sent in the same frame as its head. */
 export class WholeBody implements AsyncIterable<Uint8Array> {
   readonly chunks: readonly Uint8Array[]
   readonly sizeBytes: number
@@ -15,12 +15,12 @@ export class WholeBody implements AsyncIterable<Uint8Array> {
   }
 }
 
-/** A body of bytes at hand. They must not change until the call is over: nothing copies them. */
+/** Wraps the chunks without copying them, so they must not change until the call has ended. */
 export function bodyOf(...chunks: readonly Uint8Array[]): WholeBody {
   return new WholeBody(chunks)
 }
 
-/** The whole of a body. @throws TOO_LARGE when it is longer than that. */
+/** Reads a whole body into memory. @throws TOO_LARGE above `limitBytes` */
 export async function collect(body: AsyncIterable<Uint8Array>, limitBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0

@@ -1,6 +1,6 @@
 /** Monotonic milliseconds. Machines get the time with each event; only drivers read a clock. */
 export interface Clock {
-  /** Never goes back; its zero is arbitrary. */
+  /** Never decreases. The origin is arbitrary. */
   nowMs(): number
 }
 

@@ -4,18 +4,15 @@ export interface AbortOptions {
   signal?: AbortSignal | undefined
 }
 
-/** The longest time that a timer can wait: 24 days. What is longer, as Infinity, it would take for 1 ms. */
+/** The longest timer delay, about 24 days. Node treats longer ones, including Infinity, as 1 ms. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** A time for a timer, which may have been given by a user. */
+/** Clamps a delay, such as a user's option, to what timers support. */
 export function timerMs(ms: number): number {
   return Math.min(ms, TIMER_MS_MAX)
 }
 
-/**
- * A signal that aborts when the caller's does, or after `timeoutMs`. The reason of the latter has a code and names
- * what was waited for.
- */
+/** Returns a signal that aborts with `signal`, or after `timeoutMs` with a TIMEOUT error that names `what`. */
 export function withDeadline(
   what: string,
   timeoutMs: number,
@@ -29,12 +26,12 @@ export interface StallTimeout extends AbortSignal, Disposable {
   readonly onProgress: () => void
 }
 
-/** As `withDeadline`, for transfers: they may take any time, as long as `onProgress` is called. */
+/** An idle timeout for transfers: like `withDeadline`, but each `onProgress` call restarts the timer. */
 export function withStallTimeout(what: string, timeoutMs: number, signal?: AbortSignal): StallTimeout {
   return withTimer(what, 'made no progress for', timeoutMs, signal)
 }
 
-/** The same chunks. Each counts as progress. */
+/** Passes the chunks through, and reports each as progress. */
 export async function* withProgress<T>(
   source: AsyncIterable<T>,
   onProgress: () => void,
@@ -64,9 +61,9 @@ function withTimer(what: string, failure: string, timeoutMs: number, signal?: Ab
   })
 }
 
-/** Settles as `promise`, or rejects with the signal's reason as soon as it aborts; the promise itself goes on. */
+/** Settles like `promise`, or rejects with the signal's reason on abort. The underlying work is not cancelled. */
 export async function raceAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  // After the signal has won nobody waits for the promise, and its rejection must not count as unhandled.
+  // After an abort nothing awaits the promise, and its rejection must not count as unhandled.
   promise.catch(() => undefined)
   signal.throwIfAborted()
   const aborted = Promise.withResolvers<never>()
@@ -79,7 +76,7 @@ export async function raceAbort<T>(promise: Promise<T>, signal: AbortSignal): Pr
   }
 }
 
-/** Gives what the source gives, and throws the signal's reason when it aborts, even while the source is silent. */
+/** Yields the source's items, and throws the signal's reason on abort, even while the source is blocked. */
 export async function* untilAborted<T>(
   source: AsyncIterable<T>,
   signal: AbortSignal,

@@ -1,14 +1,14 @@
-/** What `statfs` tells of the room on a disk. */
+/** The fields of `statfs` that describe free space. */
 export interface DiskRoom {
-  /** Free blocks that are not kept for root. */
+  /** Free blocks, excluding those reserved for root. */
   bavail: number
-  /** The size in which the disk likes to be written, which may be a megabyte. */
+  /** The preferred I/O size, which can be as large as a megabyte. */
   bsize: number
-  /** The size in which it counts its blocks. Older versions of Node do not tell it. */
+  /** The unit of the block counts. Older Node versions do not report it. */
   frsize?: number
 }
 
-/** Bytes of each block that `statfs` counts. */
+/** The size of the blocks that `statfs` counts. */
 export function countedBytes({ bsize, frsize = 0 }: Pick<DiskRoom, 'bsize' | 'frsize'>): number {
   return frsize > 0 ? frsize : bsize
 }

@@ -1,9 +1,9 @@
 /**
- * Every refusal or failure that crosses a boundary has a code and the details that name the thing.
- * Branch on `code`, never on the message. Codes are part of the wire protocol: add, do not rename.
+ * The details of each error code. Every error that crosses a process or API boundary has both. Branch on `code`, never
+ * on the message. Codes are part of the wire protocol: add, do not rename.
  */
 export interface ErrorDetails {
-  // Who may talk
+  // Admission and connections
   NOT_ADMITTED: { peer?: string; reason: string }
   INVITATION_REFUSED: { reason: 'unknown' | 'used' | 'expired' | 'limited' | 'unavailable' }
   MESH_MISMATCH: { mine: string; theirs: string }
@@ -11,14 +11,14 @@ export interface ErrorDetails {
   IDENTITY_TAKEN: { peer: string; address: string }
   UNREACHABLE: { peer: string; addresses?: string[]; reason?: string }
   CONNECTION_LOST: { peer: string }
-  // What was said
+  // Requests
   BAD_MESSAGE: { type: string; reason: string }
   UNKNOWN_MESSAGE: { type: string }
   TOO_LARGE: { what: string; bytes: number; limitBytes: number }
   BUSY: { what: string; limit: number }
   TIMEOUT: { what: string; timeoutMs: number }
   CANCELLED: { what: string }
-  // Who leads
+  // Leadership
   NO_QUORUM: { lastLeader?: string; term: number; voters: string[] }
   NOT_LEADER: { leader?: string; term: number }
   STALE_LEADER: { term: number; seen: number }
@@ -30,7 +30,7 @@ export interface ErrorDetails {
   DATA_DIR_LOST: { directory: string; reason: string }
   PORT_TAKEN: { address: string }
   LOG_CORRUPT: { file: string; offset: number; reason: string }
-  /** `takers`: the peers that would be left to take data, when the refusal is that they are too few. */
+  /** `takers`: the number of peers left to store data, if the drain is refused because they are too few. */
   DRAIN_REFUSED: { peer: string; reason: string; takers?: number }
   ROTATION_FAILED: { reason: string; peers: string[] }
   NOT_A_MESH: { directory: string }
@@ -39,7 +39,7 @@ export interface ErrorDetails {
   /** Versions of messages and log entries. */
   TOO_OLD: { what: string; version: number; needed: number }
   // Files
-  /** `replaced`: there is a file, but another one than was asked for. */
+  /** `replaced`: the path exists, but holds another version of the file than the requested one. */
   NOT_FOUND: { path: string; replaced?: boolean }
   ALREADY_EXISTS: { path: string }
   NOT_A_DIRECTORY: { path: string }
@@ -63,9 +63,9 @@ export interface ErrorDetails {
   // Jobs
   CLOSURE_REFUSED: { variable: string; reason: string; file?: string; line?: number }
   VALUE_REFUSED: { value: string; reason: string }
-  /** `have`: the version that is there instead of the one wanted. */
+  /** `have`: the installed version, if it is not the wanted one. */
   PACKAGE_MISSING: { package: string; peer: string; wanted?: string; have?: string }
-  /** `needed`: by each task of the stage. `peers`: what the first peers with labels have, by name. */
+  /** `needed`: per task of the stage. `peers`: the resources of the first peers that have any, by name. */
   RESOURCE_MISSING: {
     stage: number
     needed: Record<string, number>
@@ -91,7 +91,7 @@ export interface ErrorDetails {
   TASK_TIMEOUT: { peer: string; stage: number; partition: number; timeoutMs: number }
   TASK_NONDETERMINISTIC: { job: string; shuffle: string }
   TASK_POISON: { stage: number; partition: number; peers: string[] }
-  /** What a task asked for is in no peer's keeping any more, and its lineage was cut. */
+  /** No peer has the locally checkpointed partition any more, and its lineage was truncated. */
   CHECKPOINT_LOST: { partition: number; operator: string }
   CACHE_FULL: { partition: number; bytes: number }
   KEPT_DAMAGED: { reason: string }
@@ -101,7 +101,7 @@ export interface ErrorDetails {
   ACCUMULATOR_READ: { accumulator: string }
   JOB_UNKNOWN: { job: string }
   JOB_CANCELLED: { job: string; reason: string }
-  /** Of a detached job: taken before, or its time is over. */
+  /** The result of a detached job was already fetched, or has expired. */
   RESULT_GONE: { job: string }
   /** `path`: the input that has changed. */
   RESUME_REFUSED: { job: string; reason: string; path?: string }
@@ -109,11 +109,11 @@ export interface ErrorDetails {
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
   COMMAND_FAILED: { command: string; reason: string }
   // SQL
-  /** `position`: of the fault in the text of a query or script, in UTF-16 code units from 0. */
+  /** `position`: the error's zero-based offset in the query or script, in UTF-16 code units. */
   SQL_INVALID: { reason: string; position?: number }
   SQL_REFUSED: { reason: string; position?: number }
   SQL_FAILED: { reason: string; position?: number }
-  // Ours
+  // Bugs in Shoal
   INTERNAL: { reason: string }
 }
 
@@ -153,7 +153,7 @@ export function hasCode<Code extends ErrorCode>(error: unknown, code: Code): err
   return error instanceof ShoalError && error.code === code
 }
 
-/** Anything thrown, as plain data; what is not a ShoalError becomes INTERNAL with its message and stack. */
+/** Serializes any thrown value. Anything but a ShoalError becomes INTERNAL, with its message and stack. */
 export function toWire(error: unknown): WireError {
   if (error instanceof ShoalError) {
     const wire: WireError = {
@@ -177,7 +177,7 @@ export function fromWire(wire: WireError): ShoalError {
   return new ShoalError(wire.code, wire.details as ErrorDetails[ErrorCode], wire.message, options)
 }
 
-/** Broken invariants are our bugs: they stop the peer rather than let it go on wrong. */
+/** A broken invariant is a bug in Shoal. The peer stops rather than continue with corrupt state. */
 export function invariant(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new Error(`invariant broken: ${claim}`)
 }

@@ -14,7 +14,7 @@ export function collectGarbage(scope: 'young' | 'all'): void {
   collect?.(scope === 'young' ? { type: 'minor' } : { type: 'major', flavor: 'last-resort' })
 }
 
-/** Only one context gets the function: in others a user's `gc` would count as a global of the language. */
+/** Exposes `gc` in one context only. Elsewhere a user's variable `gc` would be mistaken for a built-in global. */
 function exposedCollector(): Collect | undefined {
   let found: Collect | undefined
   for (let tries = 0; found === undefined && tries < TRIES_MAX; tries++) {

@@ -1,14 +1,14 @@
 import { invalidPath } from './errors.ts'
 
-/** How many paths `{a,b}{c,d}…` may stand for. More is a mistake. */
+/** The most patterns that brace expansion (`{a,b}{c,d}…`) may produce. */
 const EXPANSIONS_MAX = 1_000
-/** Characters that expanding the braces of one pattern may copy. A peer does that, and must not miss its heartbeats. */
+/** Bounds the characters copied by one brace expansion. It runs on a peer, and must not delay heartbeats. */
 const EXPANDED_CHARS_MAX = 2 ** 22
 
-/** One place in a name: `*`, or what a single character must be. */
+/** An element of a pattern: `*`, or a test for a single character. */
 type Token = 'any' | ((character: string) => boolean)
 
-/** True when the path is a pattern: it has `*`, `?`, `[…]` or `{…}` without a backslash. */
+/** Whether the path contains an unescaped `*`, `?`, `[…]` or `{…}`. */
 export function isPattern(path: string): boolean {
   for (let at = 0; at < path.length; at++) {
     if (path[at] === '\\') at++
@@ -17,12 +17,12 @@ export function isPattern(path: string): boolean {
   return false
 }
 
-/** Names that datasets pass over: what other programs leave beside their data begins so. */
+/** Datasets skip these names, which other programs use for metadata files beside their data. */
 export function isHidden(name: string): boolean {
   return /^[._]/.test(name)
 }
 
-/** Tells which of the paths that a pattern matches are hidden from it: those with a hidden name, unless it names one itself. */
+/** Returns a test for matches to skip: those with a hidden segment, unless the pattern itself names one. */
 export function hiddenFrom(pattern: string): (path: string) => boolean {
   const names = pattern.split('/')
   const fixed = names.findIndex(isPattern)
@@ -41,8 +41,8 @@ export function unescaped(path: string): string {
 }
 
 /**
- * The patterns without braces that `{a,b}` stands for, as in HDFS and shells; a brace may hold slashes and braces.
- * @throws INVALID_PATH when a brace is not closed, or the spellings are too many or too long.
+ * Expands `{a,b}` as HDFS and shells do. Braces may nest and contain slashes.
+ * @throws INVALID_PATH for an unclosed brace, or if the expansions are too many or too long
  */
 export function spellings(pattern: string): string[] {
   const found: string[] = []
@@ -89,9 +89,9 @@ function firstBrace(pattern: string): { start: number; end: number; choices: str
 }
 
 /**
- * Whether a name fits: `*` is any characters, `?` one, `[a-c]` one of these, `[^a-c]` or `[!a-c]` one of all others, `\` takes
- * the next as it is. In steps of name times pattern, whatever the pattern.
- * @throws INVALID_PATH when a `[` is not closed.
+ * Compiles the pattern of one path segment: `*`, `?`, `[a-c]`, its negations `[^a-c]` and `[!a-c]`, and `\` as the
+ * escape. Matching takes O(name × pattern) time for any pattern.
+ * @throws INVALID_PATH for an unclosed `[`
  */
 export function nameMatcher(pattern: string): (name: string) => boolean {
   const tokens = tokensOf(pattern)
@@ -110,7 +110,7 @@ export function nameMatcher(pattern: string): (name: string) => boolean {
         token++
         at++
       } else if (star !== -1) {
-        // The last star takes one more.
+        // Backtrack: the last star consumes one more character.
         token = star + 1
         at = ++resume
       } else return false
@@ -148,7 +148,7 @@ function classAt(
   const first = open + (isNegated ? 2 : 1)
   const ranges: [low: string, high: string][] = []
   for (let at = first; at < characters.length; at++) {
-    // Right after the opening it is a character like others.
+    // A `]` right after the opening bracket is a literal.
     if (characters[at] === ']' && at > first) {
       const isIn = (character: string): boolean =>
         ranges.some(([low, high]) => codeOf(low) <= codeOf(character) && codeOf(character) <= codeOf(high))

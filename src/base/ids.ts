@@ -1,6 +1,4 @@
-/**
- * Names of things. All are strings on the wire; the brands keep one kind from being passed as another.
- */
+/** Identifiers. All are strings on the wire; the brands prevent passing one kind as another. */
 
 declare const brand: unique symbol
 type Branded<Name extends string> = string & { readonly [brand]: Name }
@@ -19,7 +17,7 @@ export const asMeshId = (text: string): MeshId => text as MeshId
 export const asFileId = (text: string): FileId => text as FileId
 export const asBlockId = (text: string): BlockId => text as BlockId
 
-/** The last six characters, which differ between peers, for people to read. */
+/** Abbreviates a peer id for display. All ids share a prefix, so this uses the last six characters. */
 export function shortPeer(peer: PeerId | string): string {
   return peer.slice(-6)
 }

@@ -1,3 +1,9 @@
+/**
+ * What all other folders share: ids, errors, deadlines, file content detection, and the ports for clock, randomness,
+ * network and logging. It imports nothing else from Shoal.
+ *
+ * Read first: `errors.ts`, `transport.ts` and `deadline.ts`.
+ */
 export * from './body.ts'
 export * from './clock.ts'
 export * from './deadline.ts'

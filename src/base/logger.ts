@@ -1,4 +1,4 @@
-/** What the folders need of a logger; pino satisfies it. */
+/** The subset of pino's interface that Shoal uses. */
 export interface Logger {
   debug(fields: object, text: string): void
   info(fields: object, text: string): void

@@ -1,6 +1,6 @@
 import { extname } from 'node:path'
 
-/** The module `name` beside the one that asks: both end in `.ts` here, and in `.js` in the published package. */
+/** Resolves a sibling module of `from`. The extension is `.ts` in a checkout, and `.js` in the published package. */
 export function moduleBeside(from: string, name: string): URL {
   return new URL(`${name}${extname(from)}`, from)
 }

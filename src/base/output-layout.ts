@@ -1,6 +1,6 @@
 import { ShoalError } from './errors.ts'
 
-/** Rules for the files of a saved directory. Log entries are applied by them, so a change needs a new mesh version. */
+/** Rules for the files of a saved directory. The replicated state uses them, so a change needs a new mesh version. */
 
 export const SAVE_MODES = ['errorIfExists', 'overwrite', 'append', 'ignore'] as const
 export type SaveMode = (typeof SAVE_MODES)[number]
@@ -17,17 +17,17 @@ export interface OutputMerge extends OutputLayout {
   mode: SaveMode
 }
 
-/** Files of one save. One log entry moves them all, and holds up its peer meanwhile. */
+/** The most files in one save. A single log entry moves them all, and blocks the peer while it is applied. */
 export const SAVED_FILES_MAX = 100_000
-/** Bytes of a relative name, as of a key in S3. */
+/** The longest relative name, the same as for an S3 key. */
 export const SAVED_NAME_BYTES_MAX = 1_024
-/** Bytes between two slashes, as on most file systems. */
+/** The longest path segment, as on most file systems. */
 export const SEGMENT_BYTES_MAX = 255
 
 /** Columns of `partitionBy`. It bounds the log entry of a commit. */
 export const PARTITION_COLUMNS_MAX = 32
 
-/** As Hadoop names the empty file that marks a complete output. */
+/** Hadoop's name for the empty file that marks a complete output. */
 export const SUCCESS_NAME = '_SUCCESS'
 
 /** The relative names of the files of one save. */
@@ -122,7 +122,7 @@ export function cannotAppend(path: string, reason: string): ShoalError<'PLAN_INV
   return new ShoalError('PLAN_INVALID', { reason }, `cannot append to ${path}: ${reason}`)
 }
 
-/** Characters that no folder may have are written as in URLs; a % of its own stands for itself. */
+/** Decodes the percent-encoding of a partition directory's name. A stray % is a literal. */
 export function unescapeFolder(text: string): string {
   try {
     return decodeURIComponent(text)

@@ -1,6 +1,6 @@
 /**
- * Works on several items at a time, taken in order. The first error ends it: nothing more is begun, what runs is told by the
- * signal and waited for.
+ * Runs `work` on the items in order, at most `concurrency` at a time. After the first error it starts no more, aborts
+ * the signal of the running calls, waits for them, and throws that error.
  */
 export async function inParallel<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
@@ -32,7 +32,7 @@ export async function inParallel<Item>(
   }
 }
 
-/** A generator answers one `next` after the other, however many workers ask at once. */
+/** An async generator queues concurrent `next` calls, so the workers can share it. */
 async function* iterate<Item>(items: Iterable<Item> | AsyncIterable<Item>): AsyncGenerator<Item, void> {
   yield* items
 }

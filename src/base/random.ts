@@ -1,4 +1,4 @@
-/** A source of chance, injected so that every run of a machine can be repeated from its seed. */
+/** A random number generator. It is injected so that a state machine's run can be reproduced from its seed. */
 export interface Random {
   /** Uniform in [0, 1). */
   next(): number
@@ -27,19 +27,19 @@ export function seededRandom(seed: number): Random {
   return { next }
 }
 
-/** A whole number in [0, bound). */
+/** An integer in [0, bound). */
 export function below(random: Random, bound: number): number {
   return Math.floor(random.next() * bound)
 }
 
-/** Hexadecimal digits, eight for each word: for names that nobody else takes. */
+/** Random hexadecimal digits for unique names, eight per 32-bit word. */
 export function hexDigits(random: Random, words: number): string {
   let digits = ''
   for (let i = 0; i < words; i++) digits += below(random, 0x1_0000_0000).toString(16).padStart(8, '0')
   return digits
 }
 
-/** One element, uniformly; undefined of an empty list. */
+/** A uniformly chosen element; undefined for an empty list. */
 export function pick<T>(random: Random, items: readonly T[]): T | undefined {
   return items[below(random, items.length)]
 }

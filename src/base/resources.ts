@@ -4,7 +4,7 @@ import { ShoalError } from './errors.ts'
 export type Resources = Readonly<Record<string, number>>
 
 export const RESOURCES = {
-  /** Labels of one peer or RDD. Gossip carries them. */
+  /** The most labels on one peer or RDD. This bounds the size of gossip messages. */
   labelsMax: 32,
   /** Such as `gpu` and `nvidia.com/gpu`. Flags and tables separate labels by `,`, `=` and blanks. */
   label: /^[A-Za-z][\w./-]{0,62}$/,
@@ -12,7 +12,7 @@ export const RESOURCES = {
   amountMax: 1_000_000_000,
 } as const
 
-/** Checks resources that a user gave, and copies them. @param refuse Makes the error from the reason. */
+/** Validates and copies user-supplied resources. @param refuse Creates the error from the reason. */
 export function checkedResources(given: unknown, refuse: (reason: string) => Error): Resources {
   if (typeof given !== 'object' || given === null || Symbol.iterator in given)
     throw refuse('it takes an object of labels and amounts, such as { gpu: 1 }')
@@ -53,7 +53,7 @@ export function peerResources(given: unknown, option: string): Resources {
   return checkedResources(given, reason => invalidOption(option, reason))
 }
 
-/** Reads `gpu=1,ssd=2`, in addition to what an earlier `--resources` gave. @throws CONFIG_INVALID */
+/** Parses `gpu=1,ssd=2`, and merges it with earlier `--resources` flags. @throws CONFIG_INVALID */
 export function parseResources(text: string, before: Resources = {}): Resources {
   const option = '--resources'
   const amounts = new Map<string, unknown>(Object.entries(before))
@@ -87,7 +87,7 @@ export function amountOf(resources: Resources, label: string): number {
   return Object.hasOwn(resources, label) ? resources[label]! : 0
 }
 
-/** Whether a peer that has `total`, of which `used` is taken, has what is needed. */
+/** Whether `needed` fits into `total` minus `used`. */
 export function resourcesFit(needed: Resources, total: Resources, used: Resources = {}): boolean {
   return Object.entries(needed).every(
     ([label, amount]) => amount + amountOf(used, label) <= amountOf(total, label),

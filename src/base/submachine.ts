@@ -8,7 +8,7 @@ export interface SubMachine<Command, Result> {
   /** Plain data (msgpack): everything `restore` needs. */
   snapshot(): unknown
   restore(snapshot: unknown): void
-  /** Throws when the state contradicts itself. */
+  /** Throws if the state is inconsistent. */
   assertInvariants(): void
 }
 

@@ -3,9 +3,9 @@ import type { AbortOptions } from './deadline.ts'
 import type { PeerId } from './ids.ts'
 
 /**
- * What the folders need of the network, as a port: `src/node` plugs in the frame channels of libp2p, tests plug in
- * memory. Every message type is declared once with the schemas of its heads; a head that does not fit is refused with
- * BAD_MESSAGE before any handler sees it. Unknown fields are dropped, so that peers of two versions can talk.
+ * The network port: peers plug in frame channels over libp2p, tests an in-memory network. Each message type declares
+ * the schemas of its heads, and an invalid head is rejected with BAD_MESSAGE before any handler runs. Unknown fields
+ * are dropped, so that peers of different versions can interoperate.
  */
 
 /** Bodies are budgeted by class, so that one kind can never starve another into a deadlock. */
@@ -18,9 +18,9 @@ export interface MessageType<Request, Reply> {
   readonly reply: z.ZodType<Reply>
   /** Who may send it: only peers of the mesh, or clients too. */
   readonly from: 'peers' | 'everyone'
-  /** Class of the bodies that travel with it, in either direction. @default 'fetch' */
+  /** The class of its request and reply bodies. @default 'fetch' */
   readonly bodyClass?: BodyClass
-  /** In place of that, for a request whose handler may wait for another one of this type: the two need different classes. */
+  /** Overrides `bodyClass` per request. A handler that awaits a request of its own type needs a different class. */
   requestClass?(head: Request): BodyClass
 }
 
@@ -38,22 +38,24 @@ export interface CallOptions extends AbortOptions {
   timeoutMs?: number
   /** Called a few times a second while the call or the body of its reply makes progress, or waits behind bytes that move. */
   onProgress?: (() => void) | undefined
-  /** Bytes that follow the request; pulled only as fast as the remote takes them. */
+  /** The request's body, read with backpressure from the receiver. */
   body?: AsyncIterable<Uint8Array>
-  /** A peer that calls itself may then run the handler directly: heads are neither copied nor checked, and only the signal limits the time. */
+  /**
+   * Lets a call to self run the handler directly: heads are not copied or validated, and only the signal can time out.
+   */
   isDirect?: boolean
 }
 
 export interface Reply<Head> {
   head: Head
-  /** The bytes that follow the reply; empty when there are none. Ends cleanly or throws: a killed sender throws. */
+  /** The reply's body, possibly empty. It is never silently truncated: iteration throws if the sender dies. */
   body: AsyncIterable<Uint8Array>
 }
 
 export interface Incoming<Head> {
   /** The authenticated sender. */
   from: PeerId
-  /** True when the sender is a client (stores nothing, is no member). */
+  /** True if the sender is a client, not a member. */
   fromClient: boolean
   head: Head
   body: AsyncIterable<Uint8Array>
@@ -67,13 +69,13 @@ export type Handler<Request, ReplyHead> = (
   incoming: Incoming<Request>,
 ) => Promise<ReplyHead | { head: ReplyHead; body: AsyncIterable<Uint8Array> }> | ReplyHead
 
-/** What is known of the way to a connected peer. */
+/** Measurements of the connection to a peer. */
 export interface Link {
-  /** The least round trip of the connection. */
+  /** The minimum observed round-trip time. */
   rttMs?: number
-  /** Seen on recent transfers with this peer, in the slower direction. Transfers with others take their share of it. */
+  /** The throughput of recent transfers, in the slower direction. Concurrent transfers with other peers reduce it. */
   bytesPerSecond?: number
-  /** The member through which the two talk, when they have no direct connection. */
+  /** The member that relays the traffic, if there is no direct connection. */
   relay?: PeerId
 }
 
@@ -105,7 +107,7 @@ export interface Transport {
    * membership decides by its own rules.
    */
   onConnection(listener: (peer: PeerId, state: 'open' | 'closed') => void): void
-  /** Undefined when there is no connection with the peer, or a silent one. */
+  /** Undefined if the peer is not connected, or the connection is unresponsive. */
   linkTo(peer: PeerId): Link | undefined
   /** Adds addresses at which a peer may be dialled. */
   addAddresses(peer: PeerId, addresses: readonly string[]): void

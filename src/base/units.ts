@@ -1,4 +1,4 @@
-/** Numbers, times and names as people read them: the same in the terminal and on the page. Browsers load this file. */
+/** Formats sizes and times, and sorts names, for both the terminal and the web UI. Browsers load this file. */
 
 const STEPS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
 

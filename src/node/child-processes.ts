@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs'
 
-/** What the processes that a peer starts have in common: its workers, and those that plan queries. */
+/** Set-up shared by a peer's child processes: workers and query planners. */
 
-/** The flag of Node that halves the time in which such a process loads. */
+/** A Node flag that halves a child's module loading time. */
 export const QUICK_IMPORTS_FLAG = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
 
 const OOM_SCORE = '800'
 
-/** As the peer's, but for what would have a child listen for a debugger at the peer's port, or have a heap of its own choice. */
+/** The peer's environment, without options that would reuse its debugger port or override the child's heap size. */
 export function childEnvironment(): NodeJS.ProcessEnv {
   const { NODE_OPTIONS, ...others } = process.env
   return NODE_OPTIONS === undefined
@@ -18,11 +18,11 @@ export function childEnvironment(): NodeJS.ProcessEnv {
       }
 }
 
-/** Where memory runs out, Linux is to end this process and not its peer. */
+/** Makes the Linux OOM killer choose this process before its peer. */
 export function preferAsVictim(): void {
   try {
     if (process.platform === 'linux') writeFileSync('/proc/self/oom_score_adj', OOM_SCORE)
   } catch {
-    // Some containers do not allow it. Then the system decides by size.
+    // Some containers forbid this. The kernel then chooses by size.
   }
 }

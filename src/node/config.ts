@@ -1,39 +1,35 @@
 /** Limits and timers of the process: unit, reason, what happens at the bound. */
 
 export const EXECUTOR = {
-  /**
-   * A peer starts its first worker so long after its own start, also without a task. Everything else that
-   * starts goes first.
-   */
+  /** The delay before a peer pre-starts its first worker, so that the rest of start-up goes first. */
   warmUpAfterMs: 500,
-  /**
-   * How long a cancelled task may take to stop before its worker is ended: long enough for a slice, short for a
-   * person.
-   */
+  /** How long a cancelled task may take to stop before its worker is killed: enough to finish a slice of work. */
   cancelGraceMs: 200,
-  /** The same for a worker's first task with packages. Killed while it loads them, it would lose to a speculative attempt in every job. */
+  /**
+   * The same for a worker's first task with packages. If killed while loading them, it would lose to a speculative
+   * attempt in every job.
+   */
   loadGraceMs: 30_000,
-  /** Workers that end before they can begin a task, before the task goes to another peer. */
+  /** How many workers may exit before starting a task. Then the task goes to another peer. */
   startTriesMax: 3,
-  /** Tasks that a worker gets at once: enough that tiny ones cost little more than their own time. */
+  /** Tasks sent to a worker in one batch, to amortize the overhead of tiny tasks. */
   handMax: 32,
-  /** Bytes of one piece of a bucket or result on the network. */
+  /** The chunk size of buckets and results on the network. */
   chunkBytes: 256 * 1024,
-  /** Smaller buckets are copied together into such pieces, for the network and for workers. */
+  /** Smaller buckets are coalesced into chunks, for the network and for workers. */
   joinedBucketBytesMax: 32 * 1024,
-  /** The share of the memory for outputs that caches pages of spilled ones, besides. */
+  /** The size of the page cache for spilled outputs, as a fraction of the output memory and in addition to it. */
   outputPagesShare: 1 / 4,
   /** Buckets up to this size are sent with the head of their reply: a streamed body costs a round trip more. */
   wholeReplyBytesMax: 60 * 1024,
-  /** Requests for the buckets of waiting tasks that are under way or answered; further ones wait… */
+  /** Bucket prefetches for queued tasks that are in flight or buffered. Further ones wait. */
   prefetchesMax: 128,
-  /** …the bytes of each; a task fetches more by itself… */
+  /** The size of one prefetch. The task fetches the rest itself. */
   prefetchBytesMax: 1024 * 1024,
-  /** …and of all. */
+  /** The total size of all prefetches. */
   prefetchedBytesMax: 8 * 1024 * 1024,
   /**
-   * How long a task's result waits until the leader has taken note of the partitions that the task keeps. Then it
-   * leaves all the same.
+   * How long a result waits for the leader to acknowledge the partitions that its task cached. Then it is sent anyway.
    */
   keptTimeoutMs: 1_000,
   /**
@@ -43,96 +39,98 @@ export const EXECUTOR = {
   keptFetchTimeoutMs: 5_000,
   /** How long sending a replica of a cached partition may make no progress. */
   copyTimeoutMs: 60_000,
-  /** How long a result waits for others of its job that are computed beside it, so that one message offers all… */
+  /** How long a result waits for concurrent tasks of its job, so that one message offers all their results. */
   offerGatherMs: 25,
-  /** …up to so many bytes: well below what a message head may have. */
+  /** The size of such a message, well below the limit of a message head. */
   offerBytesMax: 256 * 1024,
   /**
-   * Results that went with the answer to a submission are offered again after this, if the job goes on. Nobody hears
-   * whether the answer arrived.
+   * Results sent in a submission's reply are unacknowledged, so they are offered again after this if the job still
+   * runs.
    */
   unheardMs: 1_000,
-  /** First wait before a result is offered again to a requester that could not be reached; doubles… */
+  /** The initial backoff before a result is offered again to an unreachable requester. */
   offerAgainMs: 200,
-  /** …up to this. */
+  /** The maximum of that backoff. */
   offerAgainMaxMs: 5_000,
-  /** While tasks wait for a worker here, reports of ended tasks wait so long for more… */
+  /** How long task reports are batched while tasks are queued for a worker. */
   reportGatherMs: 25,
-  /** …unless no more than so many tasks wait for each worker, and twice as many have ended: the leader has time to send others. */
+  /**
+   * Reports are sent early when at most this many tasks are queued per worker and twice as many have ended, so that the
+   * leader can refill the queue in time.
+   */
   refillTasks: 4,
-  /** While more tasks than that wait for each worker, reports wait so long: larger batches take fewer messages. */
+  /** How long task reports are batched while more than `refillTasks` are queued per worker. */
   reportGatherLongMs: 100,
-  /** Unanswered messages with reports. A message waits for the answer to the last one for `reportGatherMs` only. */
+  /** Report messages in flight. Each waits at most `reportLingerMs` for the reply to the previous one. */
   reportsUnansweredMax: 16,
-  /** Pause between tries to report an ended task while no leader answers… */
+  /** The delay between attempts to report a task while no leader answers. */
   reportAgainMs: 250,
-  /** …and how many: 30 s, after which a leader has long asked for the inventory. */
+  /** The number of those attempts. They last 30 s, by when a new leader has requested the inventory. */
   reportTriesMax: 120,
-  /** Bytes of reports in one message: well below what a message head may have. */
+  /** The size of the reports in one message, well below the limit of a message head. */
   reportBytesMax: 256 * 1024,
-  /** Each text of a reported error; the rest is cut. A report must fit into one message head, causes and all. */
+  /** Strings of a reported error are truncated to this, so that the error and its causes fit into a message head. */
   errorCharsMax: 8_192,
-  /** Each list in the details of a reported error: peers, addresses… */
+  /** Lists in the details of a reported error, such as peers or addresses, are truncated to this. */
   errorItemsMax: 32,
-  /** …and each text in it. */
+  /** Strings in those lists are truncated to this. */
   errorItemCharsMax: 256,
 } as const
 
 export const LEADER_CALL = {
-  /** First pause between tries. It is random and doubles, up to the next value. */
+  /** The initial delay of the exponential backoff, which has jitter. */
   retryMinMs: 50,
-  /** The longest pause between tries. */
+  /** The maximum backoff. */
   retryMaxMs: 1_000,
-  /** How long a peer looks for a leader before it answers NO_QUORUM: the caller should know soon. */
+  /**
+   * How long a peer waits for a leader before it fails with NO_QUORUM. It is short, so that callers learn of it soon.
+   */
   quorumWaitMs: 3_000,
   /** The same while a file is being stored: giving up would throw away what was sent. */
   storingWaitMs: 10_000,
-  /** How long one try may make no progress. */
+  /** The idle timeout of one attempt. */
   tryTimeoutMs: 10_000,
 } as const
 
 export const LEADER_RETRY = {
-  /** A client asks again for so long while no leader answers: an election takes a second or two, a busy machine longer. */
+  /** How long a client retries while no leader answers. An election takes a second or two, longer on a busy machine. */
   waitMs: 10_000,
-  /** Pause between two tries. */
+  /** The delay between attempts. */
   pauseMs: 100,
 } as const
 
 export const JOB_CLIENT = {
-  /** How long a program that ends tries to tell the leader which of its jobs are over. */
+  /** How long an exiting program tries to report its closed jobs to the leader. */
   closeTimeoutMs: 1_000,
-  /** The end of a small job is told with the next submission, or after so long by itself. */
+  /** How long the close of a small job waits to be piggybacked on the next submission. */
   closeLingerMs: 20,
   /** A larger partition of `toLocalIterator` or `table.bytes()` is buffered in a temporary file, not in memory. */
   spoolBytes: 32 * 1024 * 1024,
 } as const
 
 export const JOB_LEADER = {
-  /** How often the leader looks at leases, and for executors that joined late. */
+  /** How often the leader checks leases and registers new executors. */
   tickMs: 500,
-  /** A tick that late means that this process stood still; less is a busy machine. */
+  /** A tick this late means that the process was paused, not merely busy. */
   stallMs: 2_000,
   /** How long an executor may take to send its inventory. */
   inventoryTimeoutMs: 2_000,
-  /**
-   * How long a new leader holds jobs back for these inventories. A peer that stands still must not hold up the
-   * others.
-   */
+  /** How long a new leader delays jobs for the inventories. A hung peer must not block the others. */
   inventoryWaitMs: 500,
-  /** Bytes of one inventory; an output takes some hundred. */
+  /** The size of one inventory. Each output takes a few hundred bytes. */
   inventoryBytesMax: 64 * 1024 * 1024,
-  /** How long starts and ends of jobs, and orders to forget jobs, are gathered before they leave together. */
+  /** How long job starts, job ends and commands to forget jobs are batched. */
   lingerMs: 250,
-  /**
-   * How long an executor may take to say whether it has a job's packages. One that does not answer is asked again
-   * with its first tasks.
-   */
+  /** The timeout of an executor's package check. If it expires, the executor checks again with its first tasks. */
   packagesTimeoutMs: 2_000,
-  /** A task of more stored blocks is not told their holders: the list would cost more than small blocks do, and outgrow its message. */
+  /**
+   * A task with more blocks is sent without their holders: the list would cost more than small blocks do, and overflow
+   * its message.
+   */
   namedBlocksMax: 16,
-  /** Bytes of results in the answer to a submission: well below what a message head may have. */
+  /** The size of the results in a submission's reply, well below the limit of a message head. */
   answerBytesMax: 256 * 1024,
-  /** Buckets that one batch of tasks names to be fetched ahead. Its other tasks fetch their own. */
+  /** Buckets to prefetch per batch of tasks. The remaining tasks fetch their own. */
   prefetchBucketsMax: 1_024,
   /** How long an executor may take to accept tasks that have reached it. Then it counts as gone. */
   runTimeoutMs: 10_000,
@@ -143,49 +141,48 @@ export const SESSION_FILES = {
   /** Each session has a folder below this one. */
   folder: '/.sessions',
   /**
-   * Copies of each local file and stream. One peer may die. After that the session's datasets fail, and its process has the originals.
+   * Replicas of each local file and stream. If both are lost, the session's datasets fail; it still has the originals.
    */
   replication: 2,
-  /** Bytes of local files that one session may store. What is read again and again belongs into the mesh. */
+  /** The total size of one session's local files. Data that is read repeatedly belongs in the mesh. */
   localBytesMax: 64 * 2 ** 30,
-  /** Local files that are stored at the same time. Thousands of small ones take seconds, not minutes. */
+  /** Concurrent uploads of local files. With them, thousands of small files take seconds instead of minutes. */
   uploadsAtOnce: 16,
-  /** A local file up to this size is stored together with others: each file of the mesh costs several writes to disks… */
+  /** Local files up to this size are batched into one file, because each file in the mesh costs several disk writes. */
   smallBytesMax: 256 * 1024,
-  /** …so many bytes at once, which are one block. */
+  /** The size of such a batch, which is one block. */
   batchBytesMax: 4 * 2 ** 20,
-  /** Of the files that are stored together, so many are read at the same time: opening one takes longer than reading it. */
+  /** Concurrent reads within a batch. Opening a small file takes longer than reading it. */
   readsAtOnce: 16,
-  /** How long the end of a session waits for its files to be removed. Else the leader removes them. */
+  /** How long a closing session waits for the removal of its files. After that, the leader removes them. */
   closeTimeoutMs: 2_000,
-  /** How often a leader looks for folders of sessions that it does not know… */
+  /** How often the leader scans for directories of unknown sessions. */
   sweepEveryMs: 30_000,
-  /** …and after how many looks it removes them. A session needs time to renew its lease with a new leader. */
+  /**
+   * Consecutive scans before such a directory is removed. A session needs time to renew its lease with a new leader.
+   */
   sweepsMin: 3,
 } as const
 
-/** What a leader keeps on its disk of what happened to jobs. */
+/** The job events on a leader's disk. */
 export const EVENT_LOG = {
-  /**
-   * How long events are gathered before they are written, those of a job's beginning twice as long. A leader that is
-   * killed loses them.
-   */
+  /** The flush interval. A job's first events wait for two intervals. A killed leader loses unflushed events. */
   writeEveryMs: 250,
-  /** Events that are turned into text at once. */
+  /** Events serialized in one batch. */
   writeEventsMax: 1_000,
-  /** Latest events of a running job that are also kept in memory, for those who follow it. */
+  /** Recent events of a running job that stay in memory for readers that follow it. */
   recentMax: 1_000,
-  /** A job with at most so many events, which ends before they are written, shares a file with others… */
+  /** A job with at most this many events that ends before their flush shares a file with other jobs. */
   shortEventsMax: 200,
-  /** …until the file has so many bytes… */
+  /** The size at which a shared file is rotated. */
   sharedBytes: 1024 * 1024,
-  /** …and so many of these files are kept. Whoever asks for a job may have to read them all. */
+  /** Shared files to retain. Looking up a job may read all of them. */
   sharedFilesMax: 16,
-  /** From this size on the events of a job are packed with zstd when it ends. */
+  /** Event files of at least this size are compressed with zstd when their job ends. */
   compressBytesMin: 64 * 1024,
-  /** Most files of events. The oldest are removed. */
+  /** Event files to retain. The oldest are removed. */
   filesMax: 500,
-  /** Most bytes of all files together. The oldest are removed. */
+  /** The total size of the event files. The oldest are removed. */
   bytesMax: 256 * 1024 * 1024,
 } as const
 
@@ -194,9 +191,9 @@ export const EVENT_REPLICAS = {
   peers: 2,
   /** Events that may wait to be replicated. Further ones are not replicated. */
   waitingMax: 25_000,
-  /** A batch is sent when it has so many characters. */
+  /** A batch is sent when it reaches this many characters. */
   batchChars: 256 * 1024,
-  /** Of the successful jobs that begin and end between two rounds, so many are replicated. */
+  /** How many of the successful jobs that start and end within one round are replicated. */
   wholeJobsMax: 10,
   /** How long a peer may take to accept a batch. */
   timeoutMs: 5_000,
@@ -207,42 +204,43 @@ export const EVENT_REPLICAS = {
 export const EVENT_READER = {
   /** Peers that are asked for a job's events: the leader, the voters, then others. Few ever lead. */
   peersMax: 16,
-  /** Pause before the next look for a leader, while there is none or it does not answer. */
+  /** The retry delay while there is no leader, or it does not answer. */
   pauseMs: 250,
 } as const
 
 export const MESH_LOG = {
-  /** Heap that one file or directory takes on each peer, measured with files of one partition… */
+  /** The heap that one file or directory takes on each peer, measured with single-partition files. */
   nameBytes: 530,
-  /** …and the share of the heap that names may fill: snapshots and garbage need the rest. Then the leader makes no more. */
-  namesHeapShare: 0.6,
   /**
-   * How long to wait for the leader's own view of its election. Without it the answer has only that of the asked
-   * peer.
+   * The fraction of the heap that the namespace may fill before creation fails. Snapshots and garbage need the rest.
    */
+  namesHeapShare: 0.6,
+  /** The timeout for the leader's election state. After it, the reply has only that of the queried peer. */
   whyTimeoutMs: 2_000,
-  /** How long a peer that waits for an entry after the leader's answer may make no progress in catching up. */
+  /** The idle timeout while a peer waits to apply an entry that the leader has committed for it. */
   applyTimeoutMs: 10_000,
 } as const
 
 export const REPORT = {
-  /** How long a peer may take to report how it is. */
+  /** How long a peer may take to report its vitals. */
   peerTimeoutMs: 2_000,
-  /** A living peer is behind when it takes longer than this to apply what the leader had applied at the start of a report. */
+  /** A live peer lags if it takes longer than this to reach the leader's applied index from the start of the report. */
   catchUpMs: 3_000,
   /** A peer that has not heard the leader for this long is cut off from it: more than two heartbeats to a learner. */
   leaderSilentMs: 2_000,
-  /** Broken, relayed and slow links that one peer reports… */
+  /** Broken, relayed and slow links that one peer reports. */
   linksMax: 64,
-  /** …and that one answer holds in all: up to 150 bytes each. */
+  /** Such links in one page of the reply, at up to 150 bytes each. */
   pageLinks: 4_000,
-  /** A link is slow when it is so many times worse than the median link of its peer… */
+  /**
+   * A link is slow if it is worse than its peer's median by this factor, and crosses one of the next two thresholds.
+   */
   slowFactor: 4,
-  /** …and carries less than this… */
+  /** The throughput below which a link can count as slow. */
   slowBytesPerSecond: 2_000_000,
-  /** …or has a longer round trip than this. */
+  /** The round-trip time above which a link can count as slow. */
   slowRttMs: 100,
-  /** Peers asked at the same time. */
+  /** Peers queried concurrently. */
   parallel: 32,
   /** Peers in one answer: about half a kilobyte each. */
   pagePeers: 200,
@@ -251,13 +249,13 @@ export const REPORT = {
 } as const
 
 export const HISTORY = {
-  /** How often a peer notes its load, memory and disk… */
+  /** How often a peer samples its load, memory and disk. */
   sampleEveryMs: 2_000,
-  /** …and how many of these samples it keeps: ten minutes. */
+  /** Samples to retain: ten minutes. */
   samplesMax: 300,
-  /** Events of the mesh that a peer keeps beside those that still hold. The oldest go first. */
+  /** Superseded mesh events to retain. The oldest are dropped. */
   eventsMax: 1_000,
-  /** Changes of members and leader that come within this time are noted together. */
+  /** Membership and leader changes within this time are recorded together. */
   debounceMs: 50,
 } as const
 
@@ -266,25 +264,25 @@ export const PLACEMENT = {
   pathsMax: 100,
   /** Partitions in its answer. The others are counted. */
   placesMax: 800,
-  /** It ends sooner when it has looked at so many files and folders… */
+  /** Files and directories that one request may visit before its answer is truncated. */
   namesVisitedMax: 2_000,
-  /** …or when the paths in it have so many bytes. */
+  /** The total size of the paths in its answer. */
   pathBytesMax: 256 * 1024,
 } as const
 
 export const MEMBER_RECONCILER = {
   /** How often the leader compares gossip's view with the log's. */
   intervalMs: 250,
-  /** First pause between tries of a joining peer to be admitted. It doubles, up to the next value. */
+  /** The initial backoff between a peer's attempts to join. */
   joinRetryMinMs: 250,
-  /** The longest pause between tries of a joining peer. */
+  /** The maximum of that backoff. */
   joinRetryMaxMs: 5_000,
-  /** A peer that left stays listed so long. */
+  /** How long a peer that has left stays listed. */
   leftListedMs: 7 * 86_400_000,
 } as const
 
 export const VERSION_KEEPER = {
-  /** How often the leader looks whether all peers know a newer version, ms: only while an upgrade is not finished. */
+  /** How often the leader checks, during an upgrade, whether all peers support a newer version. */
   everyMs: 2_000,
 } as const
 
@@ -296,93 +294,98 @@ export const VERSION_GATE = {
 } as const
 
 export const PEER = {
-  /** Where a peer listens unless told otherwise: on loopback, at any free port. */
+  /** The default listen address: loopback, on any free port. */
   listen: ['/ip4/127.0.0.1/tcp/0'],
   /** How long the first start on a data directory waits for other peers to show their release. */
   upgradeCheckMs: 5_000,
-  /** How often a peer looks whether the addresses of its interfaces have changed. */
+  /** How often a peer checks its interfaces for changed addresses. */
   addressCheckMs: 1_000,
-  /** How often a peer looks whether its data directory is still the one that it opened. */
+  /** How often a peer checks that its data directory was not removed or replaced. */
   directoryCheckMs: 2_000,
-  /** Cached partitions on disk: those for which there is no memory, and those that are to be there. */
+  /** Disk space for cached partitions, whether spilled or persisted to disk by their storage level. */
   cacheDiskBytes: 8 * 1024 * 1024 * 1024,
-  /** What one task may hold in tables and buffers, at most; what is more goes to disk. */
+  /** The memory for one task's tables and buffers. The excess spills to disk. */
   taskBytes: 512 * 1024 * 1024,
-  /** Heap of a worker thread, at most: above what a task may hold, for what the user's code holds… */
+  /** The maximum heap of a worker. It exceeds `taskBytes` to leave space for user code. */
   oldSpaceMb: 1024,
-  /** …and at least, where workers share little memory. */
+  /** The minimum heap of a worker. */
   oldSpaceMinMb: 128,
-  /** A peer has no more workers than its memory has this for each, unless it is told how many: a thread takes some 25 MB by itself. */
+  /** The default worker count leaves each worker at least this much memory. An idle thread takes about 25 MB. */
   workerBytes: 128 * 1024 * 1024,
-  /** Of the machine's memory, heaps of workers get this fraction (1 ÷ n), where a peer is not told how much it may take… */
+  /** Without a memory budget, worker heaps get 1/n of the machine's memory. */
   machineForHeaps: 2,
-  /** …of which tasks may hold so much, by estimate… */
+  /**
+   * Tasks get 1/n of the machine's memory, by estimate and within those heaps: 512 MiB per worker at 2 GiB per core.
+   */
   machineForTasks: 4,
-  /** …cached partitions get this… */
+  /** Cached partitions get 1/n of the machine's memory: 256 MiB per worker at 2 GiB per core. */
   machineForCache: 8,
-  /** …sealed outputs, before the oldest go to disk, this… */
+  /** Sealed outputs get 1/n of the machine's memory before the oldest spill: 128 MiB per worker at 2 GiB per core. */
   machineForOutputs: 16,
-  /** …and broadcasts this: 2 GiB for each core give a worker with one of them 512, 256, 128 and 128 MiB. */
+  /** Broadcasts get 1/n of the machine's memory: 128 MiB per worker at 2 GiB per core. */
   machineForBroadcasts: 16,
-  /** All of that together, as the system sees it: what has more loses the worker that has the most. */
+  /** Total resident memory may reach 1/n of the machine's. Above that, the largest worker is killed. */
   machineForAll: 4 / 3,
-  /** Where the machine, or the container, has less than this left, workers go before it swaps. */
+  /** When the machine or container has less free memory than this, workers are killed to prevent swapping. */
   memoryReserveBytes: 192 * 1024 * 1024,
-  /** The smallest memory budget of a peer, as a map task may need it alone. */
+  /** The smallest memory budget of a peer. A single map task may need this much. */
   memoryBytesMin: 64 * 1024 * 1024,
-  /** Of a peer's memory, where one number is given, all tasks get this fraction (1 ÷ n)… */
+  /** With a memory budget, tasks get 1/n of it. */
   memoryForTasks: 3,
-  /** …cached partitions this… */
+  /** Cached partitions get 1/n of the budget. */
   memoryForCache: 4,
-  /** …sealed outputs this… */
+  /** Sealed outputs get 1/n of the budget. */
   memoryForOutputs: 8,
-  /** …and broadcasts this; the rest is for garbage and for bytes on their way. */
+  /** Broadcasts get 1/n of the budget. The remainder is for garbage and data in flight. */
   memoryForBroadcasts: 8,
-  /** Bytes of a worker's heap for each byte that its task may hold. Estimates are right within about a quarter… */
+  /** Worker heap per byte of task memory. Size estimates are accurate to about 25 %. */
   heapPerTaskByte: 1.25,
-  /** …and MiB beside that, for user code. */
+  /** Additional worker heap for user code. */
   heapFreeMb: 96,
   /** How long a saved part file waits for the rest of its dataset. */
   partLeaseMs: 600_000,
-  /** How long a peer stays after it has left the mesh, so that gossip can tell the others. */
+  /** How long a peer keeps running after it leaves, so that gossip can spread the news. */
   leaveLingerMs: 500,
-  /** How long it then waits for the log to say that it has left. */
+  /** How long it then waits for the log to record that it has left. */
   leaveLogMs: 5_000,
-  /** Pause between two looks of a draining peer at what still keeps it… */
+  /** How often a draining peer checks its progress. */
   drainPollMs: 500,
-  /** …and how long one look may take. */
+  /** The timeout of one such check. */
   drainCheckTimeoutMs: 30_000,
 } as const
 
 export const DETACHED_DRIVER = {
   /** How often the leader renews the sessions of detached jobs, which have no client. */
   renewEveryMs: 5_000,
-  /** How long one duty for a detached job may take, or the reading of its plan may stall. */
+  /** The timeout of one effect for a detached job, and the idle timeout for reading its plan. */
   effectTimeoutMs: 60_000,
-  /** Pause before a failed duty is tried again… */
+  /** The retry delay of a failed effect. */
   retryMs: 500,
-  /** …and the pause for a result whose time is over by the wall clock, but perhaps not in log time. */
+  /** The retry delay for a result that has expired by the wall clock, but perhaps not in log time. */
   expireRetryMs: 60_000,
-  /** How often in the `ttlMs` of a waiting result the leader logs that the mesh runs. A new leader counts from the last time… */
+  /**
+   * How many times per `ttlMs` of a retained result the leader logs `age-results`. A new leader counts from the last
+   * one.
+   */
   agingsPerTtl: 100,
-  /** …and the shortest interval between two such entries. */
+  /** The shortest interval between two such entries. */
   ageEveryMinMs: 1_000,
-  /** How long a directory may stay that no job in the log claims. Its client may be about to hand the job over. */
+  /** The grace period of a directory that no job in the log claims. Its client may be about to submit the job. */
   orphanMs: 600_000,
 } as const
 
 export const FAILOVER = {
-  /** A question whose peer was lost is put to another one, so often in all… */
+  /** Attempts at a request whose peer is lost, each through the currently attached peer. */
   triesMax: 6,
-  /** …after a pause that doubles, up to the next value: half a minute in all. */
+  /** The base of the exponential backoff between them. */
   retryMs: 50,
-  /** The longest of these pauses. */
+  /** The maximum backoff. */
   retryMaxMs: 5_000,
 } as const
 
 export const DETACHED_CLIENT = {
   /** How long the answer may take beyond the time that the peer was asked to wait. */
   answerTimeoutMs: 30_000,
-  /** Questions about a job that outlives its requester are put so often while peers are lost: for half a minute. */
+  /** Attempts at a request about a detached job while peers are lost. They last about half a minute. */
   triesMax: 12,
 } as const

@@ -1,7 +1,4 @@
-/**
- * The part of this folder for programs that ask a mesh and compute nothing, as most commands do. It loads neither
- * datasets nor libp2p.
- */
+/** The entry point for programs that run no jobs, such as most commands. It loads neither the RDD code nor libp2p. */
 import { openAccess, type ClientOptions } from './client/client-access.ts'
 import { findMesh, type MeshLocation } from './client/find-mesh.ts'
 import { MeshControl, type ControlOptions } from './client/mesh-control.ts'

@@ -4,18 +4,18 @@ import { setFlagsFromString } from 'node:v8'
 let isTuned = false
 
 /**
- * Tunes the garbage collector of a process that passes bytes on. Call it before a worker starts, but after the program is loaded:
- * V8 refuses code that was compiled under other flags, so processes would throw each other's code out of the cache.
+ * Tunes the garbage collector of a process that streams data. Call it before any worker starts, but after the program
+ * has loaded: V8 rejects code cached under other flags, so processes would invalidate each other's compile cache.
  *
- * Records, frames and chunks die young, but live outside V8's heap: its young generation fills slowly, so that they wait
- * for collections of the whole heap, which their weight then sets off every few megabytes. Collected while they are
- * few, an encrypted stream costs a third less CPU and is up to twice as fast, and a peer holds less memory. Workers
- * run user code, which wants room: their young generation starts at the size that it would grow to.
+ * Records, frames and chunks are short-lived but off-heap. The young generation fills slowly, so they wait for major
+ * collections, which their size triggers every few megabytes. With a small young generation, an encrypted stream takes
+ * a third less CPU and is up to twice as fast, and a peer uses less memory. Workers run user code, which needs more
+ * space, so their young generation starts at its maximum size.
  *
- * A collection of the whole heap is due when heap and bytes outside of it have grown by a part of what lives in the heap, and that is
- * little: a shuffle of some hundred megabytes had twenty of them a second, which took a third of all CPU. So they may grow by more.
+ * V8 starts a major collection when heap and external memory have grown by a fraction of the live heap, which is small
+ * here. A shuffle of a few hundred megabytes caused twenty per second, a third of all CPU, so this raises the fraction.
  *
- * @param memoryBytes What the peer may take. @default as much as there is
+ * @param memoryBytes The peer's memory budget. @default unlimited
  */
 export function tuneForStreams(memoryBytes = Infinity): void {
   if (isTuned) return
@@ -26,15 +26,15 @@ export function tuneForStreams(memoryBytes = Infinity): void {
   growHeaps(memoryBytes)
 }
 
-/** Only lets heaps grow by more, for a process that runs tasks. @param memoryBytes What its peer may take. */
+/** Raises only the heap growth factor, for a process that runs tasks. @param memoryBytes Its peer's memory budget. */
 export function growHeaps(memoryBytes: number): void {
   const growingPercent = memoryBytes < SMALL_BYTES ? SMALL_GROWING_PERCENT : GROWING_PERCENT
   setFlagsFromString(`--heap-growing-percent=${growingPercent}`)
 }
 
-/** Of what lives, before all of it is collected: as much as V8 allows the heaps of large programs… */
+/** Growth over the live heap before a major collection. V8 allows the same for large heaps. */
 const GROWING_PERCENT = 300
-/** …and half of the way there where memory is dear. */
+/** The same for peers with less than `SMALL_BYTES` of memory. */
 const SMALL_GROWING_PERCENT = 100
 const SMALL_BYTES = 2 ** 30
 

@@ -1,3 +1,10 @@
+/**
+ * The peer process and the client. This folder connects gossip, the file system and the job engine to each other and
+ * to the network.
+ *
+ * Read first: `peer/peer.ts` (start-up and shutdown), `client/mesh.ts` (the API that programs use) and
+ * `jobs/leader/job-leader.ts` (how the leader runs jobs).
+ */
 export { viewJob } from '../rdd/client.ts'
 export { previewOf } from '../sql/client.ts'
 export type { JobEvent, JobView } from '../rdd/client.ts'

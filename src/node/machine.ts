@@ -3,14 +3,14 @@ import { basename } from 'node:path'
 import { PEER } from './config.ts'
 import type { TaskPlace } from './peer-options.ts'
 
-/** What peers find on the machine that they run on. */
+/** The CPU and memory available to the peers on a host. */
 export interface Machine {
   /** Processors that this process may use. */
   cores: number
   memoryBytes: number
 }
 
-/** A container may have less than its machine. */
+/** Respects the limits of a container. */
 export function thisMachine(): Machine {
   const limitBytes = process.constrainedMemory()
   const memoryBytes = limitBytes > 0 ? Math.min(limitBytes, totalmem()) : totalmem()
@@ -18,10 +18,10 @@ export function thisMachine(): Machine {
 }
 
 /**
- * Workers of a peer that is not told how many: the cores, shared among the `peers` that are started together on the machine;
- * the first ones get what is left over. Fewer where there is little memory: each takes some by itself.
- * @param peer.index which of the peers it is, from 0
- * @param peer.memoryBytes what it was told to live with
+ * The default worker count: the cores, divided among the `peers` that start together, with the remainder going to the
+ * first ones. It is lower if memory is short, as each worker has a fixed overhead.
+ * @param peer.index The zero-based index among those peers.
+ * @param peer.memoryBytes The peer's memory budget.
  */
 export function defaultWorkers(
   { cores, memoryBytes }: Machine,
@@ -34,8 +34,8 @@ export function defaultWorkers(
 }
 
 /**
- * Where a peer's tasks run when nobody says: in processes of their own, where that was measured and Node may start itself. A
- * program that is one file, or an Electron, is no Node that runs other modules.
+ * Tasks run in child processes on Linux, where that was measured, if Node may spawn itself. Single-executable
+ * applications and Electron cannot run other modules that way.
  */
 export function defaultTaskIsolation(): TaskPlace {
   const mayStart = process.permission?.has('child') !== false

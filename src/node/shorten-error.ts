@@ -4,7 +4,7 @@ import { EXECUTOR } from './config.ts'
 /** Deepest chain of causes that is reported. */
 const CAUSES_MAX = 8
 
-/** The same error with its texts cut, so that it is small whatever user code or a query has thrown. */
+/** Truncates an error's strings, lists and causes, to bound its size whatever user code or a query has thrown. */
 export function shortened(error: WireError, causes = CAUSES_MAX): WireError {
   const { code, message, details, cause } = error
   const short: WireError = {

@@ -1,13 +1,13 @@
 export interface PeekedStream {
-  /** At least as many bytes as were asked for, or all there are. */
+  /** At least the requested number of bytes, unless the stream is shorter. */
   head: Uint8Array
-  /** All bytes, those of the head first. Whoever begins to read them closes the source by ending. */
+  /** The entire stream, including `head`. Once iteration has started, ending it closes the source. */
   whole: AsyncGenerator<Uint8Array, void>
-  /** For those who read no further. */
+  /** Closes the source without reading `whole`. */
   close: () => Promise<void>
 }
 
-/** Looks at the first bytes of a stream. */
+/** Reads the first bytes of a stream without consuming them. */
 export async function withHead(source: AsyncIterable<Uint8Array>, bytes: number): Promise<PeekedStream> {
   const iterator = source[Symbol.asyncIterator]()
   let head: Uint8Array = new Uint8Array(0)

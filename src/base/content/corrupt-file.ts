@@ -4,7 +4,7 @@ import { ShoalError } from '../errors.ts'
 /** The bytes of a file were read, and they are damaged. This is the only error that `ignoreCorruptFiles` skips. */
 export class CorruptFile extends ShoalError<'BAD_CONTENT'> {}
 
-/** How V8, zlib and zstd report that memory or the stack ran out. A sound file may cause these. */
+/** How V8, zlib and zstd report exhausted memory or stack. A valid file can cause these errors. */
 const LACK_OF_MEMORY =
   /allocat(?:ion|e)|(?:out of|insufficient|too much) memory|Z_MEM_ERROR|string (?:length|longer)|TOO_LARGE|call stack/i
 

@@ -3,29 +3,29 @@ import { utf8MarkBytes } from './text-bytes.ts'
 const NEWLINE = 0x0a
 const RETURN = 0x0d
 const QUOTE = 0x22
-/** Comma, semicolon, tab and bar, for files whose delimiter nobody has told. */
+/** Comma, semicolon, tab and pipe, for files whose delimiter is not specified. */
 const COMMON_DELIMITERS: readonly number[] = [0x2c, 0x3b, 0x09, 0x7c]
 
 export interface QuotingBytes {
-  /** Undefined: quotes mean nothing. */
+  /** Undefined disables quoting. */
   quote: number | undefined
-  /** Stands before a quote that is part of a quoted value: the quote itself, or a backslash. */
+  /** Escapes a quote inside a quoted value: the quote itself, or a backslash. */
   escape: number
-  /** A quote opens a value only behind one of them, or where a line begins. */
+  /** A quote opens a value only after one of these, or at the start of a line. */
   delimiters: readonly number[]
 }
 
 const DEFAULT_QUOTING: QuotingBytes = { quote: QUOTE, escape: QUOTE, delimiters: COMMON_DELIMITERS }
 
 /**
- * Follows which bytes of a CSV file are in quoted values, chunk after chunk. A quote inside a value that is not quoted
- * (5" pipe) is a character like any other.
+ * Tracks the quoting state of a CSV stream across chunks. A quote inside an unquoted value (5" pipe) is a literal
+ * character.
  */
 export class CsvQuotes {
   readonly #bytes: QuotingBytes
-  /** The last byte of the chunk before; undefined at the beginning of the file. */
+  /** The last byte of the previous chunk; undefined at the start of the file. */
   #previousByte: number | undefined
-  /** The chunk before ended with a byte whose meaning depends on the next one: an escape, or else a closing quote. */
+  /** The previous chunk ended in an escape or a possible closing quote, whose meaning depends on the next byte. */
   #needsLookahead = false
   #isQuoted = false
 
@@ -38,14 +38,14 @@ export class CsvQuotes {
     return this.#isQuoted
   }
 
-  /** A quoted value would be left open if nothing more came. */
+  /** Whether the input would end inside a quoted value if it ended here. */
   get isOpen(): boolean {
     return this.#isQuoted && !(this.#needsLookahead && this.#bytes.escape === this.#bytes.quote)
   }
 
   /**
-   * The end of the stretch from `from` on that is in quotes as a whole, or outside them as a whole. `isQuoted` changes when
-   * the stretch ends before the chunk does. Each chunk is to be followed to its end.
+   * Returns the end of the entirely quoted or entirely unquoted run that starts at `from`. `isQuoted` flips if the run
+   * ends within the chunk. The caller must scan each chunk to its end.
    */
   stretchEnd(chunk: Uint8Array, from: number): number {
     const end = this.#isQuoted ? this.#afterClosingQuote(chunk, from) : this.#afterOpeningQuote(chunk, from)

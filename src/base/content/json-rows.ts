@@ -1,9 +1,9 @@
-/** Rows stay text on their way out: parsing would round 64-bit integers and decimals. */
+/** Output rows are handled as text, because parsing would round 64-bit integers and decimals. */
 
-/** A string, or a number that JSON does not have. */
+/** A string literal, or a non-finite number, which JSON does not allow. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|NaN|-?Infinity/g
 
-/** DuckDB's JSON lines, in pieces of whole lines, with NaN and infinities as strings: else no strict parser reads them. */
+/** Yields DuckDB's JSON lines in batches of whole lines, with NaN and infinities quoted for strict parsers. */
 export async function* strictJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   let partialLine: Uint8Array[] = []
   for await (const chunk of chunks) {
@@ -21,7 +21,7 @@ function strict(lines: string): string {
   return lines.replace(TOKEN, token => (token.startsWith('"') ? token : `"${token}"`))
 }
 
-/** Makes one array of pieces of JSON lines. It begins with the first row, so that a query that fails prints nothing. */
+/** Wraps batches of JSON lines in one array. Output starts with the first row, so a failed query prints nothing. */
 export async function* jsonArray(pieces: AsyncIterable<string>): AsyncGenerator<string, void> {
   let isFirst = true
   for await (const lines of pieces) {

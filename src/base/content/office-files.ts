@@ -1,12 +1,12 @@
-/** So many of the first bytes tell. */
+/** The number of leading bytes needed to detect the format. */
 export const OFFICE_HEAD_BYTES = 128
 
 /** The container of `.xls` files, and of encrypted `.xlsx` files. */
 const COMPOUND_FILE = '\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1'
-/** Where a ZIP archive has the name of its first entry. */
+/** The offset of the first entry's name in a ZIP archive. */
 const FIRST_NAME_AT = 30
 
-/** The kind of spreadsheet that begins with these bytes. Other Office documents begin as `xlsx` and `xls` do. */
+/** Detects a spreadsheet by its leading bytes. Other Office documents also match `xlsx` and `xls`. */
 export function spreadsheetOf(head: Uint8Array): 'xlsx' | 'xls' | 'ods' | undefined {
   const text = Buffer.from(head.subarray(0, OFFICE_HEAD_BYTES)).toString('latin1')
   if (text.startsWith(COMPOUND_FILE)) return 'xls'
@@ -16,7 +16,7 @@ export function spreadsheetOf(head: Uint8Array): 'xlsx' | 'xls' | 'ods' | undefi
   return /^(?:\[Content_Types\]\.xml|_rels\/|docProps\/|xl\/)/.test(entry) ? 'xlsx' : undefined
 }
 
-/** For a reader that cannot read the spreadsheet. */
+/** Error messages for readers that do not support the spreadsheet format. */
 export const SPREADSHEET_ADVICE = {
   xlsx: `it is an Excel workbook or another Office document: read a workbook with SQL, as in FROM read_xlsx('PATH'), or save the sheet as CSV`,
   xls: 'it is an .xls workbook or an encrypted Office document, which Shoal does not read: save it as .xlsx without a password, or as CSV',

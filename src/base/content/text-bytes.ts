@@ -3,15 +3,15 @@ import { badContent } from './bad-content.ts'
 import { packingOf } from './packings.ts'
 import { unpacked } from './unpacked.ts'
 
-/** How a text is written, and what becomes of the parts that are not written so. */
+/** The encoding of a text, and how invalid bytes are handled. */
 export interface TextReading {
-  /** As `TextDecoder` names it, such as 'windows-1252'; a byte-order mark knows better. @default 'utf-8' */
+  /** A `TextDecoder` label, such as 'windows-1252'. A byte-order mark overrides it. @default 'utf-8' */
   encoding?: string
-  /** Text that is not in this encoding is refused. @default false: U+FFFD stands for what cannot be read, and the job says so once */
+  /** Reject invalid bytes. @default false: they become U+FFFD, and the job warns once */
   strict?: boolean
 }
 
-/** Marks that tell the encoding, the longer ones first: that of UTF-32 begins as one of UTF-16 does. */
+/** Byte-order marks, longest first: that of UTF-16LE is a prefix of that of UTF-32LE. */
 const BOMS = [
   { encoding: 'utf-32', bytes: [0xff, 0xfe, 0x00, 0x00] },
   { encoding: 'utf-32', bytes: [0x00, 0x00, 0xfe, 0xff] },
@@ -22,26 +22,25 @@ const BOMS = [
 
 const BOM_BYTES_MAX = 4
 
-/** The byte-order mark that a text begins with. */
 function bomOf(head: Uint8Array): (typeof BOMS)[number] | undefined {
   return BOMS.find(({ bytes }) => bytes.every((byte, at) => head[at] === byte))
 }
 
-/** How many bytes of a text in UTF-8 are its byte-order mark, which is no part of it. */
+/** The length of a leading UTF-8 byte-order mark, or 0. */
 export function utf8MarkBytes(head: Uint8Array): number {
   return bomOf(head)?.encoding === 'utf-8' ? 3 : 0
 }
 
-/** True for files that nobody can begin to read in the middle, by their first PACKING_HEAD_BYTES: packed ones, and text in UTF-16. */
+/** Whether a file must be read from its start (compressed, UTF-16 or UTF-32), given `COMPRESSION_MAGIC_BYTES` of it. */
 export function isReadWhole(head: Uint8Array): boolean {
   const encoding = bomOf(head)?.encoding
   return packingOf(head) !== undefined || (encoding !== undefined && encoding !== 'utf-8')
 }
 
 /**
- * The text of a file as UTF-8, whatever it is packed and written in, without its byte-order mark.
- * @param reading.encoding Of text without a mark. UTF-8 comes as it is, whether or not it is valid.
- * @throws BAD_CONTENT for UTF-32, for what is not in a strict encoding, and as `unpacked` does
+ * Decompresses a file, transcodes it to UTF-8 and strips its byte-order mark.
+ * @param reading.encoding Applies to text without a mark. UTF-8 is passed through without validation.
+ * @throws BAD_CONTENT for UTF-32, for invalid bytes in strict mode, and as `decompressStream` does
  */
 export async function* textBytes(
   path: string,
@@ -63,7 +62,7 @@ export async function* textBytes(
     }
     return
   }
-  // Leaves the mark out, too.
+  // `TextDecoder` strips the byte-order mark.
   const text = new TextDecoder(actualEncoding, { fatal: strict })
   try {
     for await (const chunk of whole) yield Buffer.from(text.decode(chunk, { stream: true }))
@@ -77,7 +76,7 @@ export async function* textBytes(
 /** Encodings in which a byte of a line end may be part of a character, or ASCII bytes mean something else. */
 const WIDE = new Set(['utf-16le', 'utf-16be', 'iso-2022-jp'])
 
-/** Lines cannot be found in the middle of such a text. @throws RangeError for an encoding that nobody knows */
+/** Whether the encoding prevents splitting at newline bytes. @throws RangeError for an unknown encoding */
 export function isWideEncoding(encoding: string): boolean {
   return WIDE.has(new TextDecoder(encoding).encoding)
 }

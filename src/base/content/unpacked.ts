@@ -8,13 +8,13 @@ import { OFFICE_HEAD_BYTES, SPREADSHEET_ADVICE, spreadsheetOf } from './office-f
 import { PACKING_HEAD_BYTES, packingOf, type CompressionFormat } from './packings.ts'
 import { ZstdFrameError, ZstdFrames } from './zstd-frames.ts'
 
-/** How people unpack what Shoal does not. */
+/** Commands to suggest for the formats that Shoal does not decompress. */
 const DECOMPRESS_COMMANDS = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
 
 /**
- * The bytes of a file without its packing (gzip, zstd), which the first bytes tell, not the name. What is not packed comes as it is.
- * @param options.isTruncated The file is known to break off: it gives all that can be decompressed, and ends without an error.
- * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and when a file does not go on as it begins
+ * Decompresses gzip and zstd, detected by their magic bytes. Uncompressed data passes through.
+ * @param options.isTruncated The file is known to be truncated: yield what can be decompressed, without an error.
+ * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and for corrupt compressed data
  */
 export async function* unpacked(
   path: string,
@@ -46,7 +46,7 @@ export async function* unpacked(
   const input = Readable.from(compression === 'gzip' ? whole : frameByFrame(whole, isTruncated), {
     objectMode: false,
   })
-  // What fails at the source is the reader's error as it is, not one of the packing.
+  // An error of the source is rethrown unchanged, not reported as corruption.
   const failure: { error?: Error } = {}
   input.on('error', error => {
     failure.error = error
@@ -68,7 +68,7 @@ export async function* unpacked(
   }
 }
 
-/** @throws ZstdFrameError for what is no zstd behind a frame, or ends within one */
+/** @throws ZstdFrameError for trailing garbage or a truncated frame */
 async function* frameByFrame(
   source: AsyncIterable<Uint8Array>,
   isTruncated: boolean,

@@ -1,23 +1,23 @@
 const FRAME_MAGIC = 0xfd2fb528
-/** Sixteen numbers that begin frames which decoders pass over. */
+/** The first of the 16 magic numbers of skippable frames. */
 const SKIPPABLE_MAGIC = 0x184d2a50
 
 export class ZstdFrameError extends RangeError {}
 
-/** What the next bytes that are gathered will say. */
+/** The header field that is read next. */
 type Part = 'magic' | 'skippable size' | 'descriptor' | 'block'
 
 const HEAD_BYTES: Record<Part, number> = { magic: 4, 'skippable size': 4, descriptor: 1, block: 3 }
 
 /**
- * Cuts a stream of zstd bytes behind each frame (RFC 8878, section 3). Node's decoder goes on with the next frame only when
- * that comes with a write of its own: of joined files it would read no more than the first.
+ * Splits a zstd stream at frame boundaries (RFC 8878, section 3). Node's decoder continues with the next frame only if
+ * that arrives in a separate write, so it would read only the first of several concatenated files.
  */
 export class ZstdFrames {
   #part: Part = 'magic'
   #head = Buffer.alloc(4)
   #headBytes = 0
-  /** Bytes to pass over before the next part of the frame begins. */
+  /** Bytes to skip before the next header field. */
   #skipBytes = 0
   #hasChecksum = false
 
@@ -26,7 +26,7 @@ export class ZstdFrames {
     return this.#part === 'magic' && this.#headBytes === 0 && this.#skipBytes === 0
   }
 
-  /** The same bytes, uncopied, in pieces of which none has bytes of two frames. @throws ZstdFrameError for what is no frame */
+  /** Returns views of the chunk, none of which spans two frames. @throws ZstdFrameError for an invalid magic number */
   split(chunk: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = []
     let start = 0

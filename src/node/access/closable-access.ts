@@ -1,12 +1,12 @@
 import { hasCode, ShoalError } from '../../base/index.ts'
 import type { MeshAccess } from './mesh-access.ts'
 
-/** What a call is told when there is no connection any more. */
+/** The errors that calls get once the connection is closed. */
 const DISCONNECT_CODES = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
 
 /**
- * A mesh that is closed before its answers have come is a common slip: an `await` is missing, and the block of
- * `await using` ends. Calls are told so, not that a peer cannot be reached.
+ * Gives calls on a closed mesh a clear error instead of "peer unreachable". Closing too early is a common mistake: an
+ * `await` is missing, and the `await using` block ends.
  */
 export class ClosableAccess {
   #isClosed = false
@@ -32,7 +32,7 @@ export class ClosableAccess {
     }
   }
 
-  /** From now on nothing is asked of the mesh. */
+  /** Rejects all further calls. */
   close(): void {
     this.#isClosed = true
   }

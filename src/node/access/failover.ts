@@ -1,17 +1,19 @@
 import { hasCode, sleep, type AbortOptions, type ErrorCode } from '../../base/index.ts'
 import { FAILOVER } from '../config.ts'
 
-/** The peer that was asked is gone, not the question refused. Who says CANCELLED without having been told to is stopping. */
+/** These codes mean that the peer is gone. CANCELLED without an abort by the caller comes from a stopping peer. */
 const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED']
 
 export interface FailoverOptions extends AbortOptions {
-  /** @default PEER_LOST.triesMax */
+  /** @default FAILOVER.triesMax */
   triesMax?: number
-  /** Another error after which the same question is put again. */
+  /** An additional error code to retry on. */
   alsoRetryOn?: ErrorCode
 }
 
-/** Puts a question again, to whichever peer stands in by then, while peers are lost with it. Only for what may arrive twice. */
+/**
+ * Retries an idempotent request with exponential backoff when its peer is lost. Retries use the newly attached peer.
+ */
 export async function withFailover<T>(
   request: () => Promise<T>,
   { signal, triesMax = FAILOVER.triesMax, alsoRetryOn }: FailoverOptions,

@@ -26,9 +26,9 @@ export interface MeshAccess {
     options?: AbortOptions & { body?: AsyncIterable<Uint8Array>; timeoutMs?: number },
   ): Promise<Reply<Head>>
   handle: Transport['handle']
-  /** Another leader serves, and must be told of open jobs. */
+  /** Called when the leader changes. Open jobs must then be resubmitted. */
   onLeaderChange(listener: () => void): void
-  /** This client is attached to another peer now. The leader must be told, so that results find it. */
+  /** Called when this client attaches to another peer. The leader needs the new route for results. */
   onReattached(listener: () => void): void
 }
 

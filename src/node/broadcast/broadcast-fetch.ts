@@ -18,7 +18,7 @@ import { fetchBroadcast, readBroadcast, reportBroadcast, wantBroadcast } from '.
 export interface BroadcastFetchPorts {
   transport: Transport
   deliver: Deliver
-  /** The living peers, this one included. */
+  /** The live peers, including this one. */
   peers(): readonly PeerId[]
   log: Logger
 }
@@ -32,17 +32,17 @@ interface Transfer {
 }
 
 /**
- * Fetches one broadcast from the source that the tracker names. Each new source continues with the first missing piece. Without
- * a tracker, a running transfer goes on, or a peer that has the whole value is looked for.
+ * Fetches one broadcast from the source that the tracker assigns. A new source resumes at the first missing piece. If
+ * the tracker is unavailable, the current transfer continues, or this searches for a peer with the whole value.
  */
 export class BroadcastFetch {
   readonly incoming: IncomingBroadcast
   readonly #ports: BroadcastFetchPorts
   #requesters: (() => Requester)[] = []
   #transfer: Transfer | undefined
-  /** The tracker that knows of this peer. */
+  /** The tracker with which this peer is registered. */
   #tracker: PeerId | undefined
-  /** What all peers have received, as the tracker counts it. */
+  /** The tracker's total of the bytes received by all peers. */
   #movedBytes = 0
   readonly #failed = new Set<PeerId>()
   readonly #tried = new Set<PeerId>()
@@ -53,7 +53,7 @@ export class BroadcastFetch {
     this.follow(requester)
   }
 
-  /** Adds a view of where the requester is. Jobs and other peers hear of its moves at different times. */
+  /** Adds a source for the requester's location. Jobs and peers learn of its failovers at different times. */
   follow(requester: () => Requester): void {
     this.#requesters = [requester, ...this.#requesters].slice(0, REQUESTERS_MAX)
   }
@@ -70,7 +70,7 @@ export class BroadcastFetch {
         throw error
       }
     }
-    // So that the tracker does not take the silence for a death.
+    // Without a final report, the tracker would consider this peer dead.
     if (incoming.ref.sizeBytes > BROADCAST.pieceBytesMin) void this.#report()
   }
 
@@ -96,7 +96,7 @@ export class BroadcastFetch {
     }
   }
 
-  /** @returns undefined to leave things as they are */
+  /** @returns undefined to keep the current source, if any */
   async #chooseSource(): Promise<PeerId | undefined> {
     const named = await this.#report()
     if (named !== undefined && !this.#failed.has(named)) return named
@@ -185,7 +185,7 @@ export class BroadcastFetch {
     await incoming.fill(body, piece)
   }
 
-  /** A client of 0.2.0 uploads unasked. @throws when it does not */
+  /** Waits for a 0.2.0 client, which pushes its broadcasts. @throws when the upload stalls */
   async #watchPut(): Promise<never> {
     const { incoming } = this
     for (let before = -1; before < incoming.receivedBytes;) {
@@ -202,7 +202,7 @@ export class BroadcastFetch {
     if (reply?.state === 'unknown') throw this.#lost()
   }
 
-  /** The first of some living peers that says that it has the whole value. */
+  /** Queries a random sample of live peers, and returns the first that has the whole value. */
   async #findHolder(): Promise<PeerId | undefined> {
     const { transport } = this.#ports
     const request = { id: this.incoming.ref.id, chunk: 0, waitMs: 0, isQuestion: true }
@@ -231,9 +231,9 @@ export class BroadcastFetch {
   }
 }
 
-/** Longest wait for an answer that depends on nothing else. */
+/** The timeout for replies that wait for nothing else. */
 const ANSWER_TIMEOUT_MS = 5_000
-/** Longest wait for a peer to say whether it has the broadcast. */
+/** The timeout for asking a peer whether it has the broadcast. */
 const QUESTION_TIMEOUT_MS = 1_000
-/** Views of the requester that are kept; the oldest go first. */
+/** The most sources for the requester's location. The oldest are dropped. */
 const REQUESTERS_MAX = 256

@@ -11,30 +11,30 @@ export interface StoredBroadcast {
 }
 
 interface Entry extends StoredBroadcast {
-  /** Undefined while they are only in `file`. Those of a whole value are in memory that all threads share. */
+  /** Undefined while spilled to `file`. A whole value is in shared memory. */
   bytes: Uint8Array | undefined
   file: string | undefined
 }
 
 /**
- * Stores the broadcasts of this peer and the pieces of `parallelize` rows, each once: in memory up to a budget, the least recently used ones beyond
- * it in files. They go when their requester says so, or with its session. Nothing outlives the process.
+ * Stores one copy of each broadcast and each piece of `parallelize` rows. Above the memory budget, the least recently
+ * used entries spill to disk. Entries are dropped on request or with their session, and do not survive a restart.
  */
 export class BroadcastStore {
   readonly #directory: string
   readonly #memoryBytesMax: number
   readonly #peer: string
-  /** In order of use, the latest last. */
+  /** In LRU order, the most recently used last. */
   readonly #entries = new Map<string, Entry>()
   readonly #destroyed = new Set<string>()
   /** Broadcast → listeners that wait for it. */
   readonly #waiting = new Map<string, Set<() => void>>()
   #memoryBytes = 0
   #fileSeq = 0
-  /** The last write to disk. Writes run one after the other. */
+  /** The tail of the queue of spills, which run one at a time. */
   #spilling: Promise<void> = Promise.resolve()
 
-  /** @param options.directory its owner empties it at start and end */
+  /** @param options.directory The caller empties it at start-up and shutdown. */
   constructor(options: { directory: string; memoryBytesMax: number; peer: string }) {
     this.#directory = options.directory
     this.#memoryBytesMax = options.memoryBytesMax
@@ -66,7 +66,7 @@ export class BroadcastStore {
     await this.#enforceBudget()
   }
 
-  /** The bytes of a broadcast, read from disk if need be; undefined when it is not here, or its file has rotted. */
+  /** Returns a broadcast, loading it from disk if necessary; undefined if it is absent or its file is corrupt. */
   async bytes(id: string): Promise<Uint8Array | undefined> {
     const entry = this.#entries.get(id)
     if (entry === undefined) return undefined
@@ -121,7 +121,7 @@ export class BroadcastStore {
     if (entry !== undefined && (destroyed || entry.generation <= generation)) await this.#remove(id, entry)
   }
 
-  /** Notes that a broadcast was destroyed. */
+  /** Marks a broadcast as destroyed. */
   destroyed(id: string): void {
     this.#destroyed.add(id)
     const [oldest] = this.#destroyed
@@ -167,10 +167,7 @@ export class BroadcastStore {
     await spilled
   }
 
-  /**
-   * Writes the least recently used ones to disk until the rest fits the budget. A file that was written once stays
-   * good.
-   */
+  /** Spills the least recently used entries until the rest fits the budget. An earlier spill file is reused. */
   async #spill(): Promise<void> {
     for (const entry of this.#entries.values()) {
       if (this.#memoryBytes <= this.#memoryBytesMax) return
@@ -197,7 +194,7 @@ export class BroadcastStore {
   }
 }
 
-/** Sockets and ciphers do not take memory that threads share. */
+/** Sockets and ciphers do not accept shared memory. */
 export function unshared(bytes: Uint8Array): Uint8Array {
   return bytes.buffer instanceof SharedArrayBuffer ? new Uint8Array(bytes) : bytes
 }

@@ -10,14 +10,14 @@ import { RowFetcher, type RowFetcherPorts } from './row-fetcher.ts'
 
 export interface SharedBroadcast {
   id: string
-  /** In memory that all threads share. */
+  /** Backed by a SharedArrayBuffer. */
   bytes: Uint8Array
 }
 
 export interface BroadcastsOptions extends BroadcastFetchPorts, RowFetcherPorts {
-  /** Folder for broadcasts that do not fit into memory. Its owner empties it at start and end. */
+  /** The spill directory. The caller empties it at start-up and shutdown. */
   directory: string
-  /** Bytes of broadcasts in memory. Beyond it the least recently used ones are in files. */
+  /** The memory budget. Above it, the least recently used broadcasts spill to disk. */
   memoryBytesMax: number
   /** Aborts when the executor closes. */
   signal: AbortSignal
@@ -130,7 +130,7 @@ export class Broadcasts {
     return this.#fetching.get(id)?.fetch.incoming
   }
 
-  /** Starts a fetch, or joins the one under way. */
+  /** Starts a fetch, or joins the one in flight. */
   #fetch(ref: BroadcastRef, session: string, requester: () => Requester): Fetching {
     const { id } = ref
     const known = this.#fetching.get(id)
@@ -180,7 +180,7 @@ export class Broadcasts {
     return { state: 'tracked', source, movedBytes: chain.movedBytes }
   }
 
-  /** Ends early when this peer gives the broadcast up or drops it. */
+  /** Ends early if this peer abandons or drops the broadcast. */
   async *#serve(ref: BroadcastRef, first: number): AsyncGenerator<Uint8Array, void, undefined> {
     for (let piece = first; piece < pieceCount(ref); piece++) {
       const bytes = await (this.#incoming(ref.id)?.piece(piece) ?? this.store.piece(ref.id, piece))

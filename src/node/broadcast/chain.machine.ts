@@ -13,18 +13,18 @@ interface Member {
   readonly joined: { atMs: number; receivedBytes: number }
   reportedMs: number
   receivedBytes: number
-  /** What it was told last. */
+  /** The source that it was last assigned. */
   source: Member | undefined
-  /** Reports in a row that found it slow. */
+  /** The number of consecutive reports in which it was slow. */
   slowReports: number
   /** The rate, in bytes per ms, of the last follower that was too slow behind this member. */
   slowFollower: number | undefined
 }
 
 /**
- * Decides who fetches a broadcast from whom. Peers form a chain behind the tracker in the order in which they ask, so each link
- * carries the value once. A silent peer is taken out. A slow one becomes a leaf, which reads from the end of the chain and
- * serves nobody.
+ * Assigns each peer its source for a broadcast. Peers form a pipeline behind the tracker in order of arrival, so each
+ * link carries the value once. An unresponsive peer is removed. A slow one becomes a leaf, which reads from the end of
+ * the chain and serves no other peer.
  */
 export class BroadcastChain {
   readonly #tracker: string
@@ -121,7 +121,7 @@ export class BroadcastChain {
     const ahead = (place === -1 ? this.#chain : this.#chain.slice(0, place)).filter(
       ({ peer }) => !failed.includes(peer),
     )
-    // A leaf does not move to a newcomer, which has less than it.
+    // A leaf does not switch to a newcomer, which has fewer bytes than the leaf.
     if (place === -1 && member.source !== undefined && ahead.includes(member.source)) return member.source
     return ahead.at(-1) ?? this.#chain[0]!
   }

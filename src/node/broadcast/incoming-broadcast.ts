@@ -35,14 +35,14 @@ export class IncomingBroadcast implements StoredBroadcast {
     return this.#verified === this.#count
   }
 
-  /** Aborts when it is complete or given up. */
+  /** Aborts when the broadcast is complete or abandoned. */
   get ended(): AbortSignal {
     return this.#ended.signal
   }
 
   /**
-   * Takes the bytes from piece `first` on. Several sources may do so at once.
-   * @throws BAD_MESSAGE when they are wrong or end early
+   * Consumes a body that starts at piece `first`. Several sources may call this concurrently.
+   * @throws BAD_MESSAGE if the body is corrupt or truncated
    */
   async fill(body: AsyncIterable<Uint8Array>, first: number): Promise<void> {
     let piece = first
@@ -65,7 +65,7 @@ export class IncomingBroadcast implements StoredBroadcast {
     if (!this.isComplete) throw this.#badMessage(`only ${at} of ${this.ref.sizeBytes} bytes`)
   }
 
-  /** Waits for a piece. @returns undefined when the broadcast is given up first */
+  /** Waits for a piece. @returns undefined if the broadcast is abandoned first */
   async piece(piece: number): Promise<Uint8Array | undefined> {
     while (piece >= this.#verified) {
       if (this.ended.aborted) return undefined

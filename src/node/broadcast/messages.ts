@@ -15,7 +15,7 @@ export const readBroadcast = message({
   reply: z.object({ generation: count }),
 })
 
-/** Peer → tracker, repeatedly while it fetches, and once at the end: how far it is. The reply names its source. */
+/** Peer → tracker: a progress report, sent periodically and on completion. The reply assigns a source. */
 export const reportBroadcast = message({
   name: 'node.broadcast.report',
   from: 'peers',
@@ -74,7 +74,7 @@ export const wantBroadcast = message({
   reply: z.object({ state: z.enum(['coming', 'destroyed', 'unknown']) }),
 })
 
-/** The rows of `parallelize` take the same way, but each partition goes to one peer only. */
+/** The rows of `parallelize` take the same route, but each partition goes to only one peer. */
 
 const rowPieces = z.array(z.object({ blockId: z.string(), piece: count })).max(ROWS.requestPiecesMax)
 

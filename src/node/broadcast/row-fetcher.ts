@@ -23,7 +23,7 @@ import { fetchRows, readRows, rowsGone, type RowPiece } from './messages.ts'
 
 export interface RowFetcherPorts {
   transport: Transport
-  /** The living peers, this one included. */
+  /** The live peers, including this one. */
   peers(): readonly PeerId[]
   /** Where the requester of a session is; undefined when no job of it runs here. */
   requesterOf(session: string): Requester | undefined
@@ -79,7 +79,7 @@ export class RowFetcher {
     for (let next = 0; next < count || ahead.length > 0;) {
       while (next < count && ahead.length < ROWS.piecesAtOnce) {
         const piece = this.#piece({ blockId, piece: next++ }, untried, signal)
-        // The task may end before it reads so far.
+        // The task may end before it reads this piece.
         piece.catch(() => {})
         ahead.push(piece)
       }
@@ -118,7 +118,6 @@ export class RowFetcher {
         request.stop.abort(new ShoalError('CANCELLED', { what: `the rows of session ${request.session}` }))
   }
 
-  /** The first other peer that lives, if there is one. */
   #liveHolders(holders: readonly string[]): PeerId[] {
     const { transport } = this.#ports
     if (holders.length === 0) return []

@@ -15,8 +15,8 @@ import { loadIdentity } from '../../net/security/identity.ts'
 import { replaceSecretFile, textOf } from '../../net/security/secret-file.ts'
 
 /**
- * Exchanges a code for the mesh key, and stores the key and the inviter's address in the directory. It may be repeated,
- * wherever it stopped. A code that has been accepted here is not sent again.
+ * Exchanges a code for the mesh key, and stores the key and the inviter's address in the directory. It is safe to rerun
+ * after an interruption at any point. A code that was already accepted here is not sent again.
  * @throws CONFIG_INVALID for a damaged code, ALREADY_EXISTS when another mesh is there, INVITATION_REFUSED, UNREACHABLE
  */
 export async function acceptInvitation(
@@ -31,7 +31,7 @@ export async function acceptInvitation(
   if (before?.accepted === accepted && existsSync(directory.keyFile)) return before
   await requireVacant(directory, before, meshTag)
 
-  // Beside the directory, which commands would take for a mesh as soon as it exists.
+  // Outside the mesh directory, because commands treat that as a mesh as soon as it exists.
   const pending = `${directory.path}-joining`
   const { meshKey, address } = await redeemFrom(pending, invitation, options)
   const joined = { ...before, meshTag, addresses: [address] }

@@ -5,9 +5,9 @@ import { Mesh, type MeshOptions } from './mesh.ts'
 
 export interface AttachOptions extends ClientOptions, MeshOptions {}
 
-/** Attaches to a mesh as a client, with all that a program does with one. @throws UNREACHABLE, NOT_ADMITTED */
+/** Attaches to a mesh as a client with the full API. @throws UNREACHABLE, NOT_ADMITTED */
 export async function attach(options: AttachOptions): Promise<Mesh> {
-  // Before there is a connection that would stay open.
+  // Validate before connecting, so that an error leaks no connection.
   checkedRuntimeEnv(options.runtimeEnv)
   const { access, close } = await openAccess(options)
   const mesh = new Mesh(access, options.log ?? silentLogger, { ...options, onClose: close })

@@ -4,50 +4,47 @@ import { missesLeader } from '../messages/report-messages.ts'
 import { dialFirst, type ClientTransport } from '../../net/client.ts'
 import { CHANNEL_LIMITS } from '../../net/config.ts'
 
-/** A program that has run for so long is likely to go on, and asks for other peers. */
+/** Delays the discovery of other peers, which short-lived programs do not need. */
 const DISCOVER_AFTER_MS = 1_000
 /** How long another peer may take to answer a dial. */
 const DIAL_TIMEOUT_MS = 5_000
 /** How long a peer may take to list the other peers. */
 const DISCOVER_TIMEOUT_MS = 10_000
-/** How often the list is asked for again. */
+/** How often the peer list is refreshed. */
 const DISCOVER_INTERVAL_MS = 60_000
-/**
- * First pause before the list is asked for again while no other peer is known; it doubles each time. Until then the
- * client cannot outlive its peer.
- */
+/** The initial backoff between discoveries while no other peer is known, and the client therefore cannot fail over. */
 const DISCOVER_RETRY_MS = 250
-/** How long a peer may take to give a sign of life, after it has left a question open. Then it counts as gone. */
+/** The timeout of the liveness probe that follows an unanswered request. */
 const PROBE_TIMEOUT_MS = 3_000
-/** A silent peer holds up the next one for so long. A living one on a busy machine may take some of it. */
+/** The delay before the next peer is dialled in parallel. It allows for a live peer on a busy machine. */
 export const NEXT_PEER_MS = 1_500
 /** How many peers a client remembers. */
 const PEERS_MAX = 64
-/** Peers that are asked at once whether they have a leader. The next search draws others. */
+/** The number of random peers that one search asks whether they have a leader. */
 const SEARCH_PEERS = 4
 /** How long such a search may take. */
 const SEARCH_TIMEOUT_MS = 2_500
 
 export interface AttachmentOptions {
   transport: Pick<ClientTransport, 'call' | 'connections' | 'dialAddress' | 'disconnect' | 'onConnection'>
-  /** The peer that answered first, and where. */
+  /** The first peer that answered, and its address. */
   peer: PeerId
   address: string
-  /** Addresses of peers. The client learns more from the mesh. */
+  /** Seed addresses. The client discovers more from the mesh. */
   addresses: readonly string[]
   /** @default false */
   staysWithoutLeader?: boolean
 }
 
 /**
- * The peer that a client is attached to. When its connection closes, it stands still, or it is cut off from the
- * leader, the client attaches to another one.
+ * Tracks the peer that a client is attached to. It fails over to another one when that peer disconnects, hangs, or is
+ * partitioned from the leader.
  */
 export class Attachment implements Disposable {
   readonly #transport: AttachmentOptions['transport']
   readonly #seeds: readonly string[]
   readonly #staysWithoutLeader: boolean
-  /** Who answered at given addresses, which need not name their peers. */
+  /** The peer behind each seed address. Seed addresses need not contain a peer id. */
   readonly #answered = new Map<string, PeerId>()
   #discovered: readonly (readonly string[])[] = []
   #peer: PeerId
@@ -57,7 +54,7 @@ export class Attachment implements Disposable {
   #timer: NodeJS.Timeout | undefined
   #epoch = 0
   #hasDiscovered = false
-  /** By the wall clock, which goes on while the machine sleeps. */
+  /** Uses the wall clock, which advances while the machine sleeps. */
   #checked = { atMs: Date.now(), done: Promise.resolve() }
   #discoverRetryMs = DISCOVER_RETRY_MS
   readonly #disposed = new AbortController()
@@ -72,13 +69,13 @@ export class Attachment implements Disposable {
     transport.onConnection((closed, state) => {
       if (closed !== this.#peer) return
       this.#isLost = state === 'closed'
-      // Moves at once: a client that waits for results sends nothing that would notice the loss.
+      // Fail over at once: a client that only waits for results sends no request that would trigger it.
       if (this.#isLost) this.#failOverNow()
     })
     this.#scheduleDiscovery(DISCOVER_AFTER_MS)
   }
 
-  /** The attached peer, and how many peers came before it. */
+  /** The attached peer, and the number of failovers so far. */
   current(): { peer: PeerId; epoch: number } {
     return { peer: this.#peer, epoch: this.#epoch }
   }
@@ -88,10 +85,7 @@ export class Attachment implements Disposable {
     this.#onMoved.push(listener)
   }
 
-  /**
-   * The peer to ask now.
-   * @throws UNREACHABLE when none of the known ones answers
-   */
+  /** Returns the attached peer, failing over first if it is lost. @throws UNREACHABLE if no known peer answers */
   async peer(): Promise<PeerId> {
     if (!this.#isLost || this.#disposed.signal.aborted) return this.#peer
     this.#failover ??= this.#failOver().finally(() => {
@@ -111,7 +105,7 @@ export class Attachment implements Disposable {
     return await this.peer()
   }
 
-  /** A job begins. It must outlive the attached peer, so other peers are looked up now. */
+  /** Discovers other peers now, because a job is starting and must survive the loss of the attached one. */
   prepare(): void {
     if (this.#hasDiscovered) return
     this.#hasDiscovered = true
@@ -126,10 +120,7 @@ export class Attachment implements Disposable {
     return peer !== this.#peer || this.#isLost
   }
 
-  /**
-   * Resolves when the peer gives a sign of life.
-   * @throws CONNECTION_LOST when it does not: it stands still, and the client leaves it
-   */
+  /** Checks that the peer responds, and fails over if it does not. @throws CONNECTION_LOST in that case */
   async probe(peer: PeerId): Promise<void> {
     try {
       const { head } = await this.#transport.call(peer, peerStatus, {}, { timeoutMs: PROBE_TIMEOUT_MS })
@@ -146,11 +137,11 @@ export class Attachment implements Disposable {
     }
   }
 
-  /** Moves to a peer that hears the leader, if the attached one does not. Never rejects. */
+  /** Fails over to a peer that is in contact with the leader, if the attached one is not. Never rejects. */
   async findLeader(): Promise<void> {
     if (this.#staysWithoutLeader) return
     this.#searching ??= this.#search()
-      // Nobody who answers has a leader, or the attached peer is gone, which is noticed elsewhere.
+      // No reachable peer has a leader, or the attached peer is gone, which is handled elsewhere.
       .catch(() => {})
       .finally(() => {
         this.#searching = undefined
@@ -168,7 +159,7 @@ export class Attachment implements Disposable {
   }
 
   #failOverNow(): void {
-    // When none answers now, the next call looks again.
+    // If no peer answers now, the next call retries.
     this.peer().catch(() => {})
   }
 
@@ -206,7 +197,7 @@ export class Attachment implements Disposable {
     for (const listener of this.#onMoved) listener()
   }
 
-  /** The connection to the peer that is left stays open, so that what is under way there can end. */
+  /** The connection to the previous peer stays open, so that its in-flight requests can finish. */
   async #search(): Promise<void> {
     const { peer: from, epoch } = this.current()
     using deadline = withDeadline('a peer that has a leader', SEARCH_TIMEOUT_MS, this.#disposed.signal)
@@ -242,7 +233,9 @@ export class Attachment implements Disposable {
     }
   }
 
-  /** The addresses of some other peers, drawn at random: those that the attached one takes for dead may have the leader. */
+  /**
+   * The addresses of a random sample of other peers. Those that the attached peer considers dead may reach the leader.
+   */
   #others(): (readonly string[])[] {
     const discovered = new Set(this.#discovered.flat())
     const given = this.#seeds.filter(address => !discovered.has(address)).map(address => [address])
@@ -280,12 +273,12 @@ export class Attachment implements Disposable {
       )
       this.#remember(head)
     } catch {
-      // The known addresses stay.
+      // Keep the known addresses.
     }
     if (!this.#disposed.signal.aborted) this.#scheduleDiscovery(this.#discoveryDelayMs())
   }
 
-  /** Living members come first. The others count too, as a peer that is cut off takes everybody for dead. */
+  /** Live members come first. The others are included because a partitioned peer considers all members dead. */
   #remember({ members }: PeerStatus): void {
     const up = members.filter(({ state }) => state === 'up')
     // A peer that has just started knows no members until it has a leader.

@@ -21,11 +21,11 @@ export interface ClientOptions {
   peers: readonly string[]
   /** The mesh's secret. */
   meshKey: Uint8Array
-  /** The file of the secret. The client reads it when it attaches again, and so outlasts `shoal key rotate`. */
+  /** The key file. The client rereads it when it reattaches, and so survives `shoal key rotate`. */
   keyFile?: string
   /** Shown in the peer's list of clients. @default 'client' */
   name?: string
-  /** How long one peer may take to answer. The next is tried beside it after 1.5 s. @default 5_000 */
+  /** How long one peer may take to answer. The next is tried in parallel after 1.5 s. @default 5_000 */
   timeoutMs?: number
   log?: Logger
   signal?: AbortSignal
@@ -80,7 +80,7 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
   } catch (error) {
     signal.throwIfAborted()
     const errors: unknown[] = error instanceof AggregateError ? error.errors : [error]
-    // A refusal says more than a dead address beside it.
+    // A rejection is more informative than an unreachable address.
     last = errors.find(each => hasCode(each, 'NOT_ADMITTED') || hasCode(each, 'TOO_OLD')) ?? errors.at(-1)
   }
   if (last instanceof ShoalError && last.code !== 'UNREACHABLE' && last.code !== 'TIMEOUT') throw last
@@ -95,16 +95,13 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
 }
 
 function attachedAccess(transport: ClientTransport, attachment: Attachment): MeshAccess {
-  /** So that the next try goes to a peer with a leader, if there is one. */
+  /** Fails over, so that the retry goes to a peer with a leader, if there is one. */
   const leaveIfLeaderless = async (error: unknown, signal: AbortSignal | undefined): Promise<void> => {
     if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNKNOWN_OUTCOME')) return
     const search = attachment.findLeader()
     await (signal === undefined ? search : raceAbort(search, signal))
   }
-  /**
-   * Sends a request through the attached peer, and through the next one when that is gone. Only for requests that may
-   * arrive twice.
-   */
+  /** Sends an idempotent request through the attached peer, and retries through another one if that peer is lost. */
   const relayed = async <T>(
     { signal }: AbortOptions,
     ask: (peer: PeerId, signal: AbortSignal) => Promise<T>,
@@ -121,7 +118,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
       } catch (error) {
         await leaveIfLeaderless(error, signal)
         const isLost = attachment.onError(peer, error)
-        // Whoever asks again after this one must know that the first try may have had an effect.
+        // A caller that retries must know that this attempt may have taken effect.
         if (hasCode(error, 'UNKNOWN_OUTCOME')) throw error
         if (!isLost || tries === RELAY_TRIES_MAX || signal?.aborted === true) throw error
       } finally {
@@ -152,7 +149,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
     },
     async callPeer(to, type, head, options = {}) {
       const reply = await relayed(options, peer =>
-        // The reply's body comes after the head. The watch over the relay must not end it.
+        // The reply's body outlives this call, so the probe's signal must not abort it.
         transport.call(peer, relayToPeer, { peer: to, type: type.name, head }, options),
       )
       return { head: type.reply.parse(reply.head.head), body: reply.body }
@@ -178,9 +175,9 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
   }
 }
 
-/** Longest wait for the relaying peer. It should answer after LEADER_CALL.quorumWaitMs by itself. */
+/** The timeout for the relaying peer, which normally gives up by itself after `LEADER_CALL.quorumWaitMs`. */
 const RELAY_TIMEOUT_MS = 30_000
-/** After this the relaying peer is asked for a sign of life. Perhaps only the leader is slow. */
+/** When to probe the relaying peer, to distinguish a hung peer from a slow leader. */
 const PROBE_AFTER_MS = 3_000
-/** How many peers may die with one request, one after the other. More than that is the death of the mesh. */
+/** The most peers that one request tries. If all of them are lost, the mesh is considered down. */
 const RELAY_TRIES_MAX = 5

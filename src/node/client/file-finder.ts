@@ -17,13 +17,13 @@ const TIMEOUT_MS = 30_000
 export class FileFinder {
   readonly #files: FileClient
   readonly #access: Pick<MeshAccess, 'callAttached'>
-  /** By search; weighed by files. */
+  /** Keyed by search, and sized by the number of files. */
   readonly #earlier = new LRUCache<string, { version: string; packed: boolean[] }>({
     max: 1_000,
     maxSize: 1_000_000,
     sizeCalculation: ({ packed }) => packed.length + 1,
   })
-  /** By the version of their file. */
+  /** Keyed by file version. */
   readonly #samples = new LRUCache<string, Sample>({
     max: 10_000,
     maxSize: 16 * MIB,
@@ -49,7 +49,7 @@ export class FileFinder {
     return files
   }
 
-  /** A copy of as much of bytes [start, end) of a file as its sample has, from `start` on. */
+  /** Returns a copy of the longest prefix of the range [start, end) that the file's cached sample contains. */
   sampled(file: StoredFile, start: number, end: number): Uint8Array {
     const sample = this.#samples.get(keyOf(file))
     if (sample === undefined) return new Uint8Array()
@@ -71,7 +71,7 @@ export class FileFinder {
       const { head, tail } = this.#samples.get(keyOf(file)) ?? {}
       const sample = tail?.length === sizeBytes ? tail : head
       const sampled = sample !== undefined && sample.length >= bytes ? sample.subarray(0, bytes) : undefined
-      // Other paths are of this machine, or remote objects.
+      // Other paths name local files or remote objects.
       const isAsked = sampled === undefined && file.path.startsWith('/') && sizeBytes <= SMALL_BLOCK_BYTES
       return { file, bytes, sampled, isAsked }
     })
@@ -79,7 +79,7 @@ export class FileFinder {
     const read = FileClient.readSmall(this.#files, paths, { signal, end })
     for (const { file, bytes, sampled, isAsked } of wanted) {
       const { value } = isAsked ? await read.next() : {}
-      // What was appended since the file was found is left out.
+      // Ignore bytes appended since the file was listed.
       yield value?.fileId === file.fileId && value.bytes.length >= bytes
         ? value.bytes.subarray(0, bytes)
         : sampled

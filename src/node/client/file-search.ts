@@ -17,15 +17,15 @@ import { expandPattern } from '../files/tree.ts'
 import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
 import { findFiles } from '../messages/find-messages.ts'
 
-/** The many small requests that find the files of a path. A peer makes them of itself, where they cost no round trips. */
+/** Resolves a path to its files. This takes many small requests, so it runs on the peer, which calls itself. */
 
-/** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
+/** Concurrent lookups. With them, a directory of thousands of files takes a second instead of a minute. */
 export const FIND_CONCURRENCY = 16
 
 const KIB = 1024
 /**
- * What the SQL planner reads first: of a table's first text file its sample, of other text the header, and of Parquet the footer.
- * Files beyond `allBytes` get no sample.
+ * What the SQL planner reads first: a sample of a table's first text file, the header of other text files, and the
+ * footer of Parquet files. Once `allBytes` is used up, files get no sample.
  */
 const SAMPLE = {
   firstTextBytes: 144 * KIB,
@@ -70,7 +70,7 @@ export function serveFindFiles(
 ): void {
   const own = new FileClient({
     async call(type, head, options) {
-      // Heartbeats must get their turn during a search of many thousand files.
+      // Yield, so that a search of many thousand files does not delay heartbeats.
       await setImmediate()
       return await transport.call(transport.self, type, head, { ...options, isDirect: true })
     },
@@ -90,8 +90,8 @@ export function serveFindFiles(
 }
 
 /**
- * A directory stands for the files below it in the order of their names, without hidden ones (`_…`, `.…`). A pattern stands for
- * what it matches, each file once.
+ * Expands a directory to the files below it, sorted by name and without hidden ones (`_…`, `.…`), and a pattern to its
+ * distinct matches.
  */
 export async function search(
   client: FileClient,
@@ -179,8 +179,8 @@ export async function describe(
 type BytesAt = (start: number, end: number) => Promise<Buffer>
 
 /**
- * Lets `inspect` read each of the chosen files. Small ones are fetched many at once.
- * @param options.end Nothing is read behind this byte.
+ * Lets `inspect` read each of the chosen files. Small files are fetched in batches.
+ * @param options.end Nothing is read past this offset.
  */
 async function readEach(
   client: FileClient,
@@ -223,7 +223,7 @@ async function sampleOf(
   return { head: head.subarray(0, SAMPLE.magicBytes), tail: await footer() }
 }
 
-/** The files below a directory, by name, but for hidden ones (`_…`, `.…`) and those in hidden directories. */
+/** Yields the files below a directory in name order, skipping hidden files and directories (`_…`, `.…`). */
 export async function* visibleBelow(
   files: FileClient,
   path: string,

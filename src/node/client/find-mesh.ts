@@ -18,7 +18,7 @@ interface FoundKey {
 }
 
 /**
- * Where peers of a mesh listen, and its secret.
+ * Finds the addresses and the key of a mesh.
  * @throws NOT_A_MESH when none is found, UNREACHABLE when no local peer has that name
  */
 export async function findMesh(place: MeshLocation): Promise<FoundKey & { peers: string[] }> {

@@ -4,8 +4,8 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 
 export interface LeaderWaitOptions {
   /**
-   * A call that no leader answered is put again for so long, through another peer if that one has a leader. 0: never, and the
-   * client stays with its peer. @default QUORUM_PATIENCE.waitMs
+   * How long to retry a call that no leader answers, through another peer if that one has a leader. 0 disables retries,
+   * and the client stays with its peer. @default LEADER_RETRY.waitMs
    */
   waitMs?: number
   /** Called once for each call that has to wait. */
@@ -13,16 +13,15 @@ export interface LeaderWaitOptions {
 }
 
 /**
- * The client's share of waiting for a leader. A peer answers soon, so that nobody takes silence for work: with NO_QUORUM
- * when nothing has happened, with UNKNOWN_OUTCOME when a leader was lost that may have carried the call out. The client
- * then puts the same call again, quietly, until a leader answers it. That is safe: a change names itself, or is the same
- * when it is made twice. Calls with a stream are not put again, because their beginning may be gone.
+ * Retries calls until a leader answers. Peers fail fast instead of blocking: with NO_QUORUM if nothing happened, and
+ * with UNKNOWN_OUTCOME if a lost leader may have executed the call. Retrying is safe, because every mutation is
+ * deduplicated by its id or is idempotent. Calls with a streamed body are not retried, as it may be partly consumed.
  */
 export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptions = {}): MeshAccess {
   const { waitMs = LEADER_RETRY.waitMs, onWaiting } = waitOptions
   const retry = async <T>(call: () => Promise<T>, { signal }: AbortOptions): Promise<T> => {
     const untilMs = performance.now() + waitMs
-    /** Of the last try that may have had an effect: after it, "nothing was changed" is no answer. */
+    /** The error of the last attempt that may have taken effect. It overrides a later "nothing was changed". */
     let unknown: unknown
     for (let tries = 0; ; tries++) {
       try {

@@ -43,21 +43,21 @@ import {
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
 import { connectivityOf, type Connectivity } from '../status/connectivity.ts'
 
-/** Until a peer answers an order: longer than it looks for a leader that carries it out. */
+/** The timeout of admin requests. It exceeds the time that the peer waits for a leader. */
 const CONTROL_TIMEOUT_MS = 30_000
 
 export interface ControlOptions extends LeaderWaitOptions {
-  /** Called for each answer to a read with `consistency: 'stale'`, with how old the answer may be. */
+  /** Called with the possible staleness of each reply to a read with `consistency: 'stale'`. */
   onStale?: (asOf: AsOf) => void
 }
 
-/** The operations on a mesh that compute nothing: files, peers, jobs. It loads no datasets. */
+/** The file system and the admin operations on peers and jobs. It does not load the RDD code. */
 export class MeshControl implements AsyncDisposable {
   readonly fs: FileSystem
   readonly #access: MeshAccess
   readonly #onClose: (() => Promise<void>) | undefined
 
-  /** @param access waits for a leader (patient-access.ts), or does not */
+  /** @param access Wrap it in `withLeaderRetry` if calls should wait for a leader. */
   constructor(
     access: MeshAccess,
     { onStale, onClose }: Pick<ControlOptions, 'onStale'> & { onClose?: () => Promise<void> } = {},
@@ -78,7 +78,7 @@ export class MeshControl implements AsyncDisposable {
     return await this.#ask(peerStatus, {}, options)
   }
 
-  /** The status; the load, memory, disk, log and blocks of each living peer; and who reaches whom. A peer that lags is given 3 s. */
+  /** The status, each live peer's load, memory, disk, log and blocks, and connectivity. Waits 3 s for lagging peers. */
   async report(options: AbortOptions = {}): Promise<MeshReport & { connectivity: Connectivity }> {
     const [status, peers] = await Promise.all([this.status(options), this.#vitals(options)])
     const report = {
@@ -98,7 +98,9 @@ export class MeshControl implements AsyncDisposable {
     }
   }
 
-  /** The last ten minutes of each living peer, and what the attached one saw happen to the mesh. Works without a leader. */
+  /**
+   * Ten minutes of each live peer's samples, and the mesh events that the attached peer saw. Works without a leader.
+   */
   async history(options: HistoryOptions = {}): Promise<MeshHistory> {
     return await withFailover(() => meshHistory(this.#access, options), options)
   }
@@ -114,7 +116,7 @@ export class MeshControl implements AsyncDisposable {
   }
 
   /**
-   * Has the attached peer refuse connections with others for a while.
+   * Injects a fault: the attached peer refuses connections with these peers for `forMs`.
    * @throws UNKNOWN_MESSAGE unless it was started with `allowChaos`
    */
   async cutOff(from: readonly string[], forMs: number, options: AbortOptions = {}): Promise<void> {
@@ -122,24 +124,23 @@ export class MeshControl implements AsyncDisposable {
   }
 
   /**
-   * Has the attached peer take its disk for full for a while.
+   * Injects a fault: the attached peer treats its disk as full for `forMs`.
    * @throws UNKNOWN_MESSAGE unless it was started with `allowChaos`
    */
   async fillDisk(forMs: number, options: AbortOptions = {}): Promise<void> {
     await this.#access.callAttached(chaosFill, { forMs }, options)
   }
 
-  /**
-   * Why the present leader leads, as the attached peer saw it, and the leader if it answers. Works without a leader.
-   */
+  /** The election state of the attached peer, and of the leader if it answers. Works without a leader. */
   async leaderWhy(options: AbortOptions = {}): Promise<LeaderWhy> {
     return await this.#ask(leaderWhy, {}, options)
   }
 
   /**
-   * Marks a member (name or id) as draining: its data and its vote go elsewhere, then it leaves and stops. Answers at once; see
-   * `drainStatus`. A dead one is forgotten instead. With `forGood` it stays out when it is started again, until the drain is
-   * called off (`cancel`). @throws DRAIN_REFUSED when too few peers are left, CONFIG_INVALID when there is no such member.
+   * Decommissions a member (name or id): its data and vote move to others, then it leaves and stops. Returns at once;
+   * see `drainStatus`. A dead member is forgotten instead. With `forGood` it cannot rejoin until the drain is
+   * cancelled.
+   * @throws DRAIN_REFUSED when too few peers are left, CONFIG_INVALID when there is no such member
    */
   async drain(
     peer: string,
@@ -150,14 +151,14 @@ export class MeshControl implements AsyncDisposable {
   }
 
   /**
-   * Takes a dead member (name or id) out of the mesh: others get its share at once. When it comes back, it takes part again.
-   * @throws DRAIN_REFUSED when it lives, or has the last copy of something
+   * Removes a dead member (name or id), so that others take over its share at once. It rejoins if it returns.
+   * @throws DRAIN_REFUSED if it is alive, or holds the last replica of a block
    */
   async forget(peer: string, options: AbortOptions = {}): Promise<void> {
     await this.#ask(forgetPeer, { peer }, options)
   }
 
-  /** How far the drain of a member is. */
+  /** The progress of a member's drain. */
   async drainStatus(peer: string, options: AbortOptions = {}): Promise<DrainProgress> {
     return await this.#ask(drainStatus, { peer }, options)
   }
@@ -167,7 +168,7 @@ export class MeshControl implements AsyncDisposable {
     await this.#ask(weighPeer, { peer, weight }, options)
   }
 
-  /** Says what would be copied, and which files would be in danger, if that member died now. */
+  /** A dry run of a member's failure: what would be re-replicated, and which files would be at risk. */
   async planIfPeerDies(peer: string, options: AbortOptions = {}): Promise<DeathPlan> {
     return await this.#ask(planIfPeerDies, { peer }, options)
   }
@@ -177,7 +178,7 @@ export class MeshControl implements AsyncDisposable {
     return (await this.#ask(listJobs, {}, options)).jobs
   }
 
-  /** Cancels a running job or query, whoever started it. @throws JOB_UNKNOWN when it does not run */
+  /** Cancels a running job or query of any client. @throws JOB_UNKNOWN if it is not running */
   async cancelJob(jobId: string, reason = 'asked to', options: AbortOptions = {}): Promise<void> {
     if (isQueryId(jobId)) {
       const entry = groupJobs(await this.jobs(options), Date.now()).find(each => each.jobId === jobId)
@@ -206,7 +207,7 @@ export class MeshControl implements AsyncDisposable {
     return await jobHistory(this.#access, jobId, options)
   }
 
-  /** For questions and orders that any peer answers, and that may arrive twice. */
+  /** Sends an idempotent request that any peer can serve. */
   async #ask<Request, Head>(
     type: MessageType<Request, Head>,
     head: Request,
@@ -225,7 +226,7 @@ export class MeshControl implements AsyncDisposable {
   }
 }
 
-/** The same operations, for classes that pass them on. */
+/** The public members of `MeshControl`, for classes that delegate to it. */
 export type MeshOperations = Pick<MeshControl, keyof MeshControl>
 
 function reportStaleness(reply: unknown, onStale: (asOf: AsOf) => void): void {

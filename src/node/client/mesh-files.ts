@@ -32,7 +32,7 @@ import { MeshStore } from './mesh-store.ts'
 
 type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
 
-/** Looks up files of the mesh for datasets, and keeps parts of unfinished datasets. */
+/** Resolves the input files of datasets, and stages and commits their output. */
 export class MeshFiles implements FileResolver {
   readonly store: MeshStore
   readonly #files: FileClient
@@ -40,7 +40,7 @@ export class MeshFiles implements FileResolver {
   readonly #session: string
   readonly #sessionStore: SessionStore
   readonly #holdEveryMs: number
-  /** Where the mesh has local files, which are known by their own names. */
+  /** File id → path in the mesh, for files that plans show under another path, such as uploaded local files. */
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
   #commits = 0
@@ -66,8 +66,8 @@ export class MeshFiles implements FileResolver {
   }
 
   /**
-   * Finds the files of a path. A directory stands for the files below it in the order of their names, without
-   * hidden ones (`_…`, `.…`). A pattern stands for what it matches, each file once.
+   * Computes the input splits. A directory expands to the files below it, sorted by name and without hidden ones (`_…`,
+   * `.…`), and a pattern to its distinct matches.
    */
   async resolveText(
     paths: readonly string[],
@@ -176,7 +176,7 @@ export class MeshFiles implements FileResolver {
     return found.flat()
   }
 
-  /** Files of this machine, which the session stores in the mesh. Small ones lie together in one block. */
+  /** Uploads local files for this session. Small files share a block. */
   async #findLocal(
     given: string,
     cut: FoundFile['cut'],
@@ -238,7 +238,7 @@ export class MeshFiles implements FileResolver {
     }
   }
 
-  /** Names a commit, which can then be repeated through another peer. */
+  /** The id makes a commit idempotent, so that it can be retried through another peer. */
   #newCommitId(): string {
     return `${this.#session}/${++this.#commits}`
   }

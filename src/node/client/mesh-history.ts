@@ -5,11 +5,11 @@ import { peerHistory, type MeshHistory } from '../messages/history-messages.ts'
 import { peerStatus } from '../messages/log-messages.ts'
 
 export interface HistoryOptions extends AbortOptions {
-  /** Only what is at most so old. @default all that peers remember */
+  /** The maximum age of samples and events. @default all that the peers retain */
   lastMs?: number
 }
 
-/** Asks the attached peer what it saw, and every living peer how it was. */
+/** Fetches the mesh events from the attached peer, and the samples from every live peer. */
 export async function meshHistory(
   access: MeshAccess,
   { lastMs, signal }: HistoryOptions,
@@ -27,7 +27,7 @@ export async function meshHistory(
       .catch(() => undefined)
     signal?.throwIfAborted()
     if (reply === undefined) return
-    // The clocks of two machines differ, but they agree on how long ago something was.
+    // Correct for clock skew: machines disagree on the time, but agree on a sample's age.
     const shiftMs = Math.round(nowMs + performance.now() - askedMs - reply.head.nowMs)
     const samples = reply.head.samples.map(sample => ({ ...sample, timeMs: sample.timeMs + shiftMs }))
     peers.push({ peerId, name, samples })

@@ -3,11 +3,11 @@ import { isFar } from '../far-peers.ts'
 import type { MeshOperations } from './mesh-control.ts'
 import type { WorkersOf } from '../../sql/client.ts'
 
-/** The answer only decides how finely queries are cut, so an old one will do. */
+/** The answer only affects how queries are partitioned, so it may be stale. */
 const CACHE_TTL_MS = 10_000
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** Makes the function that tells how many workers each living peer has, and how much memory their tasks get. */
+/** Returns a cached lookup of each live peer's worker count, and of the memory per task. */
 export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>): WorkersOf {
   let known: { workers: Awaited<ReturnType<WorkersOf>>; atMs: number } | undefined
   return async ({ signal }) => {
@@ -17,7 +17,7 @@ export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>
     using deadline = withDeadline('asking peers for their workers', ANSWER_TIMEOUT_MS, signal)
     const entries = await Promise.all(
       live.map(async ({ peerId, host, addresses }) => {
-        // A peer that is slow to answer is taken to be like the attached one.
+        // A peer that does not answer in time is assumed to be like the attached one.
         const { workers, tasksBytes = Infinity } =
           peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)
         return { peerId, workers, tasksBytes, labels: { host }, addresses }

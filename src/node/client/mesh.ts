@@ -27,13 +27,13 @@ import { SqlContext } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 
 export interface MeshOptions extends ControlOptions {
-  /** Partitions of parallelize and range where the call names none. @default 8 */
+  /** The default partition count of `parallelize` and `range`. @default 8 */
   defaultPartitions?: number
-  /** The default of the actions' option `speculation`: false turns second attempts at slow tasks off. @default true */
+  /** The default of the action option `speculation`. False disables speculative execution. @default true */
   speculation?: boolean
   /** Environment variables, further packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
-  /** Called as a local file (`file:` path) goes into the mesh, with how much of it is there. */
+  /** Called with the upload progress of local files (`file:` paths). */
   onLocalFile?: (progress: LocalProgress) => void
   /** Called with warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
   onWarning?: (text: string) => void
@@ -47,8 +47,8 @@ export interface MeshOptions extends ControlOptions {
 }
 
 /**
- * The mesh: files (`fs`) and datasets (`parallelize`, `textFile`, …). What `connect()` gives, and the `mesh` of the REPL
- * and of an embedded peer.
+ * The entry point to files (`fs`) and datasets (`parallelize`, `textFile`, …). `connect()` returns one, and it is the
+ * `mesh` of the REPL and of an embedded peer.
  */
 export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable {
   readonly fs: FileSystem
@@ -108,7 +108,7 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
     }
   }
 
-  // What MeshControl does, and describes.
+  // These delegate to `MeshControl`, which documents them.
   readonly status: MeshOperations['status'] = (...given) => this.#control.status(...given)
   readonly report: MeshOperations['report'] = (...given) => this.#control.report(...given)
   readonly history: MeshOperations['history'] = (...given) => this.#control.history(...given)
@@ -130,20 +130,19 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
   readonly jobEvents: MeshOperations['jobEvents'] = (...given) => this.#control.jobEvents(...given)
   readonly jobHistory: MeshOperations['jobHistory'] = (...given) => this.#control.jobHistory(...given)
 
-  /** Begins to listen for results. Whoever made the mesh calls it. */
+  /** Starts listening for results. The code that constructs the `Mesh` calls this. */
   start(): void {
     this.#client.start()
   }
 
-  /** The handle of a detached job, whoever started it. `R` is the type of its action's result. */
+  /** Returns the handle of any client's detached job. `R` is the result type of its action. */
   detachedJob<R = unknown>(jobId: string): DetachedJob<R> {
     return checkOptionsOf(this.#detached.job<R>(jobId), DETACHED_JOB_OPTIONS, () => this.#onWarning)
   }
 
   /**
-   * Calls the listener with events of this program's own jobs: starts, stages, failures, progress, ends. It does not
-   * hear of single tasks that go well, and of jobs that are over at once it hears little but that. `jobEvents` has
-   * everything.
+   * Calls the listener with the events of this program's jobs: starts, stages, failures, progress and ends. Events of
+   * successful tasks are omitted, and very short jobs report little more than their end. `jobEvents` has everything.
    */
   onJobEvent(listener: (event: JobEvent) => void): Disposable {
     return this.#client.onEvent(listener)
@@ -177,10 +176,10 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
   }
 }
 
-/** The answer only decides how rows travel, so an old one will do. */
+/** The answer only affects how rows are sent, so it may be stale. */
 const ONE_MACHINE_TTL_MS = 60_000
 
-/** Makes the function that tells whether all peers listen on loopback only. It never rejects. */
+/** Returns a cached check of whether all peers listen only on loopback. The check never rejects. */
 function oneMachine(control: Pick<MeshOperations, 'status'>): () => Promise<boolean> {
   let known: { answer: Promise<boolean>; atMs: number } | undefined
   return () => {

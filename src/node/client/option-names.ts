@@ -5,7 +5,7 @@ import type { DownloadOptions } from '../files/download.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import type { UploadOptions } from '../files/upload.ts'
 
-/** The options of the methods of `mesh` and `mesh.fs`, for `checkOptionsOf`, which has the compiler compare them with the methods. */
+/** The option names of the methods of `mesh` and `mesh.fs`. `checkOptionsOf` type-checks them against the methods. */
 
 const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
 const READ = { ...ABORT, consistency: true } satisfies OptionNames<ReadOptions>

@@ -5,9 +5,9 @@ import { missesLeader, type MeshReport, type ReportedPeer } from '../messages/re
 const FIRST_PAUSE_MS = 50
 
 /**
- * Marks the peers that stay behind the log. While the mesh is written to, most followers lack an entry at any moment.
- * So the goal is fixed at what the leader had applied at first, and those short of it are asked again for a while.
- * So are those that miss the leader, as they may only have been busy.
+ * Marks the peers that lag behind the log. Under write load most followers lack an entry at any moment, so the target
+ * is the leader's initial applied index, and peers below it are polled for `catchUpMs`. So are peers that have not
+ * heard from the leader, as they may only have been busy.
  */
 export async function markBehind(
   { status, peers }: MeshReport,

@@ -10,7 +10,7 @@ import {
   type ReadOptions,
 } from '../../dht/client.ts'
 
-/** How far behind a seam the end of its record is looked for, in steps. A longer record joins the two blocks into one partition. */
+/** How far each step searches past a seam for the end of its record. A longer record merges the two partitions. */
 const SEARCH_BYTES = [16 * 1024, 1024 * 1024]
 const SEARCHES_AT_ONCE = 8
 
@@ -23,14 +23,14 @@ export function tooLongLine({ partitions }: Located): number | undefined {
   )?.index
 }
 
-/** True when appends or `concat` have left blocks that a job cannot take as they are. */
+/** Whether appends or `concat` have left blocks that a job cannot use as input splits. */
 export function needsSpans({ partitions }: Located): boolean {
   return partitions.length > 1 && partitions.some(({ seam, tail }) => seam !== undefined || tail === true)
 }
 
 /**
- * Divides a file for jobs, whose readers rely on blocks that end with records. Where the stored blocks do not, and for the small ones
- * that the next append may merge, it gives spans: byte ranges of the file that are read like blocks.
+ * Splits a file at record boundaries, which the readers of jobs rely on. Stored blocks that end mid-record, and small
+ * ones that the next append may merge, are replaced by spans: byte ranges that are read like blocks.
  */
 export async function recordBlocks(
   client: Pick<FileClient, 'get'>,
@@ -66,7 +66,7 @@ function blockOf(fileId: FileId, first: PartitionPlace, offset: number, bytes: n
   return { blockId: isStored ? first.blockId : spanId(fileId, offset, bytes), bytes, holders: first.holders }
 }
 
-/** Where the first record begins behind the one that a block's seam divides; undefined when that is not near. */
+/** The offset of the first record that starts after a block's seam; undefined if it is beyond the search range. */
 async function nextRecord(
   client: Pick<FileClient, 'get'>,
   { path, fileId, format }: { path: string; fileId: FileId; format: FileFormat },

@@ -15,7 +15,7 @@ import { findMesh, type MeshLocation } from './find-mesh.ts'
 export interface RotateOptions extends MeshLocation, AbortOptions {
   /** Names or ids of members that do not get the new key. */
   without?: readonly string[]
-  /** Called when all peers have taken a step. */
+  /** Called when all peers have completed a step. */
   onStep?: (step: KeyStep['step']) => void | Promise<void>
 }
 
@@ -30,7 +30,7 @@ export interface Rotation {
 
 type Member = PeerStatus['members'][number]
 
-/** A peer that gets the new key: by a message, or in its folder when it is a local one that does not run. */
+/** A peer that receives the new key: by message, or in its data directory if it is local and stopped. */
 interface Holder {
   peerId: string
   name: string
@@ -42,8 +42,8 @@ const RUN_AGAIN =
   'The mesh works and your key file opens it, but so may the old key: run `shoal key rotate` again'
 
 /**
- * Replaces the key of a running mesh, and that in the caller's key file. Wherever it stops, all peers admit each other and
- * whoever has that file.
+ * Replaces the key of a running mesh and of the caller's key file. After an interruption at any point, all peers still
+ * accept each other and the key in that file.
  * @throws ROTATION_FAILED, LOCAL_FILE when the key file cannot be replaced, CONFIG_INVALID for an unknown member
  */
 export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> {
@@ -62,7 +62,7 @@ export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> 
   const running = membersBeside(status, stopped).map(member => runningHolder(access, member, signal))
   const holders = [...running, ...stopped].filter(({ peerId }) => !excluded.has(peerId))
   const rounds = await askAll(holders, holder => holder.round(), signal, adviseOnAbsent)
-  // A file that cannot be replaced shows now, before any peer has changed.
+  // Detect an unwritable key file before any peer has changed.
   await replaceMeshKeyFile(keyFile, [oldKey], oldKey)
 
   const newKey = newMeshKey()
@@ -89,7 +89,7 @@ export async function rotateKey(options: RotateOptions = {}): Promise<Rotation> 
   return { keyFile, peers: namesOf(holders), without: namesOf(membersBeside(await askStatus(), holders)) }
 }
 
-/** The ids of the members to leave out. @throws when the others could not go on without them */
+/** The ids of the members to exclude. @throws if the mesh could not continue without them */
 function excludedIds(status: PeerStatus, without: readonly string[]): Set<string> {
   const ids = new Set(without.flatMap(given => idsOf(status, given)))
   if (status.leader === undefined) {
@@ -141,7 +141,7 @@ function runningHolder(access: MeshAccess, { peerId, name }: Member, signal: Abo
   }
 }
 
-/** The peers of this mesh in `.shoal` that do not run. Their folders stay locked as long as the stack lasts. */
+/** The stopped peers of this mesh in `.shoal`. Their directories stay locked until `stack` is disposed of. */
 async function stoppedHolders(
   local: MeshDirectory | undefined,
   meshId: string,

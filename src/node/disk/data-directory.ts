@@ -11,13 +11,13 @@ import { VERSION } from '../version.ts'
 /** Which mesh a data directory belongs to: `mesh.json`. */
 export interface MeshRecord {
   meshId: MeshId
-  /** The peer's own name, for people. */
+  /** The peer's display name. */
   name: string
-  /** Rises with each start of the peer on this directory. */
+  /** Incremented at each start of the peer on this directory. */
   generation: number
-  /** True while the founder has not made its log. A start that finds this founds that mesh. */
+  /** True until the founder has created its log. A restart that sees this finishes founding the same mesh. */
   founding?: boolean
-  /** The mesh id before a majority was given up for lost. */
+  /** The mesh id before the recovery from a lost majority. */
   recoveredFrom?: MeshId
   /** The version of Shoal that wrote the record. Absent before 0.4.0. */
   release?: string
@@ -44,9 +44,8 @@ const meshRecord = z.object({
 })
 
 /**
- * A peer's data directory, held exclusively until disposed of or the process ends:
- * `identity.key`, `mesh.key`, `mesh.json`, `meta/` (log and snapshots), `blocks/`, `output/` (of jobs), `events/` (what happened to
- * jobs that this peer led).
+ * A peer's data directory, locked until disposal or process exit. It holds `identity.key`, `mesh.key`, `mesh.json`,
+ * `meta/` (log and snapshots), `blocks/`, `output/` (task outputs) and `events/` (job events).
  */
 export class DataDirectory implements AsyncDisposable {
   /** The path as it was given. */
@@ -54,7 +53,7 @@ export class DataDirectory implements AsyncDisposable {
   readonly metaPath: string
   readonly blocksPath: string
   readonly outputPath: string
-  /** Folder of job events. The event log makes it. */
+  /** The directory of job events. The event log creates it. */
   readonly eventsPath: string
   readonly #lock: ProcessLock
 
@@ -148,7 +147,7 @@ export async function readMeshRecord(directory: string): Promise<MeshRecord | un
   }
 }
 
-/** Not `mkdir` with `recursive`: that never returns where the parent is there but takes no folders, as in /proc. */
+/** Avoids recursive `mkdir`, which hangs if the parent exists but allows no subdirectories, as in /proc. */
 async function makeFolder(path: string): Promise<void> {
   if (await tryMkdir(path)) return
   await makeFolder(dirname(path))

@@ -6,12 +6,12 @@ import type { DataDirectory } from './data-directory.ts'
 import { IDENTITY_FILE } from '../../net/security/identity.ts'
 import { isErrno } from '../../net/security/secret-file.ts'
 
-/** The directory itself, and entries in it that stay the same file while the peer runs. */
+/** The directory and the entries whose inodes never change while the peer runs. */
 const WATCHED = ['.', 'meta', 'blocks', IDENTITY_FILE] as const
 
 /**
- * Notices when the data directory was removed or replaced. A process can write and sync open files long after
- * somebody has removed them, so the peer would acknowledge writes that are gone when it ends.
+ * Detects that the data directory was removed or replaced. Writes and syncs to unlinked files still succeed, so the
+ * peer would otherwise acknowledge writes that vanish when it exits.
  */
 export class DirectoryGuard implements Disposable {
   readonly #path: string
@@ -20,7 +20,7 @@ export class DirectoryGuard implements Disposable {
   readonly lost: Promise<ShoalError<'DATA_DIR_LOST'>>
   #checking = false
 
-  /** Remembers the directory as it is now, and looks again every `everyMs`. */
+  /** Records the current inodes, and checks them every `everyMs`. */
   static async start(
     { path }: Pick<DataDirectory, 'path'>,
     everyMs: number = PEER.directoryCheckMs,
@@ -47,10 +47,7 @@ export class DirectoryGuard implements Disposable {
     this.#timer.unref()
   }
 
-  /**
-   * Resolves with the error when the directory is not the same any more. A disk that does not answer is no such
-   * error. Never rejects.
-   */
+  /** Resolves with an error if the directory was removed or replaced. Other I/O errors are ignored. Never rejects. */
   async check(): Promise<ShoalError<'DATA_DIR_LOST'> | undefined> {
     for (const [name, known] of this.#known) {
       const file = join(this.#path, name)
@@ -69,10 +66,7 @@ export class DirectoryGuard implements Disposable {
   }
 }
 
-/**
- * Device and inode number of a path: the same as long as it is the same file, wherever it is moved. As text, because
- * the numbers may not fit a double.
- */
+/** The device and inode numbers, which survive a rename. They are a string because they may not fit a double. */
 async function identityOf(path: string): Promise<string> {
   const { dev, ino } = await stat(path, { bigint: true })
   return `${dev}:${ino}`

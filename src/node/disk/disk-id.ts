@@ -3,10 +3,10 @@ import { readFile, stat, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { countedBytes } from '../../base/disk-room.ts'
 
-/** Of this start of the machine; containers on it have the same. Other systems than Linux have their name. */
+/** Identifies the host across its containers. Systems other than Linux use the host name. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id'
 
-/** Names the file system that a path is on: peers on the same one share its free bytes. Its size comes with it. */
+/** Returns the id and size of a path's file system. Peers with the same id share its free space. */
 export async function diskId(path: string): Promise<{ disk: string; diskBytes: number }> {
   const [{ dev }, stats, machine] = await Promise.all([
     stat(path),

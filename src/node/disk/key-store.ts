@@ -39,7 +39,7 @@ export class KeyStore {
   static async open(directory: string): Promise<KeyStore> {
     const current = Buffer.from(await readMeshKey(directory)).toString('hex')
     const { round, accepted } = await readRotation(directory)
-    // A key that somebody has copied here replaces all that the peer knew before it went away.
+    // A key that was copied here manually replaces all keys that the peer accepted before.
     return new KeyStore(resolve(directory), {
       round,
       current,
@@ -51,7 +51,7 @@ export class KeyStore {
     return this.#state.round
   }
 
-  /** Takes a step of a rotation. It is durable when this resolves. @throws ROTATION_FAILED, LOCAL_FILE */
+  /** Applies a rotation step durably. @throws ROTATION_FAILED, LOCAL_FILE */
   async take(step: KeyStep): Promise<void> {
     const taken = this.#lastStep.then(() => this.#take(step))
     this.#lastStep = taken.catch(() => {})

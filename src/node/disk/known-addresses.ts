@@ -5,17 +5,16 @@ import type { Logger } from '../../base/index.ts'
 import { textOf } from '../../net/security/secret-file.ts'
 
 const FILE = 'addresses.json'
-/** How many addresses are stored, the latest. One living peer among them is enough, as it knows the others. */
+/** The most addresses to store; the newest win. One live peer among them suffices, as it knows the others. */
 const ADDRESSES_MAX = 256
-/** Addresses stored of each peer: a machine may go back to the one before. */
+/** Addresses per peer. A machine may return to a previous one. */
 const PER_PEER_MAX = 4
 
 const record = z.array(z.string().max(1_024)).max(ADDRESSES_MAX)
 
 /**
- * Stores where this peer and the other members listen and listened lately. The log has the present addresses too, but a
- * peer that starts has no committed log before it has found a leader. It is only a hint: a lost or damaged file counts as
- * empty.
+ * Persists the current and recent addresses of all members. The log has them too, but a starting peer has no committed
+ * log until it finds a leader. The file is only a hint: if it is lost or damaged, it counts as empty.
  */
 export class KnownAddresses implements AsyncDisposable {
   readonly #path: string
@@ -38,12 +37,10 @@ export class KnownAddresses implements AsyncDisposable {
     }
   }
 
-  /**
-   * Stores the addresses of each peer, its newest last, later. While one write is under way, only the newest list waits.
-   */
+  /** Saves each peer's addresses (newest last) in the background. Calls during a write are coalesced. */
   save(peers: readonly (readonly string[])[]): void {
     const addresses: string[] = []
-    // Old ones first, so that of many peers each keeps its newest.
+    // Oldest first, so that truncation preserves each peer's newest address.
     for (let back = PER_PEER_MAX; back > 0; back--) addresses.push(...peers.flatMap(of => of.at(-back) ?? []))
     // An empty list does not replace the last one.
     if (addresses.length === 0) return

@@ -25,13 +25,13 @@ export type LocalPeer = z.infer<typeof peerRecord>
 const JOINED_FILE = 'joined.json'
 
 const joinedRecord = z.object({
-  /** The beginning of the mesh's id. */
+  /** A prefix of the mesh id. */
   meshTag: z.string(),
-  /** Of members, as they were at the last `shoal join`. */
+  /** Member addresses as of the last `shoal join`. */
   addresses: z.array(z.string()).min(1),
   /** The SHA-256 of the secret of the last invitation whose key has been stored. */
   accepted: z.string().exactOptional(),
-  /** True when `shoal join` is to start no peer. */
+  /** True if `shoal join` should not start a peer. */
   client: z.boolean().exactOptional(),
 })
 /** What `shoal join` remembers of a mesh on other machines. */
@@ -142,7 +142,7 @@ export class MeshDirectory {
   }
 }
 
-/** The user of a container may have none. */
+/** A container's user may have no home directory. */
 function homeDirectory(): string {
   try {
     return homedir()

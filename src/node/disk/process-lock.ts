@@ -4,23 +4,20 @@ import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 
-/** `lock.<pid>.<start time>`: the name alone tells whose it is. */
+/** `lock.<pid>.<start time>`: the name alone identifies the owner. */
 const LOCK_NAME = /^lock\.(\d+)\.(\w+)$/
-/**
- * Two processes that start at once both give way. Each tries again after a random pause, until one of them has the
- * lock.
- */
+/** Two processes that start at the same time both back off, and retry after a random delay. */
 const ATTEMPTS_MAX = 5
 const RETRY_MS_MAX = 60
 
-/** Directories that this process has locked. Its lock file cannot tell a second holder in the same process. */
+/** The directories that this process has locked. Lock files cannot detect a second holder in the same process. */
 const held = new Set<string>()
 
 /**
- * Exclusive use of a directory that ends with the process, however it ends. Each holder makes a file that names its
- * process incarnation, then looks for others: one of a dead process is removed (its name is never used again), one of
- * a living process wins. Both make before they look, so two can never both succeed.
- * Known limit: processes that do not see each other's pids (containers sharing a volume) are not kept apart.
+ * An exclusive directory lock that ends with its process, even after a crash. A contender creates a file named after
+ * its pid and start time, then scans for others. It removes those of dead processes (their names are never reused), and
+ * yields to a live one. Creation precedes the scan, so two contenders can never both succeed.
+ * Limitation: it does not exclude processes in different pid namespaces, such as containers that share a volume.
  */
 export class ProcessLock implements AsyncDisposable {
   readonly #directory: string
@@ -31,7 +28,7 @@ export class ProcessLock implements AsyncDisposable {
     this.#path = path
   }
 
-  /** @throws DATA_DIR_LOCKED with the pid of the holder; errors of the file system as they are. */
+  /** @throws DATA_DIR_LOCKED with the holder's pid; file system errors unchanged */
   static async acquire(directory: string): Promise<ProcessLock> {
     const real = await realpath(directory)
     if (held.has(real)) throw locked(directory, process.pid)
@@ -39,7 +36,7 @@ export class ProcessLock implements AsyncDisposable {
     try {
       for (let attempt = 1; ; attempt++) {
         const path = join(real, `lock.${process.pid}.${startTimeOf(process.pid) ?? 'unknown'}`)
-        // Flag 'w', not 'wx': one that is there already is ours from before a crash, with the same pid.
+        // 'w', not 'wx': an existing file is left over from a crashed process with the same pid.
         await (await open(path, 'w', 0o600)).close()
         const other = await otherHolder(real)
         if (other === undefined) return new ProcessLock(real, path)
@@ -59,13 +56,13 @@ export class ProcessLock implements AsyncDisposable {
   }
 }
 
-/** One run of a process. A pid alone may belong to another process later. */
+/** Identifies a process. The pid alone does not, because pids are reused. */
 export interface ProcessRun {
   pid: number
   startTime: string
 }
 
-/** The living process that has a directory locked; undefined when there is none. */
+/** The live process that holds the directory's lock, if any. */
 export async function lockHolder(directory: string): Promise<ProcessRun | undefined> {
   const names = await readdir(directory).catch(() => [] as string[])
   for (const name of names) {
@@ -77,7 +74,7 @@ export async function lockHolder(directory: string): Promise<ProcessRun | undefi
   return undefined
 }
 
-/** Finds a living process that holds the directory, and removes the files of dead ones. @returns its pid */
+/** Returns the pid of another live lock holder, and removes stale lock files. */
 async function otherHolder(directory: string): Promise<number | undefined> {
   for (const name of await readdir(directory)) {
     const match = LOCK_NAME.exec(name)
@@ -99,14 +96,14 @@ export function isRunning({ pid, startTime }: ProcessRun): boolean {
     process.kill(pid, 0)
     return true
   } catch (error) {
-    // EPERM means that the process lives, but belongs to another user.
+    // EPERM means that the process exists, but belongs to another user.
     return error instanceof Error && 'code' in error && error.code === 'EPERM'
   }
 }
 
 const hasProc = startTimeOf(process.pid) !== undefined
 
-/** When the process began, in clock ticks since boot: tells it from a later one with its pid. Undefined when it is gone, a zombie, or there is no /proc. */
+/** The start time in clock ticks since boot; undefined if the process is gone or a zombie, or there is no /proc. */
 function startTimeOf(pid: number): string | undefined {
   let stat: string
   try {

@@ -18,11 +18,11 @@ export interface DirectoryReport {
   votedFor?: PeerId
   lastIndex: number
   lastTerm: number
-  /** Index up to which entries are known to be committed. Later ones may be or not. */
+  /** Entries up to this index are known to be committed. Later ones may be. */
   committedAtLeast: number
   voters: readonly PeerId[]
   isDamaged: boolean
-  /** True when the peer lost its log, and the loss is not settled yet: its entries may be old. */
+  /** True if the peer lost its log and has not yet recovered, so its entries may be stale. */
   forgot: boolean
 }
 
@@ -51,9 +51,9 @@ export async function inspectDirectory(path: string): Promise<DirectoryReport> {
 }
 
 /**
- * Makes the peer of this directory the only voter of a new generation of its mesh, with what is readable of its log. For
- * a mesh whose majority is lost for good; peers of the generation before are refused from then on. Whatever the lost peers
- * alone had acknowledged is gone. May be repeated after it was interrupted.
+ * Recovers from the permanent loss of a majority, like etcd's `--force-new-cluster`. This peer becomes the only voter
+ * of a new mesh generation, with the readable part of its log. Peers of the old generation are then refused, and
+ * entries that only the lost peers had acknowledged are gone. It is safe to rerun after an interruption.
  * @throws DATA_DIR_LOCKED while the peer runs, DATA_DIR_INVALID
  */
 export async function recoverMesh(
@@ -71,8 +71,8 @@ export async function recoverMesh(
 }
 
 /**
- * Brings a peer that was left behind into the generation that was recovered: it keeps its id and its blocks, and fetches the log anew.
- * @throws DATA_DIR_LOCKED, MESH_MISMATCH when that is no generation of its mesh
+ * Moves a surviving peer into the recovered generation. It keeps its id and blocks, and fetches the log again.
+ * @throws DATA_DIR_LOCKED, MESH_MISMATCH if `meshId` is not another generation of its mesh
  */
 export async function rejoinMesh(path: string, meshId: MeshId, wallMs = Date.now()): Promise<void> {
   const before = await meshOf(path)
@@ -86,7 +86,7 @@ export async function rejoinMesh(path: string, meshId: MeshId, wallMs = Date.now
 }
 
 /**
- * Notes in a directory that it is an earlier copy, before its peer starts: the peer has no vote until it has caught up.
+ * Marks a directory as restored from a backup, before its peer starts. The peer cannot vote until it has caught up.
  * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID
  */
 export async function noteRestored(path: string, wallMs = Date.now()): Promise<void> {

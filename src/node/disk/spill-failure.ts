@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/index.ts'
 
-/** DISK_FULL or DISK_FAILED for what the system said. */
+/** Maps a system error to DISK_FULL or DISK_FAILED. */
 export function spillFailure(peer: string, operation: string, error: unknown): ShoalError {
   if (error instanceof ShoalError) return error
   const { code } = error as NodeJS.ErrnoException
@@ -14,7 +14,7 @@ export function spillFailure(peer: string, operation: string, error: unknown): S
   )
 }
 
-/** DISK_FULL: tasks may write no more, for others need what is free. */
+/** Tasks may spill no more, because any remaining space is reserved. */
 export function diskFull(peer: string, freeBytes: number, cause?: unknown): ShoalError<'DISK_FULL'> {
   return new ShoalError(
     'DISK_FULL',

@@ -10,8 +10,8 @@ export interface FileChecksum {
 }
 
 /**
- * Computes a checksum of the content alone: equal bytes have equal checksums, however they are cut, copied or named.
- * The log has that of a file of one partition. Of a larger file all bytes are read.
+ * Computes a checksum of the content, independent of partitioning, replication and name. The log stores it for a
+ * single-partition file. A larger file is read in full.
  */
 export async function checksumOf(
   files: Pick<FileClient, 'locate' | 'get'>,

@@ -11,15 +11,15 @@ import { walkTree } from './tree.ts'
 import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
 
 export interface TreeCopyOptions extends AbortOptions {
-  /** Replace files that are there. @default false: ALREADY_EXISTS */
+  /** Replace existing files. @default false: ALREADY_EXISTS */
   overwrite?: boolean
-  /** Files under way at a time. @default 16, and 400 of those up to 64 KiB, which travel in batches */
+  /** Files copied concurrently. @default 16, and 400 for files up to 64 KiB, which are sent in batches */
   parallel?: number
   onBytes?: (bytes: number) => void
   onFile?: (copy: PutReply) => void
 }
 
-/** Few, as the bytes of each file pass through this process. */
+/** Low, because all bytes pass through this process. */
 const COPIES_PARALLEL = 16
 
 type Copier = FileClient & {
@@ -35,7 +35,7 @@ interface Copy extends SmallUpload {
 }
 
 /**
- * Copies a directory with all in it to another path of the mesh, which is made.
+ * Copies a directory recursively within the mesh, creating the target.
  * @throws INVALID_PATH for a copy into itself, and as `cp` does
  */
 export async function copyTree(
@@ -75,7 +75,7 @@ export async function copyTree(
       const contents: (Uint8Array | undefined)[] = []
       for await (const file of FileClient.readSmall(files, paths, { signal: stop })) {
         const { fileId, sizeBytes } = batch[contents.length]!.from
-        // A file that has changed since it was listed is looked at again.
+        // A file that has changed since the listing is copied individually.
         contents.push(file?.fileId === fileId && file?.bytes.length === sizeBytes ? file.bytes : undefined)
       }
       return contents
@@ -90,7 +90,7 @@ export async function copyTree(
   await inParallel(large, parallel, signal, alone)
 }
 
-/** The options that cut and replicate a copy like this file. */
+/** The options that give a copy this file's format, partition size and replication. */
 export function layoutOptionsOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
   return {
     ...(format !== undefined && { format }),

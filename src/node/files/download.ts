@@ -20,12 +20,11 @@ export interface DownloadOptions extends ReadOptions {
   /** Replace local files. @default false: LOCAL_FILE */
   overwrite?: boolean
   /**
-   * Keep an interrupted download as `<name>.<version>.part`, and continue it the next time, after its bytes were
-   * compared with the checksums of the partitions.
-   * @default false
+   * Keep an interrupted download as `<name>.<version>.part`, and resume it next time after verifying it against the
+   * partition checksums. @default false
    */
   resume?: boolean
-  /** Called as bytes are on the local disk. `before` is true for those of an earlier attempt. */
+  /** Reports progress. `before` is true for bytes from an earlier attempt. */
   onBytes?: (bytes: number, before?: boolean) => void
 }
 
@@ -33,11 +32,11 @@ export interface Downloaded {
   path: string
   local: string
   bytes: number
-  /** Bytes that were there from an earlier attempt. */
+  /** Bytes reused from an earlier attempt. */
   resumedAt?: number
 }
 
-/** Copies a file of the mesh to a local path, where it appears whole or not at all. */
+/** Downloads a file. The local file appears atomically. */
 export async function downloadFile(
   files: FileClient,
   path: string,
@@ -68,7 +67,7 @@ export async function downloadFile(
   return resumedAt > 0 ? { path, local, bytes: sizeBytes, resumedAt } : { path, local, bytes: sizeBytes }
 }
 
-/** How many bytes of a draft are those of the file: whole partitions, the rest is cut off. */
+/** Truncates a partial download to its whole, verified partitions. @returns the remaining size */
 async function truncateToVerified(draft: string, partitions: readonly PartitionPlace[]): Promise<number> {
   const size = await stat(draft).then(
     found => found.size,
@@ -83,7 +82,7 @@ async function truncateToVerified(draft: string, partitions: readonly PartitionP
   return good
 }
 
-/** Length of the longest run of partitions, from the first, that the bytes begin with. */
+/** The byte length of the longest prefix of `partitions` whose checksums match the source. */
 export async function matchingBytes(
   source: AsyncIterable<Uint8Array>,
   partitions: readonly { bytes: number; sha256: string }[],
@@ -114,17 +113,17 @@ export async function matchingBytes(
 }
 
 export interface TreeDownloadOptions extends DownloadOptions {
-  /** Files, or batches of small files, under way at a time. @default 8 */
+  /** Files, or batches of small files, downloaded concurrently. @default 8 */
   parallel?: number
   /**
-   * Told of each file that was copied; and of each file or directory that failed for a reason of its own, after which the
-   * others go on. Without `onFailed` such a failure ends it.
+   * Called for each copied file. `onFailed` is called for an error that affects only one file or directory, and the
+   * download continues. Without `onFailed`, such an error aborts it.
    */
   onFile?: (file: Downloaded) => void
   onFailed?: (path: string, error: unknown) => void
 }
 
-/** Copies a directory of the mesh with all in it into a local folder, which is made. Of `/`, the trash is left out. */
+/** Downloads a directory recursively, creating the local one. For `/`, the trash is skipped. */
 export async function downloadTree(
   files: FileClient,
   directory: string,
@@ -142,7 +141,7 @@ export async function downloadTree(
   }
   // The mesh lists folders before their entries, so each folder exists before its first file comes.
   const found = async function* (): AsyncGenerator<Wanted> {
-    /** The directory that could not be made here; what is in it is listed right behind it. */
+    /** A directory that could not be created. Its contents follow it directly in the listing. */
     let missing: string | undefined
     for await (const entry of walkTree(files, directory, { signal, ...(consistency && { consistency }) })) {
       if (root.path === '/' && `${entry.path}/`.startsWith(`/${TRASH_NAME}/`)) continue
@@ -165,7 +164,7 @@ export interface Wanted {
   local: string
 }
 
-/** Copies files into folders that exist. Small ones are fetched many at once. With `parallel: 1` they appear in their order. */
+/** Downloads files into existing directories, small ones in batches. With `parallel: 1` they appear in order. */
 export async function downloadFiles(
   files: FileClient,
   wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
@@ -181,7 +180,7 @@ export async function downloadFiles(
       const { value: small } = await read.next()
       try {
         if (small) {
-          // The draft of an interrupted attempt is used up.
+          // Reuse the partial file of an interrupted attempt, so that it is not left behind.
           const draft = resume ? draftOf(local, small.fileId.slice(0, 8)) : undefined
           await writeSmall(local, small.bytes, { overwrite, draft })
           onBytes?.(small.bytes.length)
@@ -199,7 +198,7 @@ export async function downloadFiles(
   })
 }
 
-/** Small files together, as many as one request takes; others alone. */
+/** Groups small files into batches that fit one request. Each larger file is its own batch. */
 async function* batches(
   wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
   isOrdered: boolean,

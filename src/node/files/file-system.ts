@@ -25,20 +25,17 @@ import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 
 /** `mesh.fs`: the files of the mesh, and copies from and to this machine. */
 export class FileSystem extends FileClient {
-  /**
-   * Lists what a pattern of `*`, `?`, `[a-c]` and `{a,b}` matches, by path. `\` takes the next character as it is.
-   * @throws NOT_FOUND
-   */
+  /** Lists the matches of a glob (`*`, `?`, `[a-c]`, `{a,b}`; `\` escapes), sorted by path. @throws NOT_FOUND */
   async glob(pattern: string, options: ReadOptions = {}): Promise<FileEntry[]> {
     return await expandPattern(this, pattern, options)
   }
 
-  /** Gives everything below a directory, each directory before its entries. */
+  /** Yields everything below a directory, each directory before its entries. */
   walk(path: string, options: ReadOptions = {}): AsyncGenerator<FileEntry, void> {
     return walkTree(this, path, options)
   }
 
-  /** SHA-256 of the content, as `sha256sum` gives it; how the file is cut does not matter. */
+  /** The SHA-256 of the content, as `sha256sum` computes it. Partitioning does not affect it. */
   async checksum(
     path: string,
     options: ReadOptions & { onBytes?: (bytes: number) => void } = {},
@@ -46,24 +43,21 @@ export class FileSystem extends FileClient {
     return await checksumOf(this, path, options)
   }
 
-  /**
-   * Gives the text of a file as UTF-8. gzip and zstd, which the first bytes tell, are unpacked.
-   * @throws BAD_CONTENT
-   */
+  /** Yields a file's text as UTF-8. gzip and zstd are detected by content, and decompressed. @throws BAD_CONTENT */
   text(path: string, options: ReadOptions & TextReading = {}): AsyncGenerator<Uint8Array, void> {
     const { encoding, strict, ...reading } = options
     const written = { ...(encoding !== undefined && { encoding }), ...(strict !== undefined && { strict }) }
     return textBytes(path, this.get(path, reading), written)
   }
 
-  /** Gives what is appended to a file, until the signal aborts. */
+  /** Yields the bytes appended to a file, until the signal aborts. */
   follow(path: string, options: FollowOptions = {}): AsyncGenerator<FollowEvent, never> {
     return followFile(this, path, options)
   }
 
   /**
-   * Copies a file inside the mesh, with the cuts and the number of copies of the original unless told otherwise. The
-   * bytes pass through this process.
+   * Copies a file within the mesh, by default with the same partition size and replication. The bytes pass through this
+   * process.
    * @throws as `get` and `put` do
    */
   async cp(
@@ -80,7 +74,7 @@ export class FileSystem extends FileClient {
     })
   }
 
-  /** Copies a directory with all in it, several files at a time. */
+  /** Copies a directory recursively, several files at a time. */
   async cpTree(from: string, to: string, options: TreeCopyOptions = {}): Promise<void> {
     await copyTree(this, from, to, options)
   }
@@ -98,23 +92,23 @@ export class FileSystem extends FileClient {
     }
   }
 
-  /** Stores a local file (`-`: standard input). Goes on by itself when its peer dies. @throws LOCAL_FILE, as `put` does */
+  /** Uploads a local file (`-`: standard input). Resumes if its peer dies. @throws LOCAL_FILE, as `put` does */
   async upload(local: string, path: string, options: UploadOptions = {}): Promise<Uploaded> {
     return await uploadFile(this, await readLocal(local), path, options)
   }
 
-  /** Stores a local folder with all in it, several files at a time. Links, sockets and devices are left out. */
+  /** Uploads a local directory recursively, several files at a time. Links, sockets and devices are skipped. */
   async uploadTree(local: string, path: string, options: TreeUploadOptions = {}): Promise<void> {
     const tree = await scanLocal(local, options.signal === undefined ? {} : { signal: options.signal })
     await uploadTrees(this, [tree], path, options)
   }
 
-  /** Copies a file to a local path, where it appears whole or not at all. @throws LOCAL_FILE */
+  /** Downloads a file. The local file appears atomically. @throws LOCAL_FILE */
   async download(path: string, local: string, options: DownloadOptions = {}): Promise<Downloaded> {
     return await downloadFile(this, path, local, options)
   }
 
-  /** Copies a directory with all in it into a local folder, which is made. */
+  /** Downloads a directory recursively, creating the local one. */
   async downloadTree(path: string, local: string, options: TreeDownloadOptions = {}): Promise<void> {
     await downloadTree(this, path, local, options)
   }

@@ -3,27 +3,23 @@ import type { FileClient } from '../../dht/index.ts'
 
 export type FollowEvent =
   | { type: 'bytes'; bytes: Uint8Array }
-  /** Another file has the path now. Its bytes follow from the first one. */
+  /** The file was replaced. The new file's bytes follow from offset 0. */
   | { type: 'replaced' }
   /** There is no file at the path now. */
   | { type: 'gone' }
 
 export interface FollowOptions extends AbortOptions {
-  /** First byte to give. @default the end of the file */
+  /** The offset to start at. @default the end of the file */
   start?: number
-  /**
-   * The version of the file that `start` refers to. If another one has the path by now, it is given from its first
-   * byte.
-   * @default the present one
-   */
+  /** The file version that `start` refers to. A replacement is read from offset 0. @default the current version */
   fileId?: FileId
-  /** Between two looks. @default 1_000 */
+  /** The polling interval. @default 1_000 */
   pollMs?: number
 }
 
 /**
- * Gives what is appended to a file from now on. It ends only when the signal aborts, with the signal's reason.
- * @throws NOT_FOUND, IS_A_DIRECTORY when there is no such file at the beginning
+ * Yields the bytes appended to a file, like `tail -F`. It ends only by throwing the signal's reason.
+ * @throws NOT_FOUND, IS_A_DIRECTORY if the path is not a file at the start
  */
 export async function* followFile(
   files: Pick<FileClient, 'stat' | 'get'>,

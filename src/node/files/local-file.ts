@@ -7,28 +7,25 @@ import { finished } from 'node:stream/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 
-/** Bytes read at once. */
+/** The size of one read. */
 const CHUNK_BYTES = 256 * 1024
-/** Bytes that may wait for the disk. */
+/** The size of the write buffer. */
 const QUEUED_BYTES = 2 ** 20
 
-/** Bytes of this machine on their way into the mesh. */
+/** Local data to upload. */
 export interface LocalSource {
-  /** For people: the file's path, or 'standard input'. */
+  /** For messages: the file's path, or 'standard input'. */
   label: string
-  /** Undefined when it is not known before the end: of standard input and pipes. */
+  /** Undefined for standard input and pipes. */
   sizeBytes?: number
   modifiedMs?: number
-  /** Opens the source at a byte; undefined when it can be read only once. */
+  /** Opens the source at an offset; undefined if it can be read only once. */
   openAt: ((start: number) => AsyncIterable<Uint8Array>) | undefined
   /** The bytes from the beginning. They can be read once. */
   bytes: AsyncIterable<Uint8Array>
 }
 
-/**
- * Opens a file of this machine, or standard input (`-`). It fails before the mesh is asked for anything.
- * @throws LOCAL_FILE
- */
+/** Opens a local file, or standard input (`-`), so that errors surface before any request. @throws LOCAL_FILE */
 export async function readLocal(path: string): Promise<LocalSource> {
   if (path === '-') {
     const label = 'standard input'
@@ -60,12 +57,12 @@ export async function readLocal(path: string): Promise<LocalSource> {
   }
 }
 
-/** How long work with blocking calls keeps the event loop. */
+/** How long synchronous calls may block the event loop. */
 const SLICE_MS = 5
 
 /**
- * Maps with a function that makes blocking calls, and lets others run in between. For a small file, a call through the
- * thread pool costs several times the call itself.
+ * Maps with a blocking function, yielding to the event loop periodically. For a small file, going through the thread
+ * pool costs several times as much as the system call.
  */
 export async function mapBlocking<Item, Result>(
   items: readonly Item[],
@@ -82,7 +79,10 @@ export async function mapBlocking<Item, Result>(
   return results
 }
 
-/** The bytes of a small file, blocking. Undefined unless it is a plain, unchanging file of this size: `readLocal` deals with others. */
+/**
+ * Reads a small file synchronously. Returns undefined unless it is a stable regular file of this size; use `readLocal`
+ * then.
+ */
 export function readSmallLocal(path: string, sizeBytes: number): Uint8Array | undefined {
   try {
     // Even opening a pipe disturbs its writer.
@@ -103,14 +103,14 @@ export function readSmallLocal(path: string, sizeBytes: number): Uint8Array | un
 }
 
 /**
- * A file as it was when it was looked at: what is written behind its end meanwhile is left out, as of a log.
- * @throws Error when it changed in another way: half of the old and half of the new would be neither
+ * Reads a file up to the size in `found`, ignoring later appends, such as those to a log.
+ * @throws Error if it changed in any other way, because the bytes could mix two versions
  */
 async function* readUnchanged(path: string, found: Stats, start: number): AsyncGenerator<Uint8Array, void> {
   const file = await open(path)
   try {
     const options = { start, highWaterMark: CHUNK_BYTES, autoClose: false }
-    // Files that the system makes up as they are read say that they are empty.
+    // Virtual files, such as those in /proc, report a size of 0.
     if (found.size === 0) yield* file.createReadStream(options)
     else if (start < found.size) yield* file.createReadStream({ ...options, end: found.size - 1 })
     const now = await file.stat()
@@ -133,10 +133,7 @@ async function* localBytes(
   }
 }
 
-/**
- * Writes bytes to a local file that is seen whole or not at all.
- * @throws LOCAL_FILE when it is there and must not be replaced, or cannot be written.
- */
+/** Writes a local file atomically. @throws LOCAL_FILE if it exists and must not be replaced, or cannot be written */
 export async function writeLocal(
   path: string,
   source: AsyncIterable<Uint8Array>,
@@ -157,13 +154,13 @@ export async function writeLocal(
 /** Longest name of a file on the disks of Linux, macOS and Windows. */
 const NAME_BYTES_MAX = 255
 
-/** `NAME.MARK.part`, beside the file. The end of a long name is left out, so that the draft's own is not too long. */
+/** The temporary file `NAME.MARK.part` beside `path`. A long NAME is truncated to fit the length limit. */
 export function draftOf(path: string, mark: string): string {
   const ending = `.${mark}.part`
   const name = Buffer.from(basename(path))
   const bytesMax = NAME_BYTES_MAX - ending.length
   if (name.length <= bytesMax) return path + ending
-  // Cut between characters: their later bytes all begin with 10.
+  // Truncate at a character boundary: UTF-8 continuation bytes are 10xxxxxx.
   let end = bytesMax
   while ((name[end]! & 0xc0) === 0x80) end--
   return join(dirname(path), name.toString('utf8', 0, end) + ending)
@@ -176,7 +173,7 @@ export async function appendLocal(
   flags: 'a' | 'wx' = 'a',
 ): Promise<number> {
   const file = await written(path, open(path, flags))
-  // The stream writes what has gathered in one call, while the next bytes come.
+  // The stream writes its buffered chunks in one call, while more arrive.
   const stream = file.createWriteStream({ highWaterMark: QUEUED_BYTES })
   const closed = written(path, finished(stream))
   closed.catch(() => {})
@@ -186,7 +183,7 @@ export async function appendLocal(
       if (!stream.write(chunk)) await once(stream, 'drain')
     }
   } finally {
-    // What came before an error of the source is written too: a resumed download goes on behind it.
+    // Flush even if the source failed, because a resumed download continues after these bytes.
     stream.end()
     await closed
   }
@@ -202,7 +199,7 @@ async function written<T>(path: string, work: Promise<T>): Promise<T> {
   }
 }
 
-/** Gives the finished draft the file's name. @throws LOCAL_FILE */
+/** Renames the finished temporary file to its final name. @throws LOCAL_FILE */
 export async function commitDraft(
   draft: string,
   path: string,

@@ -4,7 +4,7 @@ import { ShoalError } from '../../base/index.ts'
 import { hiddenFrom, isHidden, isPattern, unescaped } from '../../base/glob.ts'
 import { localFailure } from './local-file.ts'
 
-/** One version of a file of this machine. */
+/** One version of a local file. */
 export interface LocalVersion {
   /** Absolute. */
   path: string
@@ -13,14 +13,14 @@ export interface LocalVersion {
   version: string
 }
 
-/** Whether a path of a source means this machine: `file:///abs`, `file:/abs` or `file:relative`. */
+/** Whether a source path is local: `file:///abs`, `file:/abs` or `file:relative`. */
 export function isLocalPath(path: string): boolean {
   return /^file:/i.test(path)
 }
 
 /**
- * The files that a `file:` path stands for, in the order of their names, each once: the file itself, the visible files below a
- * directory (but for `_…` and `.…`), or both for what a pattern matches.
+ * Expands a `file:` path, which may be a file, a directory or a pattern, to distinct files sorted by name. Hidden files
+ * (`_…`, `.…`) in directories are skipped.
  * @throws LOCAL_FILE
  */
 export async function localFiles(path: string): Promise<LocalVersion[]> {
@@ -40,14 +40,14 @@ export async function localNames(path: string): Promise<string[]> {
   }
 }
 
-/** As of now. @throws LOCAL_FILE when it is no file any more */
+/** Returns the current version. @throws LOCAL_FILE if the path is no longer a file */
 export async function localVersion(path: string): Promise<LocalVersion> {
   const [file] = await filesAt(path)
   if (file === undefined || file.path !== path) throw refused(path, 'it is a directory now')
   return file
 }
 
-/** The path or pattern of a `file:` path; of a URL (`file://`) without its escapes. */
+/** Strips the `file:` scheme, and percent-decodes a `file://` URL. */
 function onThisMachine(path: string): string {
   const rest = path.slice('file:'.length)
   if (!rest.startsWith('//')) return rest
@@ -76,7 +76,7 @@ async function matching(pattern: string): Promise<string[]> {
   return found.filter(path => !isOut(path.replaceAll(sep, '/'))).sort()
 }
 
-/** @param above Directories that it lies in: a link may lead back to one of them. */
+/** @param above The ancestor directories, to detect symlink cycles. */
 async function filesAt(path: string, above: readonly string[] = []): Promise<LocalVersion[]> {
   try {
     const found = await stat(path)

@@ -4,35 +4,35 @@ import { lstatSync, type Stats } from 'node:fs'
 import type { ShoalError } from '../../base/index.ts'
 import { localFailure, mapBlocking, type LocalSource } from './local-file.ts'
 
-/** One thing below a local folder; `relative` has slashes and begins with the folder's own name. */
+/** An entry below a local directory. `relative` uses slashes, and starts with that directory's name. */
 export interface LocalEntry {
   local: string
   relative: string
 }
 
 export interface LocalTree {
-  /** A folder, or a single file? */
+  /** False for a single file. */
   isFolder: boolean
   name: string
-  /** `source`: of a file that is not on this machine. */
+  /** `source` is set for a file that is not on this machine. */
   files: (LocalEntry & { sizeBytes: number; source?: LocalSource })[]
-  /** Each before what is in it; the folder itself is the first. */
+  /** In pre-order, starting with the root. */
   folders: LocalEntry[]
-  /** What has no bytes to store: links, sockets, pipes, devices. */
+  /** Special files: links, sockets, pipes and devices. */
   skipped: { local: string; what: string }[]
-  /** What cannot be read, and with a folder all that is in it. */
+  /** Unreadable entries. A directory stands for all of its contents. */
   failed: { local: string; error: ShoalError }[]
   sizeBytes: number
 }
 
 /**
- * What there is to store under a local path, looked through before anything is asked of the mesh. A link is followed when it is
- * the path itself, not inside a folder, where it could lead anywhere.
+ * Scans a local path before an upload. A symlink is followed only if it is the path itself, because one inside a
+ * directory could lead anywhere.
  * @throws LOCAL_FILE when the path itself cannot be read
  */
 export async function scanLocal(path: string, options: { signal?: AbortSignal } = {}): Promise<LocalTree> {
   const root = await stat(path).catch((error: unknown) => Promise.reject(localFailure(path, 'read', error)))
-  // Of `.` and `..` too the folder's own name.
+  // Resolving gives `.` and `..` their real names.
   const name = basename(resolve(path))
   const tree: LocalTree = {
     isFolder: root.isDirectory(),
@@ -44,7 +44,7 @@ export async function scanLocal(path: string, options: { signal?: AbortSignal } 
     sizeBytes: 0,
   }
   if (!root.isDirectory()) {
-    // A pipe or a device given by name is wanted: `put <(zcat x.gz) /x` is one.
+    // A pipe or device that is named explicitly is uploaded, as in `put <(zcat x.gz) /x`.
     add(tree, { local: path, relative: name }, root.isFile() ? root.size : 0)
     return tree
   }
@@ -81,7 +81,7 @@ function statsOf(local: string, name: string): Stats | ShoalError {
   }
 }
 
-/** Node puts a mark for each byte that is no UTF-8, and then does not find the file. */
+/** Node replaces invalid UTF-8 in a name with U+FFFD, and then cannot find the file. */
 function misnamed(name: string): Error | undefined {
   return name.includes('\uFFFD') ? new Error('its name is not UTF-8; give it another one') : undefined
 }

@@ -19,7 +19,7 @@ import { uploadFile } from './upload.ts'
 /** Where the bytes of a local file are in the mesh. */
 interface StoredAt {
   path: string
-  /** Present when the file of the mesh has several small local files, one after the other, in its one block. */
+  /** Set if the stored file is a single block that concatenates several small local files. */
   within?: { offset: number; bytes: number; isReadWhole: boolean }
 }
 
@@ -30,7 +30,7 @@ export interface StoredLocal extends StoredAt {
   format: FileFormat
 }
 
-/** Bytes of a local file on their way into the mesh. */
+/** The upload progress of a local file. */
 export interface LocalProgress {
   path: string
   bytes: number
@@ -47,7 +47,7 @@ export interface SessionFilesOptions {
   onProgress?: ((progress: LocalProgress) => void) | undefined
 }
 
-/** Files that are stored together, or one alone. */
+/** The upload of one file, or of a batch of small files. */
 interface Upload {
   abort: AbortController
   /** Number of callers that wait for one of its files. It is aborted when the last one gives up. */
@@ -55,9 +55,8 @@ interface Upload {
 }
 
 /**
- * Files of the mesh that last as long as one session: local files that datasets read, stored once for each version,
- * elements of streams, and stored results of queries. They lie in one folder. It is removed at the end of the session, or by the leader when the
- * process cannot do it.
+ * The temporary files of one session: local files that datasets read (uploaded once per version), stream elements, and
+ * stored query results. Their directory is removed when the session closes, or by the leader if that fails.
  */
 export class SessionFiles {
   readonly #files: FileSystem
@@ -89,7 +88,7 @@ export class SessionFiles {
     return files.map(file => ({ ...places.get(file)!, shown: pathToFileURL(file.path).href, format }))
   }
 
-  /** Stores bytes of this process. @returns their path in the mesh */
+  /** Stores bytes for the rest of the session. @returns their path in the mesh */
   async keep(content: Uint8Array, options: AbortOptions = {}): Promise<string> {
     return await this.#store(sourceOf('a stream', content), 'elements', 'binary', options)
   }
@@ -182,7 +181,7 @@ export class SessionFiles {
     })
   }
 
-  /** Counts the files among what the session has stored, if they can be. */
+  /** Charges the files to the session's quota, and refunds them if storing fails. */
   async #withQuota<T>(files: readonly LocalVersion[], store: () => Promise<T>): Promise<T> {
     const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     this.#storedBytes += bytes
@@ -220,7 +219,7 @@ function keyOf({ path, version }: LocalVersion, format: FileFormat): string {
   return `${path} ${version} ${format}`
 }
 
-/** What is stored together: small files, and each larger one alone. */
+/** Groups small files into batches. Each larger file is its own batch. */
 function batchesOf(files: readonly LocalVersion[]): LocalVersion[][] {
   const batches: LocalVersion[][] = []
   let open: { files: LocalVersion[]; freeBytes: number } | undefined
@@ -239,7 +238,7 @@ function batchesOf(files: readonly LocalVersion[]): LocalVersion[][] {
   return batches
 }
 
-/** @throws LOCAL_FILE when another version of the file is there than the one that was to be stored */
+/** @throws LOCAL_FILE if the file has changed since it was listed */
 async function checkUnchanged({ path, version }: LocalVersion): Promise<void> {
   if ((await localVersion(path)).version === version) return
   const reason = 'it changed while it was read'

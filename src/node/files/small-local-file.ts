@@ -8,8 +8,8 @@ import { draftOf, localFailure, refuseExisting } from './local-file.ts'
 const calls = { writeFile: promisify(writeFile), rename: promisify(rename) }
 
 /**
- * As `writeLocal`, for bytes at hand.
- * @param options.draft A draft that may exist, and is replaced. @default a new one
+ * Like `writeLocal`, for bytes in memory.
+ * @param options.draft The temporary file, which is overwritten if it exists. @default a new one
  * @throws LOCAL_FILE
  */
 export async function writeSmall(
@@ -20,7 +20,7 @@ export async function writeSmall(
   const { overwrite, draft = draftOf(path, randomUUID().slice(0, 8)) } = options
   try {
     await calls.writeFile(draft, bytes, { flag: options.draft === undefined ? 'wx' : 'w' })
-    // Asked first, because that makes no error for each file that is absent.
+    // `existsSync` avoids constructing an error for each absent file.
     if (!overwrite && existsSync(path)) await refuseExisting(path, options)
     await calls.rename(draft, path)
   } catch (error) {

@@ -5,8 +5,8 @@ import { escaped, isPattern, nameMatcher, spellings, unescaped } from '../../bas
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 
 /**
- * What a path with `*`, `?`, `[…]`, `{…}` or `**` stands for, in the order of the paths, each once. A path without is looked up as it is.
- * @throws NOT_FOUND when there is nothing, INVALID_PATH
+ * Expands a glob (`*`, `?`, `[…]`, `{…}`, `**`) to distinct entries, sorted by path. A plain path is looked up as is.
+ * @throws NOT_FOUND if nothing matches, INVALID_PATH
  */
 export async function expandPattern(
   files: Reader,
@@ -47,7 +47,7 @@ async function* matches(files: Reader, pattern: string, options: ReadOptions): A
   }
 }
 
-/** `**` is any number of directories, none among them; at the end of a pattern all that is below. */
+/** `**` matches zero or more directories. At the end of a pattern it matches all descendants. */
 async function* matchesBelow(
   files: Reader,
   directory: string,
@@ -65,7 +65,7 @@ async function* matchesBelow(
   }
 }
 
-/** Undefined when it is not there, or was removed a moment ago. */
+/** Resolves with undefined if the path does not exist. */
 export async function unlessMissing<T>(asked: Promise<T>): Promise<T | undefined> {
   try {
     return await asked
@@ -75,7 +75,7 @@ export async function unlessMissing<T>(asked: Promise<T>): Promise<T | undefined
   }
 }
 
-/** All below a directory, each directory before what is in it, by name; of a file nothing. What goes meanwhile is left out. */
+/** Yields a directory's descendants in pre-order, by name, and nothing for a file. Tolerates concurrent removal. */
 export async function* walkTree(
   files: Reader,
   path: string,

@@ -16,24 +16,27 @@ export interface SmallUpload {
 }
 
 export interface BatchedUpload<File> {
-  /** Files under way at a time. @default four batches, so that disks, log and network overlap */
+  /** Files in flight. @default four batches, so that disks, log and network overlap */
   parallel: number | undefined
-  /** The same for files that go alone. */
+  /** The same for files that are uploaded individually. */
   parallelAlone: number
   signal: AbortSignal | undefined
-  /** The contents of a batch. Undefined for a file that is to go alone. */
+  /** Reads the contents of a batch. Undefined marks a file to upload individually. */
   read: (batch: readonly File[], signal: AbortSignal) => Promise<(Uint8Array | undefined)[]>
   optionsOf: (file: File) => ClientPutOptions
   onStored: (file: File, reply: PutReply) => void
-  /** Stores a file that its batch did not. @param failed why not, when that is known. After a lost connection it may be visible. */
+  /**
+   * Uploads a file that its batch did not. @param failed The cause, if known. After a lost connection the file may
+   * exist.
+   */
   alone: (file: File, signal: AbortSignal, failed?: unknown) => Promise<void>
 }
 
 const BATCHES_PARALLEL = 4
-/** Whatever of these refuses a batch refuses its files too, or only the one that is at fault. */
+/** These errors of a batch may be due to a single file, so its files are retried individually. */
 const REFUSALS = ['BAD_MESSAGE', 'TOO_LARGE'] as const
 
-/** Stores small files, many with each request. */
+/** Uploads small files, many per request. */
 export async function uploadInBatches<File extends SmallUpload>(
   client: FileClient,
   files: Iterable<File> | AsyncIterable<File>,
@@ -76,7 +79,7 @@ export async function uploadInBatches<File extends SmallUpload>(
   })
 }
 
-/** Groups small files, in order, into what one request takes. */
+/** Groups small files, in order, into batches that fit one request. */
 async function* inBatches<File extends SmallUpload>(
   files: Iterable<File> | AsyncIterable<File>,
   filesMax: number,

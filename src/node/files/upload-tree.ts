@@ -7,25 +7,25 @@ import { uploadInBatches } from './upload-batches.ts'
 import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 
 export interface TreeUploadOptions extends UploadOptions {
-  /** Files under way at a time, large ones no more than four. @default 64, and 400 of those up to 64 KiB, which travel in batches */
+  /** Concurrent uploads, at most four of them large. @default 64, and 400 for files up to 64 KiB, which are batched */
   parallel?: number
   /**
-   * Told of each file that is stored; and of each file or folder that failed for a reason of its own, after which the others
-   * go on. Without `onFailed` such a failure ends it.
+   * Called for each stored file. `onFailed` is called for an error that affects only one file or directory, and the
+   * upload continues. Without `onFailed`, such an error aborts it.
    */
   onFile?: (file: Uploaded) => void
   onFailed?: (local: string, error: unknown) => void
 }
 
 const UPLOADS_PARALLEL = 64
-/** Each keeps queues of a few MiB at the peer that takes it, and a few fill the network. */
+/** Each large upload buffers a few MiB on the receiving peer, and a few of them saturate the network. */
 const LARGE_PARALLEL = 4
 const LARGE_BYTES = 2 ** 20
 
 /**
- * Stores what was found under local paths. One goes to the very path, or into it when that is a directory or ends with a slash; several go
- * into it. A directory that is there already is added to.
- * @throws NOT_FOUND, NOT_A_DIRECTORY for the target, and what ends them all
+ * Uploads scanned trees. A single tree becomes `target`, or goes into it if that is a directory or ends with a slash.
+ * Several trees always go into it. Existing directories are merged.
+ * @throws NOT_FOUND, NOT_A_DIRECTORY for the target, and any error that is not specific to one file
  */
 export async function uploadTrees(
   files: FileClient,
@@ -134,7 +134,7 @@ async function makeRoot(
   if (there === undefined) await files.mkdir(root, { parents, signal })
 }
 
-/** The others come with their files. */
+/** Non-empty directories are created with their contents. */
 function emptyFolders(tree: LocalTree): LocalEntry[] {
   const used = new Set(
     [...tree.files, ...tree.folders].map(({ relative }) => relative.replace(/\/[^/]*$/, '')),
@@ -155,7 +155,7 @@ async function statOr(
   }
 }
 
-/** Names are taken as they are: only the mesh says which of them will do. */
+/** Joins paths without normalizing them. The mesh validates the names. */
 function under(directory: string, relative: string): string {
   const base = directory.replace(/\/+$/, '')
   return relative === '' ? (base === '' ? '/' : base) : `${base}/${relative}`

@@ -6,14 +6,11 @@ import type { LocalSource } from './local-file.ts'
 
 export interface UploadOptions extends ClientPutOptions {
   /**
-   * Keep what is stored for a day when it is interrupted, and go on from there when the same file is put to the same path again. What is
-   * stored is compared with the local file first. @default false: kept for the retries of this call only
+   * Retain an interrupted upload for a day, and resume it when the same file is put to the same path again. The stored
+   * part is first verified against the local file. @default false: retained only for this call's retries
    */
   resume?: boolean
-  /**
-   * Called as the mesh takes bytes. A negative number means that so many must be sent again. `before` is true for
-   * bytes of an earlier attempt.
-   */
+  /** Reports progress. A negative count means that bytes must be resent. `before` marks bytes of an earlier attempt. */
   onBytes?: (bytes: number, before?: boolean) => void
   /** Called when the upload continues at another peer. */
   onRetry?: (error: unknown, resumedAt: number) => void
@@ -23,7 +20,7 @@ export interface Uploaded extends PutReply {
   path: string
   /** Bytes that were stored by an earlier attempt. */
   resumedAt?: number
-  /** True when the mesh had the very same bytes already, so that nothing was written. */
+  /** True if the mesh already had identical content, so nothing was written. */
   unchanged?: true
 }
 
@@ -37,7 +34,7 @@ const RETRYABLE: readonly ErrorCode[] = [
   'UNKNOWN_OUTCOME',
   'UNDER_REPLICATED',
 ]
-/** Tries without any progress. With the pauses between them they last long enough to find another leader. */
+/** Attempts without progress. With their backoff they outlast an election. */
 const TRIES_MAX = 8
 const RETRY_MS = 100
 const RETRY_MS_MAX = 5_000
@@ -45,11 +42,10 @@ const RETRY_MS_MAX = 5_000
 const RESUMABLE_BYTES_MIN = 2 ** 20
 
 /**
- * Stores a local file and makes it visible as a whole. When the peer that takes it dies, or the mesh has no leader
- * for a while, the upload continues with the first partition that is not stored. A source that can be read only once
- * is not tried again.
- * @param failed the error of a first try that the caller has made
- * @throws what `FileClient.put` does, LOCAL_FILE
+ * Uploads a local file, which becomes visible atomically. If the receiving peer dies or the mesh briefly has no leader,
+ * the upload resumes at the first missing partition. A source that can be read only once is not retried.
+ * @param failed The error of a first attempt that the caller has made.
+ * @throws as `FileClient.put` does, LOCAL_FILE
  */
 export async function uploadFile(
   files: FileClient,
@@ -132,7 +128,7 @@ async function storedOf(
   }))
   const bytes = run.reduce((sum, block) => sum + block.bytes, 0)
   if (bytes === 0) return NOTHING
-  // All partitions must match. After one that differs the others would be cut elsewhere.
+  // All partitions must match, because a difference would shift the boundaries of the later ones.
   const matched = await matchingBytes(openAt(0), run)
   return matched === bytes ? { blocks: run.length, bytes } : NOTHING
 }
@@ -172,7 +168,7 @@ async function putFrom(
   })
 }
 
-/** Names an upload. It is the same for the same file, path and cuts. A file that has changed gives another one. */
+/** The resume token. It depends on the target path, the layout options, and the file's size and modification time. */
 function tokenOf(source: LocalSource, path: string, options: ClientPutOptions): string {
   const { format, partitionBytes, replication } = options
   const named = [path, source.sizeBytes, source.modifiedMs, format, partitionBytes, replication]

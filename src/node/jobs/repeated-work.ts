@@ -1,6 +1,6 @@
 import type { InheritedWork, JobProgress } from '../../rdd/index.ts'
 
-/** How far a job had come under earlier leaders, as its requester was told. Only the requester outlives them all. */
+/** A job's progress under earlier leaders. The requester supplies it, because only the requester outlives them all. */
 export interface EarlierProgress {
   retried: number
   /** For each stage, the tasks that were done or running. */
@@ -13,7 +13,7 @@ export function earlierProgress({ retried, stages }: JobProgress): EarlierProgre
 
 /** Counts the tasks that run again because of a change of leader. To the new leader's scheduler they are first attempts. */
 export class RepeatedWork {
-  /** For each stage, the tasks that had begun and of which nothing is left. */
+  /** Per stage, the number of started tasks whose work was lost. */
   readonly #lost: number[]
   #retried: number
 
@@ -23,7 +23,7 @@ export class RepeatedWork {
     for (const { id } of running) this.#lost[id.stage]! -= 1
   }
 
-  /** Includes those of the leader before. */
+  /** Includes the retries under earlier leaders. */
   get retried(): number {
     return this.#retried
   }

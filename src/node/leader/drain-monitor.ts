@@ -7,17 +7,14 @@ export interface DrainMonitorPorts extends DrainParts {
   /** Resolves when this peer has applied every entry that was acknowledged before the call. */
   readBarrier(options: { signal: AbortSignal }): Promise<void>
   leads(): boolean
-  /** Has another peer lead. */
+  /** Transfers leadership to another peer. */
   handOver(): Promise<unknown>
-  /** Called when the log names this peer nowhere any more. */
+  /** Called when the drain is complete. */
   onDrained(): void
   log: Logger
 }
 
-/**
- * Runs on each peer. It notices that the peer is being drained, and when everything has moved away, as a fresh view
- * of the log shows.
- */
+/** Runs on each peer. While the peer is draining, it polls the progress behind a read barrier until it may leave. */
 export class DrainMonitor implements Disposable {
   readonly #ports: DrainMonitorPorts
   readonly #stop = new AbortController()

@@ -10,7 +10,7 @@ export interface DrainParts {
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive'>
 }
 
-/** Blocks looked at before others get a turn: about a millisecond. */
+/** Blocks scanned before yielding to the event loop: about a millisecond. */
 const SLICE_BLOCKS = 5_000
 
 /**
@@ -40,7 +40,7 @@ export function findMember(
   throw new ShoalError('CONFIG_INVALID', { option: 'peer', reason }, reason)
 }
 
-/** @throws DRAIN_REFUSED when too few peers would be left to hold everything as it should be. */
+/** @throws DRAIN_REFUSED if too few peers would remain for the replication factor */
 export function checkDrain(records: readonly MemberRecord[], member: MemberRecord, degraded: boolean): void {
   const left = records.filter(
     each => each.peerId !== member.peerId && each.state === 'up' && !each.draining && each.weight > 0,
@@ -59,8 +59,8 @@ export function checkDrain(records: readonly MemberRecord[], member: MemberRecor
 }
 
 /**
- * How far a drain is, by the state applied here: looks at every block, in slices. A holder counts from when its copy was
- * verified and reported, so what is done here is done on disks.
+ * Computes a drain's progress from the locally applied state, by scanning all blocks in slices. A holder is listed only
+ * after its replica was verified and reported, so the progress reflects what is on disk.
  */
 export async function drainProgress(
   parts: DrainParts,
@@ -76,7 +76,7 @@ export async function drainProgress(
   }
 }
 
-/** The same, a slice at each step; the state may change between two. */
+/** `drainProgress` as a generator, one slice per step. The state may change between steps. */
 export function* lookAtDrain(parts: DrainParts, peer: PeerId): Generator<void, DrainProgress, void> {
   const { files } = parts
   const records = parts.records()

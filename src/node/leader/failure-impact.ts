@@ -15,7 +15,7 @@ export interface FailureImpactParts {
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive' | 'nameOf'>
   /** Members that may own slots. */
   peers(): readonly RingPeer[]
-  /** The grace of this mesh; undefined: the default. */
+  /** The grace period before re-replication; undefined for the default. */
   graceMs?: number | undefined
   bytesPerSecond?: number | undefined
 }
@@ -23,10 +23,7 @@ export interface FailureImpactParts {
 const PATHS_MAX = 100
 const SLICE_BLOCKS = 5_000
 
-/**
- * Says what repair would do if this member died now: the moves that the leader would plan, and the copies that
- * follow. Changes nothing.
- */
+/** A dry run of repair after this member's failure: the slot moves that the leader would plan, and their copies. */
 export async function failureImpact(
   parts: FailureImpactParts,
   peer: PeerId,

@@ -43,8 +43,8 @@ export interface LeaderRoleParts {
 }
 
 /**
- * The work of the leader: who is a member, who owns which slot, repair, and jobs. It begins when the term's first
- * entry is applied, and ends with the term. Nothing is carried over.
+ * The services that only the leader runs: membership changes, slot ownership, repair and jobs. They start when the
+ * term's first entry is applied, and stop with the term. No state is carried over.
  */
 export class LeaderRole {
   readonly #parts: LeaderRoleParts
@@ -173,7 +173,7 @@ export class LeaderRole {
     )
   }
 
-  /** Living holders of a committed block, in the order in which tasks should prefer them. */
+  /** The live holders of a committed block, in order of preference for tasks. */
   #holdersOf(blockId: string): string[] {
     const { namespace } = this.#parts.meshLog.state
     const span = spanOf(asBlockId(blockId))

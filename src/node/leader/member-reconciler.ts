@@ -9,18 +9,18 @@ export interface MemberReconcilerPorts {
   records(): MemberRecord[]
   /** A member as gossip sees it. */
   member(peer: PeerId): Member | undefined
-  /** True when this peer's own probe failed, and enough others accuse the member. */
+  /** True if this peer's own probe failed, and enough other peers suspect the member. */
   mayProposeDown(peer: PeerId): boolean
   probe(peer: PeerId): void
-  /** Tells gossip of a member that it has never heard of. */
+  /** Adds a member that gossip does not know. */
   introduce(record: MemberRecord): void
   propose(command: MemberCommand): Promise<MemberResult>
   log: Logger
 }
 
 /**
- * Runs on the leader. It turns findings of gossip into log entries, which alone decide who is a member. A member goes
- * down when this peer's own probe failed and enough others accuse it. It comes up when it lives again.
+ * Runs on the leader, and turns gossip's observations into log entries, which alone decide membership. A member is
+ * marked down when the leader's own probe failed and enough others suspect it, and up when it is alive again.
  */
 export class MemberReconciler {
   readonly #ports: MemberReconcilerPorts
@@ -51,7 +51,7 @@ export class MemberReconciler {
 
   #commandFor(record: MemberRecord): MemberCommand | undefined {
     const { peerId, state } = record
-    // It would be refused again and again.
+    // The log would reject every proposal for it.
     if (isOutForGood(record)) return undefined
     if (peerId === this.#ports.self) return state === 'up' ? undefined : { type: 'peer-up', peerId }
     const seen = this.#ports.member(peerId)?.state
@@ -64,7 +64,7 @@ export class MemberReconciler {
       case 'dead':
         if (state !== 'up') return undefined
         if (seen === 'dead' && this.#ports.mayProposeDown(peerId)) return { type: 'peer-down', peerId }
-        // This peer's own probe must have failed, too. It probes now, out of turn.
+        // The leader's own probe must fail too, so probe ahead of schedule.
         this.#ports.probe(peerId)
         return undefined
       case undefined:

@@ -19,7 +19,7 @@ export interface PlacementServiceParts extends Omit<FailureImpactParts, 'files' 
   files: FileServicePorts
 }
 
-/** Answers drains, weights and plans at whichever peer a client is attached to. */
+/** Serves drain, forget, weight and failure-impact requests. Any peer can. */
 export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
   const { transport, meshLog, files } = parts
   const drain: DrainParts = {
@@ -40,12 +40,12 @@ export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
   transport.handle(drainPeer, async ({ head: { peer, cancel, degraded, forGood }, signal }) => {
     await files.readBarrier({ signal })
     const member = find(peer)
-    // The order may be asked for again after an answer was lost, and the drain be over by then.
+    // This may be a retry after a lost reply, and the drain may have finished since.
     const { peerId, state } = member
     const isOver = state === 'left' && (forGood !== true || member.forGood === true)
     if (cancel !== true && isOver) return await progress(peerId, signal)
     const isDead = state === 'down' && !files.isAlive(peerId)
-    // It cannot give anything away, and will not notice when others have it all.
+    // A dead member can neither hand off its data nor notice that the drain is complete.
     if (cancel !== true && isDead) await forgetDead(impactParts, member, signal)
     else if (cancel !== true && state !== 'left') checkDrain(drain.records(), member, degraded === true)
     const mark =
@@ -77,12 +77,12 @@ export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
   return drain
 }
 
-/** Files that the refusal names. */
+/** The most files listed in the error message. */
 const NAMED_MAX = 3
 
 /**
- * Takes a dead member out of the mesh: nothing is expected of it any more, and others get its share at once.
- * @throws DRAIN_REFUSED when it lives, or when nobody else has a copy of something
+ * Removes a dead member, so that others take over its share at once.
+ * @throws DRAIN_REFUSED if it is alive, or holds the last replica of a block
  */
 async function forgetDead(
   parts: FailureImpactParts & { meshLog: MeshLog },

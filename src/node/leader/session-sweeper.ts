@@ -15,7 +15,7 @@ export interface SessionSweeperParts {
 /** Removes the files of sessions whose processes are gone, while this peer leads. */
 export class SessionSweeper {
   readonly #parts: SessionSweeperParts
-  /** Session → how many looks in a row have found it unknown. */
+  /** Session → the number of consecutive sweeps in which it was unknown. */
   readonly #unknown = new Map<string, number>()
   #timer: NodeJS.Timeout | undefined
   #busy = false
@@ -32,7 +32,7 @@ export class SessionSweeper {
     clearInterval(this.#timer)
   }
 
-  /** Looks once, and removes what was unknown often enough. */
+  /** Removes the directories of sessions that were unknown in `sweepsMin` consecutive sweeps. */
   async sweep(): Promise<void> {
     const { files, knows, log } = this.#parts
     if (this.#busy) return

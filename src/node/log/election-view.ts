@@ -9,15 +9,13 @@ export interface ElectionViewParts {
   name: string
 }
 
-/**
- * Answers why the present leader leads. It asks the leader too, which alone knows who voted for it and who follows.
- */
+/** Serves this peer's election state, and that of the leader, which alone knows its votes and followers. */
 export function serveElectionView(parts: ElectionViewParts): void {
   const { transport, meshLog } = parts
   transport.handle(leaderWhy, async ({ from, signal }) => {
     const here = electionView(parts)
     const leader = meshLog.log.leader()?.peerId
-    // A peer that asks has been asked itself. Its question is not passed on again.
+    // A request from a member was already forwarded once, and is not forwarded again.
     const isOwn = leader === undefined || leader === transport.self
     if (isOwn || isMember(meshLog, from)) return { here }
     const asked = await transport

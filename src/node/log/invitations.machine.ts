@@ -10,11 +10,11 @@ import {
 
 /** These two decide the outcome of log entries, so they never change. */
 export const INVITATIONS_MAX = 1_024
-/** How long after its expiry an invitation is still told apart from a wrong one. */
+/** How long an expired invitation is still distinguished from an unknown one. */
 const REMEMBERED_MS = 24 * 3_600_000
 
 const hash = z.string().regex(/^[0-9a-f]{64}$/)
-/** The proposer's wall clock. Log time alone would not do: it stands still while the leader's machine sleeps. */
+/** The proposer's wall clock. Log time alone is not enough, because it stops while the leader's machine sleeps. */
 const wallMs = z.number().exactOptional()
 
 export const invitationCommand = z.discriminatedUnion('type', [
@@ -55,7 +55,7 @@ export class Invitations implements SubMachine<InvitationCommand, InvitationResu
     return this.#records.has(hash)
   }
 
-  /** Undefined without invitations, so that snapshots are then as older programs have them. */
+  /** Undefined without invitations, so that the snapshot is then identical to that of older releases. */
   snapshot(): InvitationRecord[] | undefined {
     return this.#records.size === 0 ? undefined : [...this.#records.values()]
   }

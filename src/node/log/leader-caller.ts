@@ -15,7 +15,7 @@ import {
 } from '../../base/index.ts'
 import { LEADER_CALL } from '../config.ts'
 
-/** Codes that prove that no leader has seen the request. If nothing better comes in time, the answer is NO_QUORUM. */
+/** These codes prove that no leader has seen the request. If they persist, the call fails with NO_QUORUM. */
 const UNDELIVERED = new Set<ErrorCode>(['NOT_LEADER', 'NO_QUORUM', 'UNREACHABLE', 'STALE_LEADER'])
 /** Codes after which the request may be sent again, although a leader may have seen it. */
 const RETRYABLE = new Set<ErrorCode>([
@@ -30,8 +30,8 @@ export interface LeaderView {
   /** The leader, as this peer knows it; undefined when it knows none. */
   leader(): PeerId | undefined
   /**
-   * Calls the listener when the leader changes.
-   * @returns a function that ends that. Without it a call waits for a leader that stands still
+   * Calls the listener when the leader changes. Without this method, a call keeps waiting for a hung leader.
+   * @returns a function that unsubscribes
    */
   onLeader?(listener: () => void): () => void
   /** Peers to ask for the leader while this peer knows none. */
@@ -41,23 +41,18 @@ export interface LeaderView {
 }
 
 export interface LeaderCallOptions extends AbortOptions {
-  /** Each try iterates it from its beginning. */
+  /** Each attempt iterates it from the start. */
   body?: Uint8Array | AsyncIterable<Uint8Array>
   onProgress?: () => void
-  /** How long to look for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
+  /** How long to wait for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
   waitMs?: number
   /**
-   * True when the request changes something. After a leader may have seen it, the caller must not hear that nothing
-   * was changed.
-   * @default false
+   * True for a mutation. Once a leader may have seen it, the error must not claim that nothing changed. @default false
    */
   changes?: boolean
 }
 
-/**
- * Sends requests to the leader, and sends them again while leadership changes. Only for requests that may safely
- * arrive twice.
- */
+/** Sends idempotent requests to the leader, and retries them across leader changes. */
 export class LeaderCaller {
   readonly #transport: Transport
   readonly #view: LeaderView
@@ -80,26 +75,26 @@ export class LeaderCaller {
     let pauseMs: number = LEADER_CALL.retryMinMs
     let hint: PeerId | undefined
     let cause: unknown
-    /** The error of the last try that a leader may have seen. */
+    /** The error of the last attempt that a leader may have seen. */
     let ambiguous: ShoalError | undefined
     for (;;) {
       options.signal?.throwIfAborted()
       const known = this.#view.leader()
       const leader = hint ?? known ?? pick(this.#random, this.#view.others())
       hint = undefined
-      // Another peer leads now, so the call need not wait for the old leader, which stands still or is cut off.
+      // Once there is a new leader, stop waiting for the old one, which is hung or partitioned.
       const isSuperseded = (): boolean => {
         const now = this.#view.leader()
         return now !== undefined && now !== known && now !== leader
       }
-      // The leader fell silent and nobody leads yet. The caller should hear of it now.
+      // The leader is unresponsive and has no successor yet. Fail fast.
       const isLost = (): boolean => leader === known && this.#view.leader() === undefined
       if (leader !== undefined) {
         let movedMs = this.#clock.nowMs()
         try {
           return await this.#try(leader, type, head, {
             ...options,
-            // The time in which bytes move is no time without a leader.
+            // Time spent transferring data does not count towards the wait for a leader.
             onProgress: () => {
               const nowMs = this.#clock.nowMs()
               untilMs += nowMs - movedMs
@@ -113,7 +108,7 @@ export class LeaderCaller {
         } catch (error) {
           if (!(error instanceof ShoalError) || !RETRYABLE.has(error.code)) throw error
           if (hasCode(error, 'STALE_LEADER') && (isSuperseded() || isLost())) {
-            // The leader may have stored the request, and a later leader may carry it out.
+            // The leader may have appended the request, and a later leader may commit it.
             ambiguous = new ShoalError(
               'UNKNOWN_OUTCOME',
               { what: type.name },
@@ -152,12 +147,9 @@ export class LeaderCaller {
     type: MessageType<Request, Reply>,
     head: Request,
     options: LeaderCallOptions & {
-      /** True when the asked peer leads no more. */
+      /** True once the called peer is no longer the leader. */
       isGone: () => boolean
-      /**
-       * Set when another peer only said that this one leads: how long to wait before giving up on it, unless it is
-       * known to lead by then.
-       */
+      /** Set if the target is not the known leader: how long to wait, unless it is confirmed as leader by then. */
       hintTimeoutMs: number | undefined
     },
   ): Promise<Reply> {

@@ -53,11 +53,11 @@ export interface MeshLogOptions {
 }
 
 export interface ProposeOptions extends AbortOptions {
-  /** How long to look for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
+  /** How long to wait for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
   waitMs?: number
 }
 
-/** What Node lets this process have. */
+/** The heap limit of this process. */
 const HEAP_BYTES = getHeapStatistics().heap_size_limit
 
 /** A leader has seen the command, and its answer did not arrive. */
@@ -67,12 +67,12 @@ function isRefusal(result: unknown): boolean {
   return typeof result === 'object' && result !== null && 'ok' in result && result.ok === false
 }
 
-/** The replicated log of one peer, and the state that it makes. Proposals go to the leader. */
+/** One peer's replicated log and its state machine. Proposals are forwarded to the leader. */
 export class MeshLog implements AsyncDisposable {
   readonly state = new ReplicatedState()
   readonly log: ReplicatedLog
   readonly leader: LeaderCaller
-  /** Names the mutations of this process, so that one that arrives twice is carried out once. */
+  /** With `#seq`, identifies this process's mutations, so that retries are deduplicated. */
   readonly #clientId = randomBytes(9).toString('base64url')
   readonly #directory: string
   #seq = 0
@@ -152,8 +152,7 @@ export class MeshLog implements AsyncDisposable {
   }
 
   /**
-   * Calls the listener after a snapshot of the leader has replaced the whole state. The listener must be quick and
-   * must not throw.
+   * Calls the listener after a snapshot from the leader is installed. The listener must be quick and must not throw.
    */
   onRestored(listener: () => void): void {
     this.#onRestored.add(listener)

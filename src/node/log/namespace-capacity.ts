@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/index.ts'
 import { MESH_LOG } from '../config.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 
-/** Commands that make files or directories. */
+/** Commands that create files or directories. */
 const CREATING_COMMANDS: ReadonlySet<string> = new Set([
   'mkdir',
   'begin-file',
@@ -12,14 +12,14 @@ const CREATING_COMMANDS: ReadonlySet<string> = new Set([
   'commit-output',
 ])
 
-/** How many files and directories fit into the heap of a peer that has so many bytes for it. */
+/** The number of files and directories that fit into a heap of this size. */
 export function namespaceCapacity(heapBytes: number): number {
   return Math.floor((heapBytes * MESH_LOG.namesHeapShare) / MESH_LOG.nameBytes)
 }
 
 /**
- * Refuses to make more files than the memory of the leader holds: every peer has all names in its heap, and would end when that
- * is full. Not a rule of the replicated state, which must be the same on machines of all sizes.
+ * Rejects new files once the namespace fills the leader's heap. Every peer holds the whole namespace in memory, and
+ * would crash. The check is outside the replicated state, which must not depend on a machine's size.
  * @throws BUSY
  */
 export function checkNamespaceCapacity(

@@ -10,7 +10,7 @@ function newMarker(): FileId {
   return asFileId(randomBytes(FILE_ID_BYTES).toString('hex'))
 }
 
-/** Keeps and commits the output of a saved dataset for a client: one log entry makes all its files visible. */
+/** Extends the leases of a client's saved part files, and commits them atomically with one log entry. */
 export function serveOutputCommits(transport: Transport, meshLog: MeshLog): void {
   transport.handle(commitOutput, async ({ head, signal }) => {
     const parts = head.parts.map(({ fileId, blockCount }) => ({ fileId: asFileId(fileId), blockCount }))

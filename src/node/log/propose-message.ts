@@ -13,10 +13,7 @@ const versionCommand: z.ZodType<VersionCommand> = z.object({
   program: z.string().max(64),
 })
 
-/**
- * A command for the replicated log. One that does not fit its schema is refused here, because every peer would have
- * to apply it.
- */
+/** A command for the replicated log. It is validated before it is appended, because every peer must apply it. */
 const logCommand: z.ZodType<LogCommand> = z.discriminatedUnion('part', [
   z.object({ part: z.literal('gossip'), command: memberCommand }),
   z.object({ part: z.literal('dht'), command: dhtCommandSchema }),
@@ -25,10 +22,7 @@ const logCommand: z.ZodType<LogCommand> = z.discriminatedUnion('part', [
   z.object({ part: z.literal('invitations'), command: invitationCommand }),
 ])
 
-/**
- * Asks the leader to commit a command. The answer is the result of applying it. Repeating it is as safe as the
- * command is.
- */
+/** Asks the leader to commit a command, and returns the result of applying it. It is idempotent if the command is. */
 export const proposeCommand = message({
   name: 'node.log.propose',
   from: 'peers',

@@ -8,7 +8,7 @@ export interface ReplayStart {
 }
 
 export interface ReplayBatch {
-  /** The entries, packed: index, term, log time and command of each. */
+  /** The msgpack-encoded entries: index, term, log time and command of each. */
   entries: Uint8Array
   last: boolean
 }
@@ -20,13 +20,12 @@ export interface ReplayedCommand {
   data: Uint8Array
 }
 
-/** Bytes that are copied to the other thread at once, which takes a fraction of a millisecond. */
+/** The size of a batch for the worker thread. Copying it takes a fraction of a millisecond. */
 const BATCH_BYTES = 256 * 1024
 
 /**
- * Makes a snapshot in another thread: reads the state in `base`, or an empty one, and applies the commands to it. The
- * bytes of `base` move to that thread. The log gives the same state wherever it is applied, so this thread need not
- * stop to write its own state down.
+ * Builds a snapshot in a worker thread, by applying the commands to `base` or to an empty state. The buffer of `base`
+ * is transferred. The state machine is deterministic, so the main thread need not pause to serialize its own state.
  */
 export async function replay(
   base: Uint8Array | undefined,
@@ -71,7 +70,7 @@ async function* batchesOf(commands: readonly ReplayedCommand[]): AsyncGenerator<
   yield { entries: ownBytes(batch), last: true }
 }
 
-/** Packs a value into a buffer of its own, which can move to another thread. */
+/** Encodes a value into its own buffer, which can be transferred to another thread. */
 function ownBytes(value: unknown): Uint8Array {
   return new Uint8Array(pack(value))
 }

@@ -41,7 +41,7 @@ export class ReplicatedState {
     this.#namespace = this.#newNamespace()
   }
 
-  /** Do not keep it: a snapshot from the leader replaces the namespace. */
+  /** Do not hold on to the result: installing a snapshot replaces the namespace. */
   get namespace(): Namespace {
     return this.#namespace
   }
@@ -50,10 +50,7 @@ export class ReplicatedState {
     return new Namespace({ slotCount: this.slots.slotCount })
   }
 
-  /**
-   * Applies a command. It never throws: every peer refuses an impossible command in the same way, and its state stays
-   * as it is.
-   */
+  /** Applies a command. It never throws: all peers reject an invalid command identically, and change nothing. */
   apply(command: LogCommand, context: ApplyContext): LogResult {
     try {
       switch (command.part) {
@@ -81,7 +78,7 @@ export class ReplicatedState {
     }
   }
 
-  /** The state in parts. Each is small enough to be read at once. */
+  /** The state in parts, each small enough to decode without blocking the event loop. */
   snapshot(): unknown[] {
     const mesh = this.version.snapshot()
     const invitations = this.invitations.snapshot()
@@ -100,7 +97,7 @@ export class ReplicatedState {
     for (const _ of this.restoring(parts));
   }
 
-  /** Reads a snapshot step by step. The last step replaces the old state as a whole. */
+  /** Restores a snapshot incrementally. The last step replaces the old state atomically. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const iterator = parts[Symbol.iterator]()
     const { version, members, slots, jobs, mesh, invitations } = (iterator.next().value ?? {}) as Record<

@@ -4,9 +4,7 @@ import { ReplicatedState, type LogCommand } from './replicated-state.machine.ts'
 import type { ReplayBatch, ReplayStart } from './replay.ts'
 import { packParts, unpackParts } from './state-bytes.ts'
 
-/**
- * Entry of a worker thread: reads an earlier state, applies the later commands, and writes a snapshot of the result.
- */
+/** The worker thread of `replay`: restores a snapshot, applies the later commands, and returns a new snapshot. */
 const port = parentPort!
 const { base } = workerData as ReplayStart
 const state = new ReplicatedState()

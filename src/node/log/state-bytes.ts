@@ -1,9 +1,9 @@
 import { pack, unpack } from '../../base/index.ts'
 
-/** Length of the part that follows. */
+/** The size of each part's length prefix. */
 const LENGTH_BYTES = 4
 
-/** A snapshot's parts, one after the other, each with its length before it. */
+/** Concatenates a snapshot's parts, each with a length prefix. */
 export function packParts(parts: Iterable<unknown>): Uint8Array<ArrayBuffer> {
   const pieces: Uint8Array[] = []
   let bytes = 0
@@ -23,7 +23,7 @@ export function packParts(parts: Iterable<unknown>): Uint8Array<ArrayBuffer> {
   return all
 }
 
-/** Decoded one at a time, when it is asked for. */
+/** Decodes the parts lazily. */
 export function* unpackParts(bytes: Uint8Array): Generator<unknown> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.byteLength;) {

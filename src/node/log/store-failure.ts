@@ -12,9 +12,8 @@ export interface StoreFailureParts {
 }
 
 /**
- * When the disk of a peer's blocks fails, the peer stays a member but takes no blocks: its weight becomes 0, so its
- * slots move to others. The audit tells the log which copies are gone. Whoever replaces the disk must set the weight
- * again.
+ * When the block store fails, sets this peer's weight to 0, so that its slots move to others while it stays a member.
+ * The audit reports the lost replicas to the log. The operator must restore the weight after replacing the disk.
  */
 export function releaseSlotsOnStoreFailure({ self, store, meshLog, log, signal }: StoreFailureParts): void {
   const report = async (failure: ShoalError): Promise<void> => {

@@ -2,15 +2,13 @@ import { z } from 'zod'
 import { asPeerId, message, type Logger, type PeerId, type Transport } from '../../base/index.ts'
 import { systemFs, type StoreFs } from '../../dht/index.ts'
 
-/** Longest time that one order lasts. Whoever gave it may be gone. */
+/** The longest duration of a fault, because the client that injected it may be gone. */
 const CHAOS_MS_MAX = 10 * 60_000
 const PEERS_MAX = 1_024
 
 const forMs = z.int().min(0).max(CHAOS_MS_MAX)
 
-/**
- * Refuse connections with these peers for some time. A later order replaces an earlier one. Only with `allowChaos`.
- */
+/** Refuses connections with these peers for `forMs`. A later request replaces an earlier one. Needs `allowChaos`. */
 export const chaosCut = message({
   name: 'node.chaos.cut',
   from: 'everyone',
@@ -18,7 +16,7 @@ export const chaosCut = message({
   reply: z.object({}),
 })
 
-/** Take the disk for full for some time. Only with `allowChaos`. */
+/** Treats the disk as full for `forMs`. Needs `allowChaos`. */
 export const chaosFill = message({
   name: 'node.chaos.fill',
   from: 'everyone',
@@ -26,7 +24,7 @@ export const chaosFill = message({
   reply: z.object({}),
 })
 
-/** Harms its own peer when `shoal chaos` orders it. Each harm ends by itself. */
+/** Injects the faults that `shoal chaos` requests into this peer. Each fault expires by itself. */
 export class FaultInjector implements Disposable {
   /** The file system for the block store: the real one, except for the free space that it reports. */
   readonly fs: StoreFs

@@ -3,16 +3,16 @@ import { message } from '../../base/index.ts'
 import { HISTORY, PLACEMENT } from '../config.ts'
 
 const count = z.int().nonnegative()
-/** In ms since 1970. */
+/** Epoch milliseconds. */
 const timeMs = z.number()
 
 const peerSample = z.object({
   timeMs,
-  /** Cores that peer and workers kept busy since the sample before. */
+  /** The CPU usage of the peer and its workers since the previous sample, in cores. */
   cpuCores: z.number().nonnegative(),
   runningTasks: count,
   rssBytes: count,
-  /** Bytes of its copies. */
+  /** The size of its replicas. */
   usedBytes: count,
 })
 export type PeerSample = z.infer<typeof peerSample>
@@ -38,10 +38,10 @@ const meshEvent = z.discriminatedUnion('type', [
     isMoving: z.boolean(),
   }),
 ])
-/** From this moment on, one fact about the mesh is so. It holds until the next event of its type, and of its peer. */
+/** A state change of the mesh. It is valid until the next event of the same type and peer. */
 export type MeshEvent = z.infer<typeof meshEvent>
 
-/** What a peer remembers of itself and of the mesh, by its own clock. Works without a leader. */
+/** A peer's recent samples and mesh events, by its own clock. Works without a leader. */
 export const peerHistory = message({
   name: 'node.history',
   from: 'everyone',
@@ -56,13 +56,13 @@ export const peerHistory = message({
 /** The last minutes of a mesh, the oldest first. All times are by the clock of the attached peer. */
 export interface MeshHistory {
   nowMs: number
-  /** What the attached peer saw change. The first events say what it found at its start. */
+  /** The changes that the attached peer observed. The first events describe the state when it started. */
   events: MeshEvent[]
-  /** The living peers that answered. */
+  /** The live peers that answered. */
   peers: { peerId: string; name: string; samples: PeerSample[] }[]
 }
 
-/** Where the partitions below some paths lie, as far as the asked peer knows. Works without a leader. */
+/** The locations of the partitions below some paths, from the peer's local state. Works without a leader. */
 export const placedPartitions = message({
   name: 'node.placement',
   from: 'everyone',
@@ -76,7 +76,7 @@ export const placedPartitions = message({
       z.object({
         path: z.string(),
         partitions: count,
-        /** Of partitions 0, 1, …: the slot, and the names of the peers that hold a copy, living or not. */
+        /** For partitions 0, 1, …: the slot, and the names of all holders, live or not. */
         places: z.array(z.object({ slot: count, holders: z.array(z.string()) })),
       }),
     ),

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 
-/** Has a peer draw the secret of an invitation. The answer comes when the log has its hash. */
+/** Makes a peer generate an invitation secret. It replies once the secret's hash is committed. */
 export const createInvitation = message({
   name: 'node.invitation.create',
   from: 'everyone',

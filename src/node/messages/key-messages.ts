@@ -9,7 +9,7 @@ export const keyRound = message({
   reply: z.object({ round: z.int().nonnegative() }),
 })
 
-/** Has a peer take a step of a key rotation (net/key-rotation.machine.ts). */
+/** Makes a peer apply a step of a key rotation (key-rotation.machine.ts). */
 export const keyStep = message({
   name: 'node.key.step',
   from: 'everyone',
@@ -17,7 +17,7 @@ export const keyStep = message({
     step: z.enum(['offer', 'use', 'retire']),
     round: z.int().positive(),
     key: z.string().regex(/^[0-9a-f]{64}$/),
-    /** The peers and the client that have the new key. Their connections outlast the old one. */
+    /** The peers and the client that have the new key. Their connections stay open when the old key is retired. */
     spared: z.array(z.string().max(128)),
   }),
   reply: z.object({}),

@@ -5,13 +5,13 @@ import { outputMerge } from '../../base/output-merge-schema.ts'
 import { blockHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery } from '../../rdd/watch.ts'
 
-/** Makes a saved dataset's part files visible as one directory, whole and at once. */
+/** Atomically publishes a saved dataset's part files as one directory. */
 export const commitOutput = message({
   name: 'node.output.commit',
   from: 'everyone',
   request: z.object({
     path: z.string(),
-    /** Names the job, so that a repeated commit gets the first answer. */
+    /** The commit's id. A retry with the same id gets the original result. */
     winner: z.string(),
     suffix: z.string().max(64),
     overwrite: z.boolean(),
@@ -34,13 +34,10 @@ export const mergeOutput = message({
   reply: z.object({}),
 })
 
-/** Finished part files in one request; more are kept by more requests. */
+/** The most part files in one `holdOutput` request. */
 export const HELD_PARTS_MAX = 1_000
 
-/**
- * Extends the lease of finished part files while the rest of their dataset is computed. The requester sends it again
- * and again.
- */
+/** Extends the leases of finished part files. The requester sends it periodically while the rest is computed. */
 export const holdOutput = message({
   name: 'node.output.hold',
   from: 'everyone',
@@ -57,17 +54,14 @@ const memberStatus = z.object({
   state: z.enum(['up', 'down', 'left']),
   /** What gossip sees now; `stopped`: its process was stopped on purpose, and may be started again. */
   liveness: z.enum(['alive', 'suspect', 'dead', 'stopped', 'left', 'unknown']),
-  /**
-   * True when the asked peer has seen the member die and come back so often lately that it gives it no new replicas,
-   * tasks or votes.
-   */
+  /** True if the queried peer has seen the member flap, and so gives it no new replicas, tasks or votes. */
   quarantined: z.boolean(),
   /** True while everything that the member holds moves to others. */
   draining: z.boolean(),
   /** The member's share of the data, relative to the others. */
   weight: z.number(),
   zone: z.string().optional(),
-  /** What it was last started with, as far as gossip knows. Absent when it has no labels. */
+  /** The resources of its last start, according to gossip. Absent if it has none. */
   resources: resourcesSchema.optional(),
   role: z.enum(['leader', 'voter', 'learner']),
 })
@@ -87,20 +81,20 @@ export const peerStatus = message({
     workers: z.number(),
     /** Absent when it has no labels. */
     resources: resourcesSchema.optional(),
-    /** The memory of all its tasks together. Peers before 0.3.0 do not report it. */
+    /** The memory budget of all its tasks together. */
     tasksBytes: z.number().nonnegative().optional(),
     rssBytes: z.number(),
     leader: z.string().optional(),
-    /** How long ago it last heard a leader: `leader` may be known from gossip alone. Peers before 0.3.0 do not report it. */
+    /** The time since its last contact with a leader. `leader` may be known from gossip alone. */
     leaderSilentMs: z.number().optional(),
     term: z.number(),
     role: z.string(),
     voters: z.array(z.string()),
     votersTarget: z.number(),
     appliedIndex: z.number(),
-    /** Room on the disk of the asked peer's log; `reserve` and `full`: nothing but metadata, or nothing, can be written. */
+    /** Free space on the disk of the peer's log. `reserve`: only metadata can be written. `full`: nothing can. */
     space: z.enum(['ok', 'low', 'reserve', 'full']),
-    /** The asked peer lost its log and has no vote until the log itself settles that. */
+    /** The peer lost its log, and cannot vote until the replicated log records its recovery. */
     forgot: z.boolean(),
     /** Logs of the asked peer that were found damaged and set aside. */
     damagedLogs: z.array(z.object({ atMs: z.number(), reason: z.string(), folder: z.string() })),
@@ -111,20 +105,19 @@ export const peerStatus = message({
       blocks: z.number(),
       sizeBytes: z.number(),
       storedBytes: z.number(),
-      /** Blocks with fewer living copies than wanted; `missing` are those of them with none. */
+      /** Blocks with fewer live replicas than their replication factor. `missing` counts those with none. */
       underReplicated: z.number(),
       missing: z.number(),
-      /** Blocks that want several copies and have one living one. Peers of 0.1.0 do not say. */
+      /** Blocks with a replication factor above 1 and only one live replica. */
       lastCopies: z.number().optional(),
       /**
-       * Blocks that are on every living peer, where there are fewer peers than copies wanted. Not counted in
-       * `underReplicated`.
+       * Blocks that are on every live peer, but whose replication factor is higher. Not counted in `underReplicated`.
        */
       short: z.number(),
       slotsMoving: z.number(),
       slotsOwned: z.number(),
     }),
-    /** The answering peer's own blocks: space, bad copies found and mended, the scrub. */
+    /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
     store: blockHealth.reply.optional(),
   }),
 })
@@ -162,7 +155,7 @@ const jobRecord = z.object({
   query: jobQuery.optional(),
   /** Set for a detached job. */
   detached: detachedTerms.optional(),
-  /** How long the result waits to be taken, or a failed save to be resumed, in ms since 1970. */
+  /** When the result, or the parts of a resumable save, expire, in epoch milliseconds. */
   keptUntilMs: z.number().optional(),
   /** The last run of a resumed save that started over. */
   partsRun: z.number().optional(),
@@ -205,10 +198,7 @@ const electionView = z.object({
       forgot: z.boolean(),
     }),
   ),
-  /**
-   * The last changes of the leader or of its own role, the oldest first. `atMs` is in ms since 1970, by its own
-   * clock.
-   */
+  /** Recent changes of the leader or of its own role, oldest first. `atMs` is in epoch milliseconds by its clock. */
   changes: z.array(
     z.object({
       atMs: z.number(),
@@ -221,7 +211,7 @@ const electionView = z.object({
 })
 export type ElectionView = z.infer<typeof electionView>
 
-/** Why the present leader leads, as the asked peer saw it, and the leader if it answers. */
+/** The election state of the queried peer, and of the leader if it answers. */
 export const leaderWhy = message({
   name: 'node.leader.why',
   from: 'everyone',
@@ -239,7 +229,7 @@ export const listJobs = message({
 })
 export type JobListing = z.infer<typeof jobRecord>
 
-/** Tells an attached client that another leader serves. */
+/** Notifies an attached client of a new leader. */
 export const leaderChanged = message({
   name: 'node.leader.changed',
   from: 'peers',

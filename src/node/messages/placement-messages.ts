@@ -1,13 +1,12 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 
-/** Orders and questions about who holds what; any peer answers them, from its own replicated state. */
+/** Admin requests about data placement. Any peer serves them from its replicated state. */
 
 /** Name or id of a member. */
 const peer = z.string().min(1).max(128)
 const count = z.int().nonnegative()
 
-/** How far a member's data has moved off. */
 const drainProgress = z.object({
   peerId: z.string(),
   name: z.string(),
@@ -18,33 +17,31 @@ const drainProgress = z.object({
   /** Blocks of which the member is still a holder, and their bytes. */
   blocks: count,
   bytes: count,
-  /** Those of them that are not on enough other living peers yet. */
+  /** Those blocks that do not yet have enough live replicas elsewhere. */
   unsafe: count,
   /** True while the member still votes and another peer could take its place. */
   votes: z.boolean(),
-  /** True when nothing keeps the member any more. */
+  /** True once the member may leave. */
   done: z.boolean(),
 })
 export type DrainProgress = z.infer<typeof drainProgress>
 
-/**
- * Marks a member as draining, or takes that back. It leaves by itself once everything is elsewhere; a dead one is forgotten.
- */
+/** Starts or cancels a drain. The member leaves by itself once its data has moved. A dead member is forgotten. */
 export const drainPeer = message({
   name: 'node.peer.drain',
   from: 'everyone',
   request: z.object({
     peer,
     cancel: z.boolean().optional(),
-    /** True to leave even if fewer copies remain than wanted, for want of peers. */
+    /** Leave even if too few peers remain for the replication factor. */
     degraded: z.boolean().optional(),
-    /** True to keep it out when its process is started again, until the drain is called off. */
+    /** Refuse the member if it restarts, until the drain is cancelled. */
     forGood: z.boolean().optional(),
   }),
   reply: drainProgress,
 })
 
-/** Takes a dead member out at once. */
+/** Removes a dead member at once. */
 export const forgetPeer = message({
   name: 'node.peer.forget',
   from: 'everyone',
@@ -82,9 +79,9 @@ const failureImpact = z.object({
   graceMs: z.number(),
   copyMs: z.number(),
   bytesPerSecond: z.number(),
-  /** Copies for which no peer is left. */
+  /** Replicas for which there is no target peer. */
   unplaced: count,
-  /** Files that would have blocks without any living copy, or with one; at most 100 each. */
+  /** Files with blocks that would have no live replica (`lost`) or one (`single`); at most 100 each. */
   lost: z.array(endangeredPath),
   lostBlocks: count,
   single: z.array(endangeredPath),
@@ -92,7 +89,7 @@ const failureImpact = z.object({
 })
 export type DeathPlan = z.infer<typeof failureImpact>
 
-/** Says what would be done if that member died now. Changes nothing. */
+/** A dry run of the repair that this member's failure would cause. */
 export const planIfPeerDies = message({
   name: 'node.plan.death',
   from: 'everyone',

@@ -47,11 +47,13 @@ const ARCHIVE = '.tar.zst'
 /** A younger archive may be about to be uploaded by another program. */
 const IN_USE_MS = 3_600_000
 
-/** Archives on the program's machine: `<hash>.tar.zst`, and a record `<stamp>.json` of what each source was packed to. */
+/**
+ * Archives on the program's machine: `<hash>.tar.zst`, and a record `<stamp>.json` that maps a source to its archive.
+ */
 export class ArchiveCache {
   readonly #folder = cacheFolder()
 
-  /** What the source was packed to before, if it has not changed since. */
+  /** The source's previous archive, if the source has not changed since. */
   recorded({ stamp }: ArchiveSource): PackedArchive | undefined {
     const path = join(this.#folder, `${stamp}.json`)
     try {

@@ -28,8 +28,8 @@ export interface BundleNeeds {
 }
 
 /**
- * Packs the bundles of one program and stores them in the mesh, one at a time. A package is read once, as Node loads it
- * once. Data files are looked at for each bundle.
+ * Builds the bundles of one program and stores them in the mesh, one at a time. A package is read once, as Node loads
+ * it once. Data files are checked for changes for each bundle.
  */
 export class BundleBuilder {
   readonly #fs: FileSystem

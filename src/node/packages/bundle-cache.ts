@@ -16,12 +16,12 @@ import { parseManifest, type Manifest } from './manifest.ts'
 import { platformText, thisPlatform } from './platform.ts'
 
 export interface BundleCacheOptions extends Omit<BundleDiskOptions, 'packagesDirectory'> {
-  /** The peer's own. */
+  /** The packages installed on the peer. */
   packages: Packages
   diskBytes?: number | undefined
 }
 
-/** Pause between two looks for space that running jobs have released. */
+/** The polling interval while waiting for running jobs to release space. */
 const PAUSE_MS = 100
 
 /** The bundles on this peer's disk. */
@@ -31,7 +31,7 @@ export class BundleCache {
   readonly #ledger: DiskLedger
   readonly #disk: BundleDisk
   readonly #manifests = new LRUCache<string, Promise<Manifest>>({ max: BUNDLE_CACHE.bundlesMax })
-  /** Of the bundles that fit without the peer's own packages, which may change between jobs. */
+  /** Cached only for bundles that do not depend on the peer's installed packages, which may change between jobs. */
   readonly #fitted = new WeakMap<Manifest, FittedBundle>()
 
   constructor(options: BundleCacheOptions) {
@@ -68,7 +68,7 @@ export class BundleCache {
     const { fitted, archives } = this.#fit(manifest, needs)
     const key = JSON.stringify([bundle.hash, ...fitted.ownCopies])
     await this.#hold(key, archives, signal)
-    // Unpacking goes on when the job ends, for the next one.
+    // Unpacking continues if the job ends, so that the next job can use the bundle.
     const unpacked = this.#disk.unpacked(key, manifest, fitted)
     const release = (): void => this.#ledger.release(key)
     void unpacked.then(

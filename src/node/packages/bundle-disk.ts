@@ -20,7 +20,7 @@ import { damaged, type Archive, type Manifest } from './manifest.ts'
 import { UnpackThread } from './unpack-thread.ts'
 
 export interface UnpackedBundle {
-  /** Below it, packages and files lie at the absolute paths that they have in the program. */
+  /** Packages and files are mirrored below this directory, at their absolute paths on the program's machine. */
   root: string
   /** The working directory of tasks, if the program has named files. */
   cwd?: string
@@ -36,7 +36,7 @@ export interface BundleDiskOptions {
   signal: AbortSignal
 }
 
-/** What `#newPath` makes. An operator may have given the same directory to `--packages`, so all other names stay. */
+/** Matches the names from `#newPath`. Others are never removed, as the directory may also be that of `--packages`. */
 const OWN_NAME = /^[0-9a-f]{12}$/
 
 /**
@@ -49,7 +49,7 @@ export class BundleDisk {
   /** Folders, by hash. */
   readonly #archives = new Map<string, Promise<string>>()
   readonly #bundles = new Map<string, Promise<UnpackedBundle & { folder: string }>>()
-  /** Ends when all that was evicted is off the disk. */
+  /** Resolves when all evicted directories have been deleted. */
   #removed: Promise<void> = Promise.resolve()
 
   constructor(options: BundleDiskOptions) {
@@ -57,7 +57,7 @@ export class BundleDisk {
     this.#directory = resolve(options.directory)
   }
 
-  /** Begins to remove what an earlier process has left. */
+  /** Starts removing the leftovers of an earlier process. */
   async open(): Promise<void> {
     const names = (await readdir(this.#directory).catch(() => [])).filter(name => OWN_NAME.test(name))
     this.#remove(names.map(name => Promise.resolve(join(this.#directory, name))))
@@ -97,7 +97,7 @@ export class BundleDisk {
     await this.#requireSpace(archives)
     const unpacked = await this.#fetchAll(archives, thread, signal)
     const folder = this.#newPath()
-    // Packages that did not travel are found among the peer's own: Node reaches these links above the root.
+    // Packages outside the bundle resolve to the peer's own, through these links above the root.
     const own = nodeModulesFrom(this.#options.packagesDirectory)
     const top = 'r/'.repeat(own.length)
     const root = resolve(folder, top)
@@ -180,7 +180,7 @@ export class BundleDisk {
         await using thread = new UnpackThread(this.#options.signal)
         await thread.run({ type: 'remove', paths })
       })
-      // What stays is removed at the next start.
+      // Leftovers are removed at the next start.
       .catch(() => undefined)
   }
 
@@ -207,7 +207,7 @@ export function readFailure(path: string, error: unknown): unknown {
   return new ShoalError('NOT_FOUND', { path }, text)
 }
 
-/** Makes a value once for all who ask, and again after a failure. */
+/** Memoizes a promise by key. A rejected one is evicted, so the next call retries. */
 export function memoized<T>(
   known: {
     get(key: string): Promise<T> | undefined

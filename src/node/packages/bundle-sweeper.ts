@@ -17,7 +17,7 @@ export interface BundleSweeperParts {
 export class BundleSweeper {
   readonly #parts: BundleSweeperParts
   #timer: NodeJS.Timeout | undefined
-  /** A new leader skips one turn, in which it learns of the running jobs. */
+  /** A new leader skips one sweep, while it learns of the running jobs. */
   #hasLed = false
 
   constructor(parts: BundleSweeperParts) {
@@ -71,7 +71,7 @@ export class BundleSweeper {
     await mark(await manifests())
     await mark((await this.#list(DETACHED_ROOT, signal)).map(({ path }) => `${path}/${BUNDLES.pinName}`))
     for (const hash of unused) {
-      // A program stores its manifest before it looks which archives the mesh has.
+      // A program stores its manifest before it checks which archives exist.
       await mark(await manifests())
       if (!unused.has(hash)) continue
       await files.rm(`${BUNDLES.archives}/${hash}`, { skipTrash: true, signal })

@@ -14,7 +14,7 @@ export interface BundleUploaderOptions extends Required<Pick<RuntimeEnvOptions, 
 export class BundleUploader {
   readonly #fs: FileSystem
   readonly #options: BundleUploaderOptions
-  /** Of the moment of connecting, where the options refer to it. */
+  /** The working directory at connection time, if the options depend on it. */
   readonly #cwd: string | undefined
   #builder: BundleBuilder | undefined
   #last: (BundleNeeds & { bundle: Bundle; renewAtMs: number }) | undefined

@@ -4,9 +4,9 @@ const DAY_MS = 86_400_000
 
 /** Bundles in the mesh. */
 export const BUNDLES = {
-  /** Manifests, named by their SHA-256… */
+  /** The directory of manifests, named by their SHA-256. */
   manifests: '/.packages/bundles',
-  /** …and the archives that they list. */
+  /** The directory of the archives that they list. */
   archives: '/.packages/archives',
   /** Name of the manifest's copy in the directory of a detached job. */
   pinName: 'bundle',
@@ -24,17 +24,17 @@ export const BUNDLES = {
   unusedMs: 7 * DAY_MS,
   /** A program that keeps running marks its manifest as used again after this. */
   renewAfterMs: 3_600_000,
-  /** How often the leader looks for unused manifests and archives… */
+  /** How often the leader sweeps unused manifests and archives. */
   sweepEveryMs: 600_000,
-  /** …and how long that may take. */
+  /** The timeout of a sweep. */
   sweepTimeoutMs: 300_000,
 } as const
 
 /** Archives on the program's machine. */
 export const ARCHIVE_CACHE = {
-  /** Bytes of archives that stay between programs. The oldest are removed; one that is needed is packed again. */
+  /** The size of the cache. The oldest archives are evicted, and rebuilt when needed. */
   bytesMax: 2 * 2 ** 30,
-  /** How long the record of an archive stays unused. With the record, an unchanged package is not read at all. */
+  /** How long an archive's unused record is retained. With the record, an unchanged package is not read at all. */
   unusedMs: 30 * DAY_MS,
 } as const
 
@@ -48,12 +48,12 @@ export const BUNDLE_CACHE = {
   blockBytes: 4_096,
   /** How long a bundle waits for running jobs to release theirs. It cannot wait forever: they may wait for it on another peer. */
   waitMs: 10_000,
-  /** How long reading a manifest may make no progress… */
+  /** The idle timeout for reading a manifest. */
   manifestTimeoutMs: 30_000,
-  /** …and how long the leader waits for a peer that has to read it to check its platform. */
+  /** How long the leader waits for a peer that must read the manifest to check its platform. */
   checkTimeoutMs: 5_000,
-  /** How long a bundle's download may make no progress, and unpacking it may take… */
+  /** The idle timeout for a bundle's download, and the base timeout for unpacking it. */
   unpackTimeoutMs: 300_000,
-  /** …plus its size at this rate. */
+  /** The bundle's size at this rate is added to that timeout. */
   bytesPerMsMin: 1_000,
 } as const

@@ -7,21 +7,21 @@ export interface Incompatibility {
   reason: string
 }
 
-/** What a peer makes of a manifest. */
+/** The part of a manifest that a peer's platform can use. */
 export interface FittedBundle {
   archives: Archive[]
   /** Between paths of the bundle. */
   links: Manifest['links']
   /** From the root of a package to the peer's own copy. */
   ownCopies: Map<string, string>
-  /** By root: packages that do not fit, and of which the peer has no copy. They are left out. */
+  /** By root: incompatible packages of which the peer has no copy. They are omitted. */
   lacking: Map<string, Incompatibility>
 }
 
 /**
- * Decides which packages of a bundle a platform can use. A package does not fit when it says so, when none of its add-ons
- * fits, or when a package that it requires is lacking. An optional dependency is just left out, as npm would do it.
- * @param ownCopy the folder of the peer's copy, if it has a compatible one
+ * Decides which packages of a bundle a platform can use. A package is incompatible if it declares so, if none of its
+ * add-ons matches, or if a required dependency is lacking. An optional dependency is omitted, as npm does.
+ * @param ownCopy Returns the directory of the peer's compatible copy, if any.
  */
 export function fitBundle(
   manifest: Manifest,

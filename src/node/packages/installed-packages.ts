@@ -12,7 +12,7 @@ export const SHOAL_ROOT = dirname(fileURLToPath(new URL('../../../package.json',
 const NODE_MODULES = `${sep}node_modules${sep}`
 const PLATFORM_NAME = /\b(linux|darwin|win32|windows)/
 
-// Published manifests have every kind of mistake, and Node runs them all the same.
+// Lenient, because published manifests contain all kinds of mistakes that Node tolerates.
 const dependencies = z.record(z.string(), z.unknown()).catch({})
 const list = z.union([z.array(z.string()), z.string().transform(item => [item])]).catch([])
 const packageJson = z.object({
@@ -75,7 +75,7 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
         name,
         `is your own folder ${found.real}: import it, or name its files in runtimeEnv.files`,
       )
-    // Every folder of the bundle finds it at the top.
+    // A link at the root makes it resolvable from every directory of the bundle.
     add({ path: join(parse(found.real).root, 'node_modules', name), real: found.real })
     return add(found)
   })

@@ -17,7 +17,7 @@ export interface LocalFile {
   version: string
 }
 
-/** Files are listed synchronously, which is several times faster. The event loop gets a turn after so many. */
+/** Files are listed synchronously, which is several times faster. Yield to the event loop after this many. */
 const FILES_PER_TURN = 1_000
 /** Type declarations and source maps: often half of a package's files. */
 const NOT_RUN = /\.(d\.[cm]?ts|[cm]?[jt]s\.map)$/
@@ -30,8 +30,8 @@ export async function packageFiles(root: string): Promise<LocalFile[]> {
 }
 
 /**
- * Texts that change whenever the package does. Every program does this for all its packages, so it reads the times only of
- * files that can affect a task. @throws LOCAL_FILE
+ * Returns strings that change whenever the package does. Every program calls this for all its packages, so it stats
+ * only the files that can affect a task. @throws LOCAL_FILE
  */
 export async function packageVersions(root: string): Promise<string[]> {
   const versions: string[] = []
@@ -51,7 +51,7 @@ export async function packageVersions(root: string): Promise<string[]> {
   return versions
 }
 
-/** The files that `runtimeEnv.files` stands for, each once. @throws CONFIG_INVALID, LOCAL_FILE */
+/** Expands `runtimeEnv.files` to distinct files. @throws CONFIG_INVALID, LOCAL_FILE */
 export async function matchingFiles(patterns: readonly string[], cwd: string): Promise<LocalFile[]> {
   const found = new Map<string, LocalFile>()
   for (const pattern of patterns) {
@@ -95,7 +95,7 @@ function isSecret(path: string): boolean {
   return existsSync(join(path, MESH_KEY_FILE))
 }
 
-/** Follows links, and skips those that dangle or lead in a circle. */
+/** Follows symlinks, and skips dangling and cyclic ones. */
 async function filesBelow(
   paths: readonly string[],
   isSkipped: (path: string, name: string) => boolean,

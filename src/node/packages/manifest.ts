@@ -58,9 +58,9 @@ export type InstalledPackage = z.infer<typeof installedPackage>
 const manifest = z.object({
   version: z.literal(1),
   packages: z.array(installedPackage),
-  /** Of packages, at their roots… */
+  /** The archives of packages, at their roots. */
   archives: z.array(archive),
-  /** …and of data files. */
+  /** The archives of data files. */
   files: z.array(archive),
   links: z.array(z.tuple([path, path])),
   /** Where the program has Shoal. Each peer links its own there. */
@@ -90,7 +90,7 @@ export function damaged(path: string, reason: string): ShoalError {
   return new ShoalError('BAD_CONTENT', { path, reason }, `${path} cannot be unpacked: ${reason}; ${remedy}`)
 }
 
-/** Whether one of the folders is the path, or lies above it. */
+/** Whether one of the folders is the path or an ancestor of it. */
 export function isWithin(path: string, folders: { has(folder: string): boolean }): boolean {
   for (let end = path.length; end > 0; end = path.lastIndexOf(sep, end - 1))
     if (folders.has(path.slice(0, end))) return true

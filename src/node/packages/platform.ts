@@ -5,7 +5,7 @@ import type { Addon, InstalledPackage } from './manifest.ts'
 export interface Platform {
   os: string
   cpu: string
-  /** Of Linux only. */
+  /** Linux only. */
   libc?: string
   abi: string
 }
@@ -68,7 +68,7 @@ export function addonOf(content: Buffer): Addon | undefined {
   return { ...addon, abi: named ?? thisPlatform().abi }
 }
 
-/** The same of an executable, which does not depend on Node. */
+/** Like `addonOf`, for an executable, which does not depend on Node's ABI. */
 export function binaryOf(content: Buffer): Addon | undefined {
   if (content.length < HEADER_BYTES) return undefined
   const magic = content.toString('hex', 0, 4)

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../base/index.ts'
 import type { UnpackFailure, UnpackRequest } from './unpack-worker.ts'
 
-/** Keeps hashing, unpacking and deleting off the peer's main thread. The thread starts with the first order. */
+/** Keeps hashing, unpacking and deleting off the peer's main thread. The thread starts at the first request. */
 export class UnpackThread implements AsyncDisposable {
   #worker: Worker | undefined
   #ended: UnpackFailure

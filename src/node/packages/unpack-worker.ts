@@ -2,14 +2,14 @@ import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { BadArchive, extract, layOut, type Extraction, type Layout } from './unpack.ts'
 
-/** Entry of the thread that does a peer's file work for bundles. It answers each order in turn. */
+/** The worker thread of `UnpackThread`. It handles requests one at a time, in order. */
 
 export type UnpackRequest =
   | ({ type: 'extract' } & Extraction)
   | ({ type: 'lay-out' } & Layout)
   | { type: 'remove'; paths: string[] }
 
-/** Undefined when the order is done. */
+/** Undefined on success. */
 export type UnpackFailure = { reason: string; isDiskError: boolean } | undefined
 
 async function perform(request: UnpackRequest): Promise<UnpackFailure> {

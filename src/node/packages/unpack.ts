@@ -37,7 +37,7 @@ export interface Layout {
   links: [path: string, target: string][]
 }
 
-/** An archive or manifest that no Shoal has made. */
+/** A corrupt or malformed archive or manifest. */
 export class BadArchive extends Error {}
 
 const READING = { highWaterMark: 2 ** 20 }

@@ -11,14 +11,13 @@ import { existingFiles, type LocalFile } from './local-files.ts'
 import type { Addon, PackedArchive } from './manifest.ts'
 import { addonFits, addonOf, binaryOf, platformText, thisPlatform } from './platform.ts'
 
-/** Bytes that are read synchronously before the compressor, and the event loop, get a turn. */
+/** Bytes read synchronously before yielding to the compressor and the event loop. */
 const CHUNK_BYTES = 2 ** 20
 /** A larger file is not read into memory to find its platform: it is data with an executable bit. */
 const BINARY_BYTES_MAX = 256 * 2 ** 20
 
 /**
- * Packs files into `target`. Only their names, contents and executable bits count, so equal files give equal archives
- * whoever installed them.
+ * Writes a reproducible archive to `target`: it depends only on the files' names, contents and executable bits.
  * @throws LOCAL_FILE
  */
 export async function writeArchive(

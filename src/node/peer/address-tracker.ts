@@ -39,18 +39,18 @@ export class AddressTracker implements Disposable {
     this.#timer = setInterval(() => this.#check(), PEER.addressCheckMs).unref()
   }
 
-  /** The mesh has taken this process in. From now on it may correct its record in the log. */
+  /** Call once the mesh has admitted this process. From then on it may update its record in the log. */
   admitted(): void {
     this.#isAdmitted = true
   }
 
-  /** Gossip or the log has news of a member. */
+  /** Call when a member has changed in gossip or in the log. */
   refresh(peer: PeerId): void {
     const { transport, membership } = this.#ports
     if (peer === transport.self) return
     const seen = membership.member(peer)
     const logged = this.#ports.record(peer)?.addresses ?? []
-    // Gossip is ahead of the log for a living member. For any other, either may be the newer.
+    // Gossip is ahead of the log for a live member. For any other, either may be newer.
     const current = seen?.state === 'alive' ? seen.addresses : [...(seen?.addresses ?? []), ...logged]
     const stale = this.#advertised.get(peer)?.filter(address => !current.includes(address)) ?? []
     transport.addAddresses(peer, current)
@@ -70,7 +70,7 @@ export class AddressTracker implements Disposable {
     if (!areSame(addresses, this.#own)) {
       this.#own = addresses
       log.info({ addresses }, 'the addresses of this peer changed')
-      // Connections from an address that is gone stay open, and carry nothing.
+      // Connections from a removed address stay open but are dead.
       transport.checkConnections()
       // A machine that is offline has only loopback left. It may well return to the addresses that the others know.
       const isOffline = addresses.every(isLoopback) && !this.#announced().every(isLoopback)

@@ -6,9 +6,9 @@ import type { MeshLog } from '../log/mesh-log.ts'
 type Candidate = Omit<Extract<MemberCommand, { type: 'peer-join' }>, 'type'>
 
 /**
- * Asks the leader to take this peer in, until the log has it as a member, the mesh refuses it, or the signal aborts.
- * Until then the peer has no data and no tasks.
- * @returns the refusal, if there was one
+ * Proposes this peer as a member until the log accepts or rejects it, or the signal aborts. Until then the peer gets no
+ * data and no tasks.
+ * @returns the rejection, if any
  */
 export async function requestAdmission(
   meshLog: MeshLog,
@@ -23,7 +23,7 @@ export async function requestAdmission(
     } catch (error) {
       if (signal.aborted) return undefined
       log.debug({ error: toWire(error) }, 'not admitted yet')
-      // With a random pause, so that the peers of a mesh that starts as a whole do not ask their leader all at once.
+      // Jitter avoids a thundering herd when a whole mesh starts at once.
       await sleep(pauseMs * (0.5 + systemRandom.next()), { signal }).catch(() => {})
       pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
     }

@@ -4,12 +4,12 @@ export interface AttemptLimits {
   sourcesMax: number
 }
 
-/** The key of all sources for which the table has no room. */
+/** The shared key of new sources while the table is full. */
 const OTHERS = '*'
 
 /**
- * Allows each source some attempts in a window of time. An attempt counts from its start, so that many at once gain nothing.
- * There is no common limit, with which one source could lock out all others.
+ * A fixed-window rate limiter per source. Attempts count when they start, so concurrency does not evade it. There is no
+ * global limit, with which one source could lock out all others.
  */
 export class AttemptLimiter {
   readonly #limits: AttemptLimits
@@ -19,7 +19,7 @@ export class AttemptLimiter {
     this.#limits = limits
   }
 
-  /** @returns undefined when the source must wait; else a function that takes a successful attempt off the count */
+  /** @returns undefined if the source is over its limit; else a function that refunds a successful attempt */
   begin(source: string, nowMs: number): (() => void) | undefined {
     const { attemptsMax, windowMs, sourcesMax } = this.#limits
     for (const [key, { untilMs }] of this.#windows) if (untilMs <= nowMs) this.#windows.delete(key)

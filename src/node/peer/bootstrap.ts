@@ -30,8 +30,8 @@ export interface Bootstrapped {
   /** True when this start founds the mesh. */
   genesis: boolean
   /**
-   * Random, made with the data directory. A peer that comes with the same key and another id has lost its data, and
-   * with it what it promised.
+   * A random id, created with the data directory. A peer that returns with the same key and another id has lost its
+   * data, including its votes and acknowledged entries.
    */
   directoryId: string
 }
@@ -72,7 +72,7 @@ export async function bootstrap(
   const transport = await open(await atLastPorts(directory, identity.id, listen, log)).catch(
     (error: unknown) => {
       if (!hasCode(error, 'PORT_TAKEN')) throw error
-      // Perhaps only the port of last time is taken. Where it was named by the user, this fails again.
+      // Perhaps only the previous port is taken. If the user specified the port, this fails again.
       return open(listen)
     },
   )
@@ -87,7 +87,7 @@ export async function bootstrap(
       meshId = met.meshId
     }
     const directoryId = await directoryIdOf(directory)
-    // The founder records its mesh as founded only once its log says so too: see `createPeer`.
+    // The founder clears `founding` only after its log is created: see `openPeerCore`.
     if (!founding)
       await directory.writeMesh({ ...record, meshId, name, generation: (record?.generation ?? 0) + 1 })
     return { transport, keys, meshId, name, genesis: founding, directoryId }
@@ -97,10 +97,7 @@ export async function bootstrap(
   }
 }
 
-/**
- * Where the peer is to listen at any free port, the port of its last time takes the place of the 0. So peers that were all
- * killed at once find each other at the old addresses.
- */
+/** Replaces port 0 with the previous port, so that peers that were all killed at once find each other again. */
 async function atLastPorts(
   directory: DataDirectory,
   self: PeerId,
@@ -118,7 +115,6 @@ async function atLastPorts(
   })
 }
 
-/** Sees to it that the directory has a `mesh.key`. */
 async function ensureMeshKey(
   directory: DataDirectory,
   given: Uint8Array | undefined,
@@ -130,7 +126,7 @@ async function ensureMeshKey(
       await readMeshKey(directory.path)
       return
     } catch (error) {
-      // Only its copy is lost: the others tell whether the given one is right.
+      // Only the key file is lost. The other peers will reject the given key if it is wrong.
       if (given === undefined) throw error
     }
   }
@@ -151,9 +147,7 @@ async function ensureMeshKey(
   await writeMeshKey(directory.path, secret)
 }
 
-/**
- * Tries the seeds until one answers. A peer that joins never founds a mesh instead. A wrong secret ends it at once.
- */
+/** Dials the seeds until one answers. A joining peer never falls back to founding a mesh. A wrong key fails at once. */
 async function contactMesh(
   transport: PeerTransport,
   seeds: readonly string[],
@@ -192,13 +186,13 @@ async function directoryIdOf(directory: DataDirectory): Promise<string> {
     throw error
   })
   if (DIRECTORY_ID.test(stored)) return stored
-  // This also replaces a file that was half written when the process was killed. Nobody was told its id.
+  // This also replaces a file that a crash left half written. Its id was never announced.
   const generated = randomBytes(12).toString('hex')
   await writeFile(path, generated, { mode: 0o600, flush: true })
   return generated
 }
 
-/** Has this peer do its part of `shoal key rotate`. */
+/** Handles the requests of `shoal key rotate`. */
 function serveKeyRotation(transport: Transport, keys: KeyStore, log: Logger): void {
   transport.handle(keyRound, () => ({ round: keys.round }))
   transport.handle(keyStep, async ({ head }) => {

@@ -14,7 +14,7 @@ export async function createPeer(options: PeerOptions): Promise<Peer> {
   return checkOptionsOf(await startPeer(options), PEER_METHOD_OPTIONS, () => emitWarning)
 }
 
-/** Loads the code of peers. It is half of all the code here, and clients do not need it. */
+/** Loads the peer's modules lazily. They are half of the code, and clients do not need them. */
 export async function loadPeer(): Promise<(options: PeerOptions) => Promise<Peer>> {
   const { startPeer } = await import('./peer.ts')
   return startPeer

@@ -4,7 +4,7 @@ import type { PeerTransport } from '../../net/index.ts'
 
 export interface DialSeedsParts {
   transport: Pick<PeerTransport, 'dialAddress'>
-  /** Addresses that the user named, with or without the id of the peer there. */
+  /** The user's seed addresses, with or without peer ids. */
   addresses: readonly string[]
   /** True when this peer has found its mesh. */
   isFound: () => boolean
@@ -13,8 +13,8 @@ export interface DialSeedsParts {
 }
 
 /**
- * Calls the addresses that the user named until each has answered, or this peer has found its mesh. A peer with data knows
- * the others by itself, but all of their addresses may have changed. What answers tells where the others are.
+ * Dials the seeds until each has answered, or this peer has found its mesh. A returning peer knows the members, but all
+ * their addresses may have changed. Any seed that answers supplies the current ones.
  */
 export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsParts): Promise<void> {
   const { isFound, signal, log } = parts

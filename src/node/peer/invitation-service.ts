@@ -26,7 +26,7 @@ export interface InvitationParts {
   log: Logger
 }
 
-/** Has this peer make invitations, and exchange them for the mesh key. */
+/** Creates invitations, and redeems them for the mesh key. */
 export function serveInvitations(parts: InvitationParts): void {
   const { transport, keys, meshLog, log } = parts
   transport.handle(createInvitation, async ({ signal }) => {

@@ -4,33 +4,32 @@ import { defaultWorkers, type Machine } from '../machine.ts'
 
 const MIB = 2 ** 20
 
-/** What a peer may hold, in bytes, by what it is for. */
+/** A peer's memory limits, by purpose. */
 export interface MemoryBudget {
-  /** All of it, beyond what an idle peer takes. */
+  /** The total, beyond what an idle peer uses. */
   totalBytes: number
-  /** One task, in tables and buffers… */
+  /** The tables and buffers of one task. */
   taskBytes: number
-  /** …and all that run, together. */
+  /** The same for all running tasks together. */
   tasksBytes: number
   /** Cached partitions. */
   cacheBytes: number
   /** Sealed outputs. */
   outputBytes: number
   broadcastBytes: number
-  /** Heap of one worker thread, in MiB: what its task may hold, and what user code holds beside. */
+  /** One worker's heap in MiB: its task's memory, plus headroom for user code. */
   oldSpaceMb: number
-  /** The same of a worker that has no others beside it, for a task whose heap was too small. */
+  /** The heap of a worker that runs alone, to retry a task that ran out of memory. */
   aloneOldSpaceMb: number
 }
 
 export type MemoryOptions = Partial<MemoryBudget> & { memoryBytes?: number }
 
 /**
- * What a peer with so many workers may hold. One number is divided: a third for tasks, a quarter for cached partitions, an
- * eighth for outputs. The rest is for what nobody counts beforehand: garbage in the heaps, which grow to one and a half
- * times of what lives in them, and bytes on their way between peers and threads. Without `memoryBytes` a peer gets the
- * part of the machine's memory that its workers are of those that the machine could have, for others may run there.
- * Parts that are named themselves stay as they are.
+ * Divides a peer's memory: a third of `memoryBytes` for tasks, a quarter for the cache, and an eighth each for outputs
+ * and broadcasts. The rest covers untracked memory: garbage (heaps grow to 1.5 times their live size) and data in
+ * flight. Without `memoryBytes`, the peer gets a share of the machine's memory in proportion to its workers, as other
+ * peers may run there. Explicit options override the computed parts.
  * @throws CONFIG_INVALID below `PEER.memoryBytesMin`
  */
 export function memoryBudget(options: MemoryOptions, workers: number, machine: Machine): MemoryBudget {
@@ -41,7 +40,7 @@ export function memoryBudget(options: MemoryOptions, workers: number, machine: M
       : partsOfNumber(options, checked(memoryBytes))
   const tasksBytes = options.tasksBytes ?? parts.tasksBytes
   const { oldSpaceMb } = parts
-  // Heaps may be more together than the machine has, for they are rarely full at once. One that is that large would be.
+  // Heaps may be overcommitted, as they are rarely all full at once. A single heap must fit the machine.
   const largestMb = Math.floor(machine.memoryBytes / PEER.machineForHeaps / MIB)
   const aloneMb = Math.min(Math.max(workers * oldSpaceMb, PEER.oldSpaceMb), largestMb)
   return {

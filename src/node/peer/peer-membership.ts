@@ -146,7 +146,7 @@ export class PeerMembership {
       {
         peerId: this.#transport.self,
         name: this.#base.name,
-        // As gossip has them: no more than a record may hold.
+        // Gossip has already limited the addresses to what a member record may hold.
         addresses: this.gossip.member(this.#transport.self)?.addresses ?? [],
         labels: this.#labels(),
         ...(weight === undefined ? {} : { weight }),
@@ -174,7 +174,7 @@ export class PeerMembership {
         { signal: deadline },
       )
     } catch (error) {
-      // The leader will hear of it by gossip.
+      // The leader will learn of it through gossip.
       this.#log.debug({ error: toWire(error) }, 'the log does not say yet that this peer has left')
     }
   }
@@ -196,7 +196,7 @@ export class PeerMembership {
     const present = others.flatMap(({ peerId, state }) =>
       state === 'left' ? [] : [this.#transport.addressesOf(peerId)],
     )
-    // Before the log has come, what an earlier process knew is all there is.
+    // Until the log is applied, only the previous process's addresses are known.
     const known = others.length === 0 ? this.#knownBefore.map(address => [address]) : present
     this.#known.save([...known, this.#transport.listening()])
   }

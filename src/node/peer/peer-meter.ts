@@ -11,7 +11,7 @@ import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { vitals, type PeerVitals } from '../messages/report-messages.ts'
 import type { PeerTransport, RequestWatcher } from '../../net/index.ts'
 
-/** What a peer knows at one moment without asking any other. */
+/** A snapshot of one peer's local metrics. */
 export interface MeterReading {
   status: PeerStatus
   vitals: PeerVitals
@@ -31,13 +31,13 @@ interface MeterParts {
   directory: DataDirectory
 }
 
-/** A large shuffle has thousands of files, so sizes of folders may be this old. */
+/** How long directory sizes are cached. A large shuffle has thousands of files. */
 const FOLDERS_AGE_MS = 30_000
 
-/** The meter of each peer in this process. It is no field of `Peer` or `Mesh`, whose fields are promised to programs. */
+/** The meter of each peer in this process. It is not a field of `Peer` or `Mesh`, because those are public API. */
 export const METERS = new WeakMap<Mesh, PeerMeter>()
 
-/** What monitors may learn of one peer: its state, and what it does as it happens. */
+/** The source of one peer's metrics: its current state, and hooks for its requests and job events. */
 export class PeerMeter {
   readonly #parts: MeterParts
   #folders: { atMs: number; bytes: Promise<MeterReading['folderBytes']> } | undefined
@@ -46,7 +46,7 @@ export class PeerMeter {
     this.#parts = parts
   }
 
-  /** Tells of the requests that this peer answers and of the jobs that it leads. A later call replaces the listeners. */
+  /** Observes the requests that this peer serves and the jobs that it leads. A later call replaces the listeners. */
   watch(onRequest: RequestWatcher, onJobEvent: (event: JobEvent) => void): void {
     this.#parts.transport.watchRequests(onRequest)
     this.#parts.events.onAppend = onJobEvent

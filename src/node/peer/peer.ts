@@ -50,23 +50,23 @@ export interface Peer extends AsyncDisposable {
   readonly id: PeerId
   readonly name: string
   readonly meshId: string
-  /** Multiaddrs at which it can be joined or attached to now. Loopback addresses only where it has no others. */
+  /** The current multiaddrs for joining or attaching. Loopback addresses appear only if there are no others. */
   addresses(): string[]
-  /** Multiaddrs that it listens on. They include loopback addresses, and none that it was told to announce. */
+  /** The multiaddrs that it listens on, including loopback and excluding those of the `announce` option. */
   listening(): string[]
   /** The mesh's secret as it is now: `shoal key rotate` replaces it. */
   meshKey(): Uint8Array
   /** Files and datasets, with this peer as requester. */
   readonly mesh: Mesh
-  /** Has the peer tell the others where it serves HTTP. */
+  /** Advertises the URL of this peer's HTTP server. */
   tellHttp(url: string): void
-  /** Resolves when the peer is a member, a leader is known, and the mesh has the voters its size asks for. */
+  /** Resolves when the peer is a member, a leader is known, and the mesh has its target number of voters. */
   ready(options?: { signal?: AbortSignal; timeoutMs?: number; peers?: number }): Promise<void>
-  /** Resolves with the reason when the peer cannot go on: its disk failed, or the mesh refused it. */
+  /** Resolves with the error if the peer cannot continue: its disk failed, or the mesh refused it. */
   readonly failed: Promise<ShoalError>
   /** Resolves when the peer was drained (`shoal drain`) and has left the mesh. Its process should stop it now. */
   readonly drained: Promise<void>
-  /** Leaves the mesh for good, so that others copy its blocks at once, and stops. */
+  /** Leaves the mesh permanently, so that its blocks are re-replicated at once, and stops. */
   leave(): Promise<void>
   stop(): Promise<void>
 }
@@ -113,7 +113,7 @@ class RunningPeer implements Peer {
   readonly #startedMs = systemClock.nowMs()
   #leading: number | undefined
   #http: string | undefined
-  /** Log, transport and data directory, which are closed last. */
+  /** Owns the `PeerCore`, which is closed last. */
   resources: AsyncDisposableStack | undefined
 
   constructor(core: PeerCore) {
@@ -205,9 +205,7 @@ class RunningPeer implements Peer {
     return this.#failure.promise
   }
 
-  /**
-   * Ends the peer. When its data directory is gone, it reports that instead of the failed write that follows from it.
-   */
+  /** Fails the peer. If the data directory is gone, reports that root cause instead of the failed write. */
   async #onFatal(error: ShoalError): Promise<void> {
     const lost = await this.#guard?.check()
     this.#failure.resolve(lost ?? error)
@@ -306,7 +304,7 @@ class RunningPeer implements Peer {
     if (this.#closing.signal.aborted) return
     this.#meshLog.log.retire()
     await this.#meshLog.log.handOver({ timeoutMs: 1_000 })
-    // After that the new leader need not wait for a silent one.
+    // Announce the stop, so that the new leader need not wait for this peer to time out.
     this.#membership.gossip.stop()
     await this.close()
     await this.resources?.disposeAsync()

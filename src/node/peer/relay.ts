@@ -102,8 +102,8 @@ export class Relay {
 }
 
 /**
- * Passes a body on while it arrives, and keeps it, so that the next leader can have it from its beginning.
- * Reading throws TOO_LARGE past the limit.
+ * Streams a body and buffers it, so that a retry can replay it to the next leader. Reading throws TOO_LARGE past the
+ * limit.
  */
 function replayable(body: AsyncIterable<Uint8Array>, limitBytes: number): AsyncIterable<Uint8Array> {
   if (body instanceof WholeBody) return body

@@ -1,16 +1,19 @@
 import { byName } from '../../base/units.ts'
 import type { MeshReport, PoorLink } from '../messages/report-messages.ts'
 
-/** Two living members without a good direct link. All peers are given by name. */
+/** Two live members without a good direct link. Peers are identified by name. */
 export interface DegradedPair extends Omit<PoorLink, 'peer'> {
   peers: [string, string]
 }
 
-/** Who reaches whom, and what that means for the quorum. */
+/** The degraded links, and their effect on the quorum. */
 export interface Connectivity {
   /** Pairs that are not listed have a direct link, or have not needed one yet. */
   pairs: DegradedPair[]
-  /** So many more voters may fail, whichever they are, and a majority is still connected directly. Negative: so many are missing. */
+  /**
+   * How many more voters, in the worst case, may fail with a majority still directly connected. If negative, the
+   * shortfall.
+   */
   mayBeLost: number
   /** Names of the peers that the quorum depends on only because other voters have no direct link. */
   indispensable: string[]
@@ -66,7 +69,7 @@ function marginOf(
   const apart = new Set(gaps.flatMap(({ ends: [a, b] }) => [`${a} ${b}`, `${b} ${a}`]))
   const hasQuorum = (voters: readonly string[]): boolean =>
     voters.some(leader => voters.filter(voter => !apart.has(`${leader} ${voter}`)).length >= majority)
-  /** Whether the quorum outlasts the loss of any so many of the voters from this index on. */
+  /** Whether the quorum survives the loss of any `losses` voters at index `from` or later. */
   const survives = (voters: readonly string[], losses: number, from = 0): boolean =>
     losses === 0
       ? hasQuorum(voters)

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 
-/** How many cores a process keeps busy, from its processor time at two moments. */
+/** Measures a process's CPU usage in cores, over a sliding window. */
 export class CpuMeter implements Disposable {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #spentMs: () => number
@@ -21,7 +21,7 @@ export class CpuMeter implements Disposable {
     this.#timer.unref()
   }
 
-  /** Begins a new window. The previous one is kept, so there is always a whole one. */
+  /** Starts a new window. The measurement includes the previous one, so it always spans a full window. */
   sample(): void {
     this.#before = this.#last
     this.#last = this.#now()

@@ -9,9 +9,9 @@ export interface LinkSource {
 }
 
 /**
- * This peer's links to others that are broken, relayed or slow, in that order. Slow is measured against its other links,
- * so a slow peer is named by the others, and a mesh whose links are all alike has none.
- * @param peers those that matter most come first, as the list may be cut
+ * This peer's broken and relayed links, then its slow ones. Slowness is relative to its other links, so a slow peer is
+ * reported by the others, and a uniform mesh has no slow links.
+ * @param peers In order of importance, as the result may be truncated.
  */
 export function degradedLinks(source: LinkSource, peers: readonly PeerId[]): PoorLink[] {
   const links = peers.map(peer => ({ peer, link: source.linkTo(peer) }))

@@ -3,7 +3,7 @@ import { missesLeader, type MeshReport, type PeerVitals } from '../messages/repo
 import { connectivityOf } from './connectivity.ts'
 import { pairLines, someNames } from './pair-lines.ts'
 
-/** One line about something that is wrong. Command line and web UI show the same ones. */
+/** A one-line description of a problem, shared by the command line and the web UI. */
 export interface Worry {
   level: 'warn' | 'bad'
   text: string
@@ -12,7 +12,7 @@ export interface Worry {
 const warn = (text: string): Worry => ({ level: 'warn', text })
 const bad = (text: string): Worry => ({ level: 'bad', text })
 
-/** What is wrong with peers, and with the links between them. */
+/** Warnings about peers and the links between them. */
 export function peerWorries({ status, peers }: MeshReport): Worry[] {
   const found: Worry[] = []
   for (const { name, peerId, vitals, behind } of peers) {
@@ -30,10 +30,10 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
   ]
 }
 
-/** Slow links are not among them: nothing is at risk there. */
+/** Slow links are omitted, because they put nothing at risk. */
 function linkWarnings(report: MeshReport): Worry[] {
   const { pairs } = connectivityOf(report)
-  // Without a leader nobody hears one, and that is said already.
+  // A missing leader has its own warning.
   const cutOff = report.peers.filter(
     ({ vitals }) => report.status.leader !== undefined && missesLeader(vitals),
   )
@@ -59,7 +59,7 @@ export function copyWorries(peers: MeshReport['peers']): Worry[] {
   return found
 }
 
-/** Peers are upgraded one by one, and somebody may have forgotten some. */
+/** Detects an incomplete rolling upgrade. */
 function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', meaning: string): Worry[] {
   const names = new Map<string, string[]>()
   for (const { name, vitals } of peers) {

@@ -7,7 +7,7 @@ import { replicaCounts, memberStatus, type StatusParts } from './peer-status.ts'
 
 type RecorderParts = StatusParts & { runningTasks(): number }
 
-/** Remembers the last minutes of this peer, and what it saw happen to the mesh. All of it is in memory only. */
+/** Records this peer's recent samples and the mesh events that it observes, in memory only. */
 export class HistoryRecorder implements Disposable {
   readonly #parts: RecorderParts
   readonly #events = new MeshDiary()
@@ -15,7 +15,7 @@ export class HistoryRecorder implements Disposable {
   #spent = { atMs: 0, processorMs: 0 }
   #usedBytes = 0
   #isMeasuring = false
-  /** The log's index at the last look; undefined before the first. */
+  /** The applied index at the last observation; undefined before the first. */
   #observedIndex: number | undefined
   #timer: NodeJS.Timeout | undefined
   #debounce: NodeJS.Timeout | undefined
@@ -35,7 +35,7 @@ export class HistoryRecorder implements Disposable {
         events: withEvents ? this.#events.since(nowMs - lastMs) : [],
       }
     })
-    // An election is over sooner than the next sample is taken.
+    // An election can start and finish between two samples.
     meshLog.onLeader(() => this.#observeSoon())
     membership.onChange(() => this.#observeSoon())
     this.#cores()
@@ -64,7 +64,7 @@ export class HistoryRecorder implements Disposable {
     void this.#measureStore()
   }
 
-  /** Since the last call, in hundredths. */
+  /** CPU usage since the last call, rounded to hundredths of a core. */
   #cores(): number {
     const before = this.#spent
     this.#spent = {
@@ -75,7 +75,7 @@ export class HistoryRecorder implements Disposable {
     return Math.max(0, Math.round(cores * 100) / 100)
   }
 
-  /** For the next sample: a disk that hangs must neither stop the samples nor be asked again and again. */
+  /** Measures for the next sample, so that a hung disk neither blocks sampling nor accumulates requests. */
   async #measureStore(): Promise<void> {
     if (this.#isMeasuring) return
     this.#isMeasuring = true
@@ -84,7 +84,7 @@ export class HistoryRecorder implements Disposable {
   }
 
   #observeSoon(): void {
-    // A peer that has just started is still learning how things are. That is nothing that happens to the mesh.
+    // A peer that has just started is still catching up, and its changes are not mesh events.
     if (this.#observedIndex === undefined) return
     this.#debounce ??= setTimeout(() => {
       this.#debounce = undefined
@@ -94,7 +94,7 @@ export class HistoryRecorder implements Disposable {
 
   #observe(): void {
     const { log, state } = this.#parts.meshLog
-    // A peer that is joining would take all members for new ones.
+    // A joining peer would record all members as new.
     if (state.members.member(this.#parts.transport.self) === undefined) return
     const status = log.status()
     const { leader, term, voters } = status
@@ -119,7 +119,7 @@ export class HistoryRecorder implements Disposable {
   }
 }
 
-/** One word for what log and gossip say. Gossip comes first, because the log stands still without a leader. */
+/** Combines the states from log and gossip. Gossip takes precedence, as the log cannot advance without a leader. */
 function presenceOf({
   state,
   liveness,

@@ -4,7 +4,7 @@ import type { LivePeer, MemberRecord, MembershipDriver } from '../../gossip/inde
 import type { ReplicaTarget } from '../executor/cache/replica-targets.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 
-/** The members as this peer sees them. The log says who is a member, gossip who lives and who is steady. */
+/** Combines the log, which decides membership, with gossip, which knows liveness and quarantine. */
 export class MembersView {
   readonly #self: PeerId
   readonly #meshLog: MeshLog
@@ -29,8 +29,8 @@ export class MembersView {
   }
 
   /**
-   * Members that get tasks: those that gossip does not take for dead. A suspect may still be fast enough. Members in
-   * quarantine get tasks only when there is nobody else.
+   * The members that get tasks. Suspects are included, as they may still be fast enough. Quarantined members are used
+   * only if there are no others.
    */
   executors(): PeerId[] {
     const live = this.#up().flatMap(({ peerId }) => (this.isAlive(peerId) ? [peerId] : []))
@@ -45,7 +45,7 @@ export class MembersView {
     )
   }
 
-  /** Members that may keep copies of another peer's cached partitions. */
+  /** Members that may hold replicas of another peer's cached partitions. */
   replicaTargets(): ReplicaTarget[] {
     return this.#up()
       .filter(({ peerId, draining }) => !draining && this.isAlive(peerId))

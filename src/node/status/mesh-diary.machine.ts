@@ -2,13 +2,13 @@ import { invariant } from '../../base/index.ts'
 import { HISTORY } from '../config.ts'
 import type { MeshEvent } from '../messages/history-messages.ts'
 
-/** Turns looks at the mesh into events: it keeps those facts of each look that differ from the look before. */
+/** Derives events from periodic observations of the mesh, by recording what differs from the previous one. */
 export class MeshDiary {
   #events: MeshEvent[] = []
-  /** Subject → the event that holds now. */
+  /** Subject → its latest event. */
   #current = new Map<string, MeshEvent>()
 
-  /** @param facts all that is so now, with the time of this look */
+  /** @param facts The complete current state, stamped with the time of the observation. */
   note(facts: readonly MeshEvent[]): void {
     const current = new Map<string, MeshEvent>()
     for (const fact of facts) {
@@ -18,7 +18,7 @@ export class MeshDiary {
       current.set(subjectOf(fact), isSame ? before : fact)
     }
     this.#current = current
-    // What still holds stays, however old it is: readers get the present by going through all events.
+    // Current events are never dropped, because readers reconstruct the state by replaying all events.
     let surplus = this.#events.length - current.size - HISTORY.eventsMax
     if (surplus > 0)
       this.#events = this.#events.filter(event => current.get(subjectOf(event)) === event || surplus-- <= 0)
@@ -43,7 +43,7 @@ function subjectOf(event: MeshEvent): string {
 }
 
 function contentOf(event: MeshEvent): string {
-  // Terms pass while nobody wins them, and that is no news.
+  // Failed elections raise the term, which is not worth an event.
   if (event.type === 'leader' && event.leader === undefined) return ''
   return JSON.stringify({ ...event, timeMs: 0 })
 }

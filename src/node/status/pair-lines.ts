@@ -1,7 +1,7 @@
 import { byName, humanBytes } from '../../base/units.ts'
 import type { DegradedPair } from './connectivity.ts'
 
-/** Names in one line, and lines about one kind of pair. */
+/** The most names per line, and the most lines per link state. */
 const NAMES_MAX = 6
 const LINES_MAX = 4
 

@@ -23,13 +23,13 @@ export interface ReporterParts extends StatusParts {
   /** The peer's memory budget; undefined when it was started without one. */
   memoryBytes: number | undefined
   cacheUsage(): PeerVitals['kept']
-  /** Names the disk of the copies, with its size. */
+  /** The id and size of the block store's disk. */
   diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
   http(): string | undefined
 }
 
-/** Reports how this peer is, and collects the reports of all peers for whoever asks for one of the mesh. */
+/** Serves this peer's vitals, and collects those of all peers for mesh reports. */
 export class PeerReporter implements Disposable {
   readonly #parts: ReporterParts
   readonly #cpu: CpuMeter
@@ -109,10 +109,10 @@ export class PeerReporter implements Disposable {
     const damages = meshLog.damagedLogs()
     const http = this.#parts.http()
     const last = damages.at(-1)
-    // A disk that fails does not say which one it is.
+    // A failed disk may not report its id.
     const disk = await this.#parts.diskId().catch(() => undefined)
     const { damaged, damagedCount, scrub, ...store } = await this.#parts.blocks()
-    // Only the first bad blocks are named. When there are many, their number says more.
+    // `damaged` is truncated, so only `damagedCount` is exact when there are many.
     const corrupt = damaged.filter(({ state }) => state === 'corrupt').length
     const duckdb = duckdbVersion()
     return {

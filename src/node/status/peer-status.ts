@@ -19,17 +19,14 @@ export interface StatusParts {
   workers: number
   resources: Resources | undefined
   tasksBytes: number
-  /** What they take beside this process. */
+  /** The workers' resource usage outside this process. */
   workerUsage(): { residentBytes: number; processorMs: number }
   version: string
   startedMs: number
   clock: Clock
 }
 
-/**
- * Answers requests for the status of this peer and of the mesh. It needs local state only, so it works without a
- * leader.
- */
+/** Serves the status of this peer and of the mesh from local state, so it works without a leader. */
 export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, () => ({
@@ -38,13 +35,13 @@ export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
 }
 
-/** How safe the files are with the peers that live now. */
+/** The replication health of all blocks, counting only live holders. */
 export function replicaCounts(files: StatusParts['files']): ReplicaCounts {
   const live = files.peers().flatMap(({ peerId }) => (files.isAlive(peerId) ? [peerId] : []))
   return files.namespace().replicaCounts(new Set(live))
 }
 
-/** Empty for a peer that lost its log: it is reported as that. */
+/** The time since the last contact with a leader. Omitted if the peer lost its log, which is reported instead. */
 export function leaderSilence({ meshLog, clock, startedMs }: StatusParts): { leaderSilentMs?: number } {
   if (meshLog.log.status().forgot) return {}
   return { leaderSilentMs: Math.round(meshLog.log.asOf().ageMs ?? clock.nowMs() - startedMs) }
@@ -115,7 +112,7 @@ export function memberStatus(
     host: labels.host,
     ...(labels.zone === '' ? {} : { zone: labels.zone }),
     ...(resources !== undefined && { resources }),
-    // Peers of 0.2.0 advertise loopback addresses, too.
+    // Member records that 0.2.0 stored include loopback addresses.
     addresses: advertisable(addresses),
     state,
     liveness: seen ?? 'unknown',

@@ -3,8 +3,8 @@ import { PLACEMENT } from '../config.ts'
 import type { Placement } from '../messages/history-messages.ts'
 
 /**
- * Where the first partitions below some paths lie. A hash chooses their slots, so the first ones are a fair sample of all. Paths
- * that do not exist are left out.
+ * Locates the first partitions below some paths. Slots are chosen by hash, so these are a fair sample. Missing paths
+ * are skipped.
  */
 export function placementOf(
   ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'nameOf'>,
@@ -30,7 +30,7 @@ export function placementOf(
   return { slots: ports.slots().slotCount, partitions, files }
 }
 
-/** Those near the roots first. */
+/** Breadth-first. */
 function* filesBelow(namespace: NamespaceView, roots: readonly string[]): Generator<FileStatus> {
   const waiting = [...roots]
   let namesLeft: number = PLACEMENT.namesVisitedMax

@@ -14,7 +14,7 @@ import {
 /** Paths of one source that are listed at the same time. */
 const LIST_AT_ONCE = 4
 
-/** Paths as the program gave them, and the files that they stood for. */
+/** The paths that the program gave, and the files that they resolved to. */
 interface Input {
   paths: readonly string[]
   files: readonly StoredFile[]

@@ -43,10 +43,7 @@ import { withStoredRows } from './stored-rows.ts'
 
 type StatusReply = Awaited<ReturnType<DetachedClient['fetchStatus']>>
 
-/**
- * The client's side of detached jobs: hands a job over to the mesh, and asks the mesh for its state and result. It
- * keeps no state of the jobs.
- */
+/** The stateless client of detached jobs. It submits them, and queries the mesh for their status and results. */
 export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
   readonly #files: FileSystem
@@ -67,10 +64,7 @@ export class DetachedClient implements Detacher {
     this.#gate = new VersionGate(access)
   }
 
-  /**
-   * Stores the plan first and then tells the leader, so that any leader who finds the job in the log can read its
-   * plan.
-   */
+  /** Stores the plan before submitting the job, so that any leader that finds the job in the log can read its plan. */
   async detach<R>(
     plan: Plan,
     terms: DetachedTerms,
@@ -118,7 +112,7 @@ export class DetachedClient implements Detacher {
     return this.job<R>(jobId)
   }
 
-  /** Copies a stored result into the job's directory. Each file there also renews the time that the leader waits for the job. */
+  /** Copies a stored result into the job's directory. Each new file also restarts the directory's grace period. */
   async #withOwnFiles(
     node: PlanNode,
     jobId: string,
@@ -148,7 +142,7 @@ export class DetachedClient implements Detacher {
       wait: async (options = {}) => void (await this.#ended(jobId, options)),
       result: async (options = {}) => {
         taken ??= this.#result(jobId, options)
-        // A result that was cancelled, or could not be read, may be asked for again.
+        // A cancelled or failed fetch may be retried.
         taken.catch(() => (taken = undefined))
         return (await taken) as R
       },
@@ -174,7 +168,7 @@ export class DetachedClient implements Detacher {
       const reason = `its input has changed: ${path} was ${change}; run the job again`
       throw resumeRefused(jobId, reason, path)
     }
-    // Without parts, shuffles have nothing to fit.
+    // Without finished parts, recomputed shuffles need not match the earlier ones.
     const startsOver = partsDone === 0 && plan.nodes.some(({ op }) => op === 'shuffle')
     if (startsOver)
       await this.#files.mkdir(partsDirectory({ jobId, partsRun: run + 1 }), { parents: true, signal })
@@ -221,7 +215,7 @@ export class DetachedClient implements Detacher {
         const path = `${partsDirectory({ jobId })}/${partName(partition, detached.suffix)}`
         const chunks: Uint8Array[] = []
         for await (const chunk of this.#files.get(path, options)) chunks.push(chunk)
-        // The columns of numbers in a batch are views, which must begin at multiples of eight.
+        // Copy for alignment: a batch's numeric columns are views that must start at multiples of 8 bytes.
         if (chunks.length > 0)
           for (const row of decodeRows(new Uint8Array(Buffer.concat(chunks)))) rows.push(row)
       }
@@ -230,7 +224,7 @@ export class DetachedClient implements Detacher {
       throw error
     }
     const result = folded(output.fold, rows)
-    // If this message is lost, the mesh keeps the result until its time is over.
+    // If this message is lost, the mesh retains the result until it expires.
     if (!keep) await this.#access.callLeader(takeResult, { jobId }, options).catch(() => undefined)
     return result
   }

@@ -34,28 +34,25 @@ import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detac
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
 /**
- * The requester of detached jobs, as part of the leader of one term. It takes up the jobs that run according to the
- * log, counts durable parts as done, commits outputs, and cleans up. The next leader finds everything it needs in the
- * log and in files.
+ * Acts as the requester of detached jobs on the leader, for one term. It adopts the jobs that the log lists as running,
+ * counts durable parts as done, commits outputs and cleans up. All that the next leader needs is in the log and in
+ * files.
  */
 export class DetachedDriver {
   readonly #ports: DetachedPorts
   readonly #scheduling: DetachedScheduling
   readonly #jobs: DetachedRecords
-  /** These three are by the id of the run. */
+  /** These three are keyed by run id. `DetachedView` describes them. */
   readonly #adopted = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
   readonly #pendingEnds = new Map<string, JobEnd>()
-  /** Of the runs that save to S3. */
+  /** Functions that abort the unfinished uploads of runs that save to S3. */
   readonly #aborters = new Map<string, () => Promise<boolean>>()
-  /**
-   * Runs of which parts became durable since the last tick. The tick after that counts them, whether or not an
-   * executor reported them.
-   */
+  /** Runs with parts that became durable since the last tick. They are counted a tick later, even if unreported. */
   #landed = new Set<string>()
   #landedBefore = new Set<string>()
   #renewedMs = -Infinity
-  /** The first tick, and the time from it to the last one. */
+  /** The time of the first tick, and the time from it to the latest one. */
   #firstMs: number | undefined
   #ledMs = 0
   /** `#ledMs` at the last `age-results`. */
@@ -78,7 +75,7 @@ export class DetachedDriver {
     this.#stopped.abort(new ShoalError('CANCELLED', { what: 'the lead of this peer' }))
   }
 
-  /** Resolves when the log has the job. @throws BUSY, BAD_MESSAGE, NO_QUORUM */
+  /** Resolves when the job is committed to the log. @throws BUSY, BAD_MESSAGE, NO_QUORUM */
   async accept(job: DetachJob['job']): Promise<JobsResult> {
     const result = await this.#ports.record({ type: 'detach', job }, { signal: this.#stopped.signal })
     this.reconcile()
@@ -94,7 +91,7 @@ export class DetachedDriver {
     return result
   }
 
-  /** Resolves when the log has it. @returns false when no such detached job runs or can be resumed */
+  /** Resolves when the cancellation is committed. @returns false if no such detached job is running or resumable */
   async cancel(jobId: string, reason: string): Promise<boolean> {
     if (!this.manages(jobId)) return false
     const abortUploads = this.#aborters.get(runIdOf(this.#jobs.recordOf(jobId)!))
@@ -194,8 +191,8 @@ export class DetachedDriver {
   }
 
   /**
-   * Counts durable parts as done, whoever wrote them. Called before their tasks would run again, as their executor
-   * may have died before its report.
+   * Counts durable parts as done, whichever attempt wrote them. It is called before tasks are retried, because an
+   * executor may have died between writing a part and reporting it.
    */
   countParts(runIds: Iterable<string> = this.#adopted): void {
     for (const runId of runIds) {
@@ -205,8 +202,8 @@ export class DetachedDriver {
   }
 
   /**
-   * Counts unreported parts, renews leases, and performs what is due.
-   * @param nowMs monotonic, without the time in which the process stood still
+   * Counts unreported parts, renews leases, and starts the effects that are due.
+   * @param nowMs Monotonic time, excluding process pauses.
    */
   tick(nowMs: number): void {
     this.#firstMs ??= nowMs
@@ -221,7 +218,7 @@ export class DetachedDriver {
     this.reconcile()
   }
 
-  /** Begins every duty that is not under way yet. */
+  /** Starts every due effect that is not already in flight. */
   reconcile(): void {
     this.#runner.startDue()
   }
@@ -253,7 +250,7 @@ export class DetachedDriver {
         await this.#commit(effect, signal)
         break
       case 'end':
-        // Before the end is known, or it could abort the uploads of the next save to that path.
+        // Abort before the end is published, or this could abort the uploads of the next save to that path.
         if (effect.end.status === 'failed' && this.#aborters.size > 0)
           await this.#abort(effect.end.jobId, this.#aborters.get(runIdOf(effect.end)))
         await this.#ports.record({ type: 'jobs', changes: [effect.end] }, { signal })
@@ -277,7 +274,7 @@ export class DetachedDriver {
         )
         break
       case 'remove':
-        // A leader that was replaced without noticing may have seen a directory, but not its job.
+        // A stale leader may have seen a directory, but not its job.
         await this.#ports.readBarrier({ signal })
         if (this.#runner.isDue(effect)) await this.#ports.remove(effect.directory, { signal })
         break
@@ -308,7 +305,7 @@ export class DetachedDriver {
       this.#fail(runId, toWire(error))
       return
     }
-    // The job was cancelled meanwhile, or this peer leads no more.
+    // The job was cancelled meanwhile, or this peer has lost leadership.
     if (signal.aborted || this.#jobs.jobOf(runId) === undefined) return
     this.#adopted.add(runId)
     const done = this.#jobs.partsOf(job)
@@ -320,7 +317,7 @@ export class DetachedDriver {
     }
   }
 
-  /** Makes the output visible by one log entry. When the entry is repeated, the first one counts. */
+  /** Publishes the output with one idempotent log entry. */
   async #commit(effect: Extract<DetachedEffect, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
     const { type: _, job, ...totals } = effect
     const { jobId, detached } = job

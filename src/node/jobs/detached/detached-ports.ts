@@ -11,7 +11,7 @@ export interface DetachedPorts {
   exists(path: string): boolean
   read(path: string, options: AbortOptions & { onProgress: () => void }): Promise<Uint8Array>
   record(command: JobsCommand, options: AbortOptions): Promise<JobsResult>
-  /** Resolves with the log's answer, refusals included. Rejects when the outcome is unknown. */
+  /** Resolves with the error if the log rejects the commit. Rejects if the outcome is unknown. */
   commitOutput(
     output: {
       path: string
@@ -25,14 +25,14 @@ export interface DetachedPorts {
   ): Promise<WireError | undefined>
   /** Resolves when this peer has applied all that is committed. */
   readBarrier(options: AbortOptions): Promise<void>
-  /** Deletes a path without the trash. It is no error when nothing is there. */
+  /** Deletes a path, bypassing the trash. A missing path is not an error. */
   remove(path: string, options: AbortOptions): Promise<void>
-  /** Log time, as well as this peer knows it. */
+  /** This peer's estimate of the log time. */
   epochMs(): number
   log: Logger
 }
 
-/** What `DetachedDriver` has the leader of jobs do. The scheduler knows each run as a job of its own, by `runIdOf`. */
+/** What `DetachedDriver` needs from the scheduler, which treats each run as a separate job with the id `runIdOf`. */
 export interface DetachedScheduling {
   adopt(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
   accept(runId: string, partitions: readonly number[]): void

@@ -2,10 +2,7 @@ import { ShoalError, sleep, type Transport } from '../../../base/index.ts'
 import { detachedStatus, finishedParts, partsDirectory, type JobRecord } from '../../../rdd/index.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
 
-/**
- * Answers requests for the state of detached jobs. Any peer can, from its own copy of the log, once that is as new as
- * the request.
- */
+/** Serves the status of detached jobs. Any peer can do so from its replicated state, after a read barrier. */
 export function serveDetachedStatus(parts: {
   transport: Pick<Transport, 'handle'>
   meshLog: Pick<MeshLog, 'state' | 'readBarrier' | 'onApplied' | 'onRestored'>

@@ -8,12 +8,12 @@ interface Work {
   perform(effect: DetachedEffect, signal: StallTimeout): Promise<void>
 }
 
-/** Performs the duties of detached jobs: each with a timeout, never twice at once, and again for as long as it is due. */
+/** Runs the effects for detached jobs. Each has a timeout, never overlaps itself, and is retried while it is due. */
 export class EffectRunner {
   readonly #work: Work
   readonly #log: Logger
   readonly #stopped: AbortSignal
-  /** Duties under way, by the job or directory that they are for. */
+  /** Keyed by the effect's type and its job or directory. */
   readonly #inFlight = new Map<string, Promise<void>>()
 
   constructor(work: Work, log: Logger, stopped: AbortSignal) {
@@ -22,7 +22,7 @@ export class EffectRunner {
     this.#stopped = stopped
   }
 
-  /** Begins every duty that is not under way yet. */
+  /** Starts every due effect that is not already in flight. */
   startDue(): void {
     if (this.#stopped.aborted) return
     for (const effect of this.#work.due()) void this.#begin(effect)
@@ -32,7 +32,7 @@ export class EffectRunner {
     return this.#work.due().some(due => nameOf(due) === nameOf(effect))
   }
 
-  /** Resolves when the current attempt at it is over. Undefined when there is none. */
+  /** Resolves when the effect's current attempt ends; undefined if none is in flight. */
   attemptAt(effect: DetachedEffect): Promise<void> | undefined {
     return this.#inFlight.get(nameOf(effect))
   }
@@ -52,8 +52,7 @@ export class EffectRunner {
       await this.#work.perform(effect, signal)
       if (effect.type === 'expire') {
         this.startDue()
-        // Log time may lag behind the wall clock, so the log may find the result too young. Then this is tried again, at
-        // long intervals.
+        // Log time may lag behind the wall clock, so the log may reject the expiry. Retry at long intervals.
         await sleep(DETACHED_DRIVER.expireRetryMs, { signal: stopped })
       }
     } catch (error) {

@@ -12,7 +12,7 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
 /** The state of all detached jobs, as their leader sees it. */
 export interface DetachedView {
-  /** Log time, in milliseconds since 1970, as well as this peer knows it. */
+  /** This peer's estimate of the log time, in epoch milliseconds. */
   nowMs: number
   /** How long this leader has led. */
   ledMs: number
@@ -22,7 +22,7 @@ export interface DetachedView {
   jobs: readonly JobRecord[]
   /** Runs whose plan the scheduler of this leader has. These three are by `runIdOf`. */
   adopted: ReadonlySet<string>
-  /** Those of them that have all parts, with the number of their tasks. */
+  /** The adopted runs that have all their parts, with their task counts. */
   complete: ReadonlyMap<string, { tasks: number; retried: number }>
   /** Ends of runs that this leader has decided on, and that are not in the log yet. */
   pendingEnds: ReadonlyMap<string, JobEnd>
@@ -30,12 +30,12 @@ export interface DetachedView {
   directories: readonly { name: string; modifiedMs: number }[]
   /** True while the job's directory of parts exists. */
   hasParts(job: JobRecord): boolean
-  /** How long a directory without a job may stay. Its client may be about to hand the job over. */
+  /** The grace period of a directory without a job. Its client may be about to submit the job. */
   orphanMs: number
 }
 
 export type DetachedEffect =
-  /** Read the job's plan, count its finished parts, and have the others computed. */
+  /** Adopt the job: read its plan, count its finished parts, and schedule the others. */
   | { type: 'take-up'; job: JobRecord }
   /** Make the output visible. An earlier leader may have done so already. */
   | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
@@ -46,13 +46,13 @@ export type DetachedEffect =
   | { type: 'release'; jobId: string }
   /** Log that the mesh has run until now. */
   | { type: 'age' }
-  /** Drop the result or the parts: nobody took or resumed them in time. */
+  /** Drop a result that was not fetched, or parts that were not resumed, within the TTL. */
   | { type: 'expire'; jobId: string }
   | { type: 'remove'; directory: string }
 
 /**
- * What a leader has to do now for detached jobs. The answer depends on the state alone, so it does not matter which
- * leader began a duty or how far it came. Pure.
+ * Computes the effects that are due for detached jobs. It is pure and level-triggered, so it does not matter which
+ * leader started an effect or how far it got.
  */
 export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   const effects: DetachedEffect[] = []
@@ -88,7 +88,7 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   return effects
 }
 
-/** 0 for a job that keeps nothing after its end. */
+/** 0 for a job that retains nothing after it ends. */
 function ttlOf({ detached }: JobRecord): number {
   return detached?.output.ttlMs ?? 0
 }
@@ -109,8 +109,8 @@ function effectsOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
   const totals = view.complete.get(runId)
   const saves = detached?.output.kind === 'files'
   if (!view.hasParts(job)) {
-    // The parts become the output all at once. That they are gone means that an earlier leader made them the output,
-    // and died before it said so.
+    // The commit moves the parts atomically. If they are gone, an earlier leader committed them and died before it
+    // logged the job's end.
     if (saves) return [{ type: 'commit', job, ...totals }]
     const reason = 'its parts were removed while it ran'
     return [{ type: 'end', end: endOf(job, { status: 'failed', reason, code: 'NOT_FOUND' }) }]
@@ -122,7 +122,7 @@ function effectsOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
   return view.adopted.has(runId) ? [] : [{ type: 'take-up', job }]
 }
 
-/** The end of the job's current run. That of a first run has no number, so peers of 0.2.0 can apply it. */
+/** The log change that ends the job's current run. A first run has no number. */
 export function endOf({ jobId, run }: JobRecord, fields: Omit<JobEnd, 'type' | 'jobId' | 'run'>): JobEnd {
   return { type: 'job-end', jobId, ...fields, ...(run !== undefined && { run }) }
 }

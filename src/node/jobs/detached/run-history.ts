@@ -11,7 +11,7 @@ export class RunHistory {
     this.#jobs.set(job.jobId, { runId: runIdOf(job), seq: this.#jobs.get(job.jobId)?.seq ?? 0 })
   }
 
-  /** The job goes on in another run, so the end of this one is not its end. */
+  /** The job continues in another run, so this run's end event is suppressed. */
   supersede(runId: string): void {
     const job = this.#jobs.get(jobIdOf(runId))
     if (job?.runId === runId) job.runId = ''

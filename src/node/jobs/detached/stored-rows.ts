@@ -49,7 +49,7 @@ export async function withStoredRows(
   return { ...node, slices }
 }
 
-/** The slices one after the other, cut every `ROWS.fileBytes`. */
+/** Concatenates the slices, and splits them into files of `ROWS.fileBytes`. */
 function inFiles(slices: readonly Uint8Array[]): Uint8Array[][] {
   const files: Uint8Array[][] = []
   let freeBytes = 0

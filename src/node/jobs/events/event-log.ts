@@ -7,7 +7,7 @@ import { bodyOf, toWire, type Logger, type Transport } from '../../../base/index
 import { JOB_EVENTS, jobEvents, type JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG } from '../../config.ts'
 
-/** Names an event of a job. Readers ask for the events after it. */
+/** A position in a job's events. Readers request the events after it. */
 export interface EventCursor {
   term: number
   seq: number
@@ -20,9 +20,9 @@ interface OpenJob {
   ended: boolean
   /** True while this peer leads the job and may write more events. */
   isLed: boolean
-  /** True when the job outlived a write. Then it gets a file of its own. */
+  /** True once the job has outlived a flush. It then gets its own file. */
   isLong: boolean
-  /** It may go on after its end, so all its events belong in a file of its own. */
+  /** The job may be resumed after it ends, so its events must not go to a shared file. */
   needsOwnFile?: true
 }
 
@@ -34,17 +34,16 @@ interface StoredFile {
 const SHARED = 'short.'
 const LINES = '.jsonl'
 const COMPRESSED = '.jsonl.zst'
-/** Each piece costs a turn of the event loop, and the default of 16 KiB makes hundreds. */
+/** Each chunk costs an event loop turn, and the default of 16 KiB would take hundreds. */
 const DECOMPRESS_CHUNK_BYTES = 1024 * 1024
 const compress = promisify(zstdCompress)
 const decompress = promisify(zstdDecompress)
 
 /**
- * Stores the events of the jobs that this peer has led, as JSON lines: `events/<session>-<number>.jsonl`, packed when
- * a long job ends. A second instance stores the replicas that other leaders send.
- * Jobs that end before their events are written share files, as there may be hundreds a second.
- * Jobs never wait for it. Events are written a moment after they happened, so a peer that is killed loses the last
- * ones. A disk that fails costs events and no job. The oldest files go first.
+ * Stores the events of the jobs that this peer has led as JSON lines in `events/<session>-<number>.jsonl`, compressed
+ * when a long job ends. A second instance stores the replicas from other leaders. Jobs that end before their first
+ * flush share files, as there may be hundreds per second. Writes are asynchronous: a killed peer loses its last events,
+ * and a disk failure loses events but fails no job. The oldest files are removed first.
  */
 export class EventLog implements AsyncDisposable {
   readonly #directory: string
@@ -119,7 +118,7 @@ export class EventLog implements AsyncDisposable {
     }, EVENT_LOG.writeEveryMs).unref()
   }
 
-  /** Reads whole lines after the cursor, up to so many bytes, and at least one line if there is any. */
+  /** Reads whole lines after the cursor, up to `bytesMax`, but at least one if there is any. */
   async read(
     jobId: string,
     after: EventCursor | undefined,
@@ -176,7 +175,7 @@ export class EventLog implements AsyncDisposable {
     await this.#flushing
   }
 
-  /** This peer leads no more. Another leader writes the further events of these jobs. */
+  /** Flushes and releases the open jobs, when another peer will write their further events. */
   releaseJobs(): void {
     for (const job of this.#open.values()) job.isLed = false
     void this.flush()
@@ -241,7 +240,7 @@ export class EventLog implements AsyncDisposable {
     await write()
   }
 
-  /** Writes in pieces. One long list, turned into text at once, would hold up heartbeats. */
+  /** Writes one batch. Serializing a long list at once would delay heartbeats. */
   async #writeSome(jobId: string, job: OpenJob): Promise<void> {
     const some = job.events.slice(job.written, job.written + EVENT_LOG.writeEventsMax)
     const text = textOf(some)
@@ -258,7 +257,7 @@ export class EventLog implements AsyncDisposable {
     this.#failing = true
   }
 
-  /** Notes the size of a file and makes it the newest. */
+  /** Records a file's size, and marks it as the newest. */
   #count(name: string, bytes: number): void {
     this.#files.delete(name)
     this.#files.set(name, { bytes })
@@ -267,7 +266,7 @@ export class EventLog implements AsyncDisposable {
   async #compress(jobId: string): Promise<void> {
     const name = fileName(jobId)
     const lines = this.#files.get(name + LINES)
-    // A job whose file was packed before is led here again. This is rare, and readers take both files.
+    // A compressed file exists if the job was led here before. That is rare, and readers read both files.
     if (lines === undefined || lines.bytes < EVENT_LOG.compressBytesMin || this.#files.has(name + COMPRESSED))
       return
     const from = join(this.#directory, name + LINES)
@@ -295,7 +294,7 @@ export class EventLog implements AsyncDisposable {
     await rm(join(this.#directory, name), { force: true })
   }
 
-  /** Of a job's own files only the part is decoded that is asked for: all of it would hold up heartbeats. */
+  /** Decodes only the requested range of a job's own files. Decoding everything would delay heartbeats. */
   async #linesOf(
     jobId: string,
     after: EventCursor | undefined,
@@ -346,16 +345,13 @@ function isAfter(event: EventCursor, after: EventCursor): boolean {
   return event.term > after.term || (event.term === after.term && event.seq > after.seq)
 }
 
-/**
- * Reads term and number of an event without parsing the line. Quotes inside of strings are escaped, so they cannot
- * match.
- */
+/** Extracts the cursor without parsing the line. Quotes inside strings are escaped, so they cannot match. */
 function cursorOf(line: string): EventCursor {
   const found = /"term":(\d+),"seq":(\d+),/.exec(line)
   return { term: Number(found?.[1] ?? -1), seq: Number(found?.[2] ?? -1) }
 }
 
-/** Where the first line after the cursor begins, in the lines of one job. */
+/** Binary search for the offset of the first line after the cursor, in the lines of one job. */
 function startAfter(lines: Buffer, after: EventCursor): number {
   let low = 0
   // A killed peer may have left half a line at the end.

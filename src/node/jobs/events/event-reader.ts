@@ -14,19 +14,19 @@ import type { MeshAccess } from '../../access/mesh-access.ts'
 import type { EventCursor } from './event-log.ts'
 
 export interface JobEventsOptions extends AbortOptions {
-  /** Goes on until the job has ended, whoever leads it. @default false: gives the events so far */
+  /** Continue until the job ends, across leader changes. @default false: yield only the events so far */
   follow?: boolean
 }
 
 /** The history of a job, put together from the logs of all its leaders. */
 export interface JobHistory {
-  /** By term and number. */
+  /** Sorted by term and sequence number. */
   events: JobEvent[]
   /** Ids of peers that may have events of the job and did not answer. */
   silent: string[]
 }
 
-/** @throws JOB_UNKNOWN when nobody has heard of it. */
+/** @throws JOB_UNKNOWN if no peer knows the job */
 export async function jobHistory(
   access: MeshAccess,
   jobId: string,
@@ -37,7 +37,7 @@ export async function jobHistory(
   return { events, silent }
 }
 
-/** Gives each event once, in order, as leaders write them. @throws JOB_UNKNOWN when no peer has heard of the job */
+/** Yields each event once, in order, as leaders write them. @throws JOB_UNKNOWN if no peer knows the job */
 export async function* followJobEvents(
   access: MeshAccess,
   jobId: string,
@@ -59,7 +59,7 @@ export async function* followJobEvents(
     while (from !== undefined) {
       const reply = await ask(access, from, jobId, after, { ...options, waitMs: JOB_EVENTS.waitMaxMs })
       if (yield* emit(reply?.events ?? [])) return
-      // A peer that leads no more, or does not answer, has no later events. The next round asks all peers again.
+      // A former or unresponsive leader has no later events. The next round queries all peers again.
       if (reply?.leads === undefined) from = undefined
       else if (reply.events.length === 0 && !(await isRunning(access, jobId, options))) {
         yield* emit((await gather(access, jobId, after, options)).events)
@@ -120,7 +120,7 @@ function lostEnd(job: JobListing | undefined, last: EventCursor): JobEvent[] {
   return [{ ...stamp, type: 'job-ended', status, ...totals, ...cause }]
 }
 
-/** In order, each event once. */
+/** Sorts and deduplicates the events. */
 function merged(answers: readonly ({ events: JobEvent[] } | undefined)[]): JobEvent[] {
   const all = answers.flatMap(answer => answer?.events ?? []).sort(compareJobEvents)
   return all.filter((event, at) => at === 0 || compareJobEvents(all[at - 1]!, event) !== 0)
@@ -159,7 +159,7 @@ async function ask(
   }
 }
 
-/** A peer that serves the page reads events on its main thread, and gossip must get its turns. */
+/** Yields between chunks: a peer that serves the web UI parses on its main thread, and must not delay gossip. */
 export async function parseIncrementally(lines: Buffer): Promise<JobEvent[]> {
   const events: JobEvent[] = []
   for (let start = 0; start < lines.length;) {

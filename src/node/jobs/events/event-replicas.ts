@@ -7,7 +7,7 @@ import { parseIncrementally } from './event-reader.ts'
 interface EventReplicatorParts {
   transport: Pick<Transport, 'call'>
   term: number
-  /** Living peers other than this one, the preferred ones first. */
+  /** The other live peers, in order of preference. */
   candidates: () => PeerId[]
   log: Logger
 }
@@ -33,7 +33,7 @@ export class EventReplicator {
     this.#timer ??= setTimeout(() => void this.flush(), EVENT_LOG.writeEveryMs).unref()
   }
 
-  /** Sends what waits, after the round in flight. */
+  /** Sends the queued events, after the round in flight. */
   async flush(): Promise<void> {
     clearTimeout(this.#timer)
     while (this.#sending !== undefined) await this.#sending
@@ -60,7 +60,7 @@ export class EventReplicator {
           return [peer]
         } catch (error) {
           log.debug({ peer, error: toWire(error) }, 'could not replicate job events')
-          // It is left out for the rest of this round, so that it delays the others once.
+          // Skip this peer for the rest of the round, so that it delays the others only once.
           return []
         }
       }

@@ -23,12 +23,12 @@ export interface Submission extends JobIdentity, Partial<QueryReport> {
   planHash: string
   callSite?: string
   variablesKey?: string | undefined
-  /** Earlier small jobs that the requester has closed. */
+  /** The ids of earlier small jobs that the requester has closed, piggybacked on this submission. */
   over?: string[]
   earlier?: EarlierProgress
 }
 
-/** What the leader knows of a job, beside the scheduler's state. */
+/** The leader's state of a job outside the scheduler. */
 export interface ActiveJob extends Partial<QueryReport> {
   planBytes: Uint8Array
   planHash: string

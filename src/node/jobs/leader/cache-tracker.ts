@@ -26,7 +26,7 @@ type Description = Pick<CachedDataset, 'label' | 'callSite' | 'partitionsTotal'>
 export class CacheTracker {
   /** Fingerprint → partition → peer. */
   readonly #replicas = new Map<string, Map<number, Map<string, Replica>>>()
-  /** Fingerprint → the RDD as its user knows it. */
+  /** Fingerprint → the user-facing description of the RDD. */
   readonly #labels = new Map<string, Description>()
   /**
    * Shuffle key → time of last use, least recently used first. Other map outputs last as long as their session, but

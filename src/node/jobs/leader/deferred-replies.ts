@@ -13,27 +13,23 @@ interface Held {
 }
 
 /**
- * Holds answers to submissions back while their job may end at once, so that its results go with the answer. A small
- * job costs its requester one message and one answer. Nobody hears whether an answer arrived, so its results stay
- * sealed and are offered once more.
+ * Defers the reply to a submission while the job may finish at once, and piggybacks the results on it. A small job then
+ * costs one round trip. Replies are not acknowledged, so the results stay sealed and are offered once more.
  */
 export class DeferredReplies {
-  /** Job → held answer. Each ends when the scheduler spreads the job, or before. */
+  /** Job → deferred reply. Each is sent at the latest when the scheduler spreads the job to other peers. */
   readonly #held = new Map<string, Held>()
 
   /** Resolves with the results so far when they are complete, or when `release` is called. */
   hold(jobId: string, wanted: Iterable<number>): Promise<ReadyResults['results']> {
-    // The plan came a second time while its first answer is held.
+    // The job may have been resubmitted while its first reply is deferred.
     this.release(jobId)
     const { promise, resolve } = Promise.withResolvers<ReadyResults['results']>()
     this.#held.set(jobId, { results: [], bytes: 0, wanted: new Set(wanted), send: resolve })
     return promise
   }
 
-  /**
-   * Puts results into the held answer.
-   * @returns false when none is held: then the requester must be told in another way
-   */
+  /** Adds results to the deferred reply. @returns false if the caller must deliver them itself */
   take({ jobId, results }: ReadyResults): boolean {
     const held = this.#held.get(jobId)
     if (held === undefined) return false

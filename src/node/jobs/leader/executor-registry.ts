@@ -35,10 +35,10 @@ export interface ExecutorRegistryPorts {
   log: Logger
 }
 
-/** The executors that have sent their inventory in this term, and since they were last away. */
+/** The executors that have sent their inventory in this term, since they last reconnected. */
 export class ExecutorRegistry {
   readonly #ports: ExecutorRegistryPorts
-  /** Each with the newest version of the mesh that it knows. */
+  /** Executor → the newest mesh version that it supports. */
   readonly #executors = new Map<string, number>()
   readonly #registering = new Set<string>()
   readonly #begun = Promise.withResolvers<void>()
@@ -82,13 +82,13 @@ export class ExecutorRegistry {
     if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#inventories.promise
   }
 
-  /** Tells the scheduler of the members whose resources it does not know. */
+  /** The scheduler event that lists the members whose resources are still unknown. */
   awaited(): SchedulerEvent {
     const names = this.#ports.expectedPeers().flatMap(({ peerId, name }) => (this.has(peerId) ? [] : [name]))
     return { type: 'executors-awaited', names }
   }
 
-  /** Tells the scheduler how far away the farthest executor is. */
+  /** The scheduler event with the longest round-trip time to an executor. */
   roundTrip(): SchedulerEvent {
     const { transport } = this.#ports
     const each = Array.from(this, peer => transport.linkTo(asPeerId(peer))?.rttMs ?? 0)
@@ -103,7 +103,7 @@ export class ExecutorRegistry {
     return this.#executors.keys()
   }
 
-  /** Drops executors that are gone or too old, and asks living ones that have not sent their inventory. */
+  /** Drops lost and outdated executors, and requests the inventory of unregistered live ones. */
   async refresh(): Promise<void> {
     const live = new Set<string>(this.#ports.livePeers())
     for (const [peer, version] of this.#executors)
@@ -119,7 +119,7 @@ export class ExecutorRegistry {
     void this.refresh()
   }
 
-  /** Drops an executor that may be gone. The next `askNew` asks it again. */
+  /** Drops an executor that may be lost. The next `refresh` tries to register it again. */
   remove(peer: PeerId): void {
     this.#executors.delete(peer)
     this.#ports.onGone(peer)

@@ -119,7 +119,7 @@ export class JobEvents {
     this.#parts.events.releaseJobs()
   }
 
-  /** Stores all events. Listeners do not get those of single tasks that went well. */
+  /** Stores all events, and passes them to the listeners, except those of successful tasks. */
   #post(events: readonly JobEvent[]): void {
     this.#parts.events.append(events)
     for (const event of events) {
@@ -135,7 +135,7 @@ export class JobEvents {
   }
 }
 
-/** The list of what a new leader found, and the plan of a query, may be too long for a message. */
+/** Drops the list of inherited tasks and the query plan, which may be too large for a message. */
 function withoutTasks(event: JobEvent): JobEvent {
   if (event.type !== 'job-started') return event
   const { found: _, query: _query, ...rest } = event

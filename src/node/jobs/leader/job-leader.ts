@@ -51,8 +51,8 @@ export interface JobLeaderPorts
 type TaskReport = Omit<Extract<SchedulerEvent, { type: 'task-ended' }>, 'type' | 'peer'>
 
 /**
- * Drives the scheduler for one term: gives it events and performs its effects in order. Nothing outlives the term. The
- * next leader builds its state from the inventories of executors and from the plans that requesters send again.
+ * Drives the scheduler for one term: feeds it events and performs its effects in order. No state outlives the term. The
+ * next leader rebuilds it from the executors' inventories and from the plans that requesters resubmit.
  */
 export class JobLeader {
   readonly term: number
@@ -143,7 +143,7 @@ export class JobLeader {
     const known = this.jobs.get(jobId)
     if (known === undefined && query !== undefined) this.#refuseIfCancelled(query.id)
     const job = known ?? this.jobs.addAttached(submission, planBytes)
-    // A late plan may come through a peer that the client has left since. Its epoch is lower, and moves nothing.
+    // A delayed submission may come through the client's previous peer. Its lower epoch leaves the route unchanged.
     if (requester.epoch > (known?.requester.epoch ?? 0)) {
       job.requester = requester
       this.backend.send(moveRequester, { term: this.term, jobId, requester })
@@ -287,7 +287,7 @@ export class JobLeader {
   #onExecutorJoined(joined: ExecutorJoined, { sessions, kept, running, outputs }: Inventory): void {
     const { peer } = joined
     for (const change of kept) this.cache.change(peer, change)
-    // In one step, or it would be given tasks and resources that it already has.
+    // One step, or the scheduler would assign tasks and resources without knowing what the executor already runs.
     this.#stepAll([joined, { type: 'inventory-received', peer, running, outputs }, this.executors.awaited()])
     // Otherwise its results would wait for a peer that the requester has left.
     for (const {

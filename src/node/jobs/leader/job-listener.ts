@@ -49,7 +49,7 @@ export class AttachedListener implements JobListener {
   #isSending = false
   /** Events for the next message. Above `pushedMax` the oldest are dropped. */
   #events: JobEvent[] = []
-  /** The latest progress, which waits while a message is on its way. */
+  /** The latest progress, which waits while a message is in flight. */
   #next: JobEvent | undefined
 
   constructor(ports: AttachedListenerPorts) {
@@ -61,7 +61,7 @@ export class AttachedListener implements JobListener {
     if (this.#events.length >= JOB_EVENTS.pushedMax) this.#events.shift()
   }
 
-  /** Sends the progress now, or after the message that is on its way. */
+  /** Sends the progress now, or after the message in flight. */
   progress(progress: JobEvent): void {
     this.#next = progress
     if (!this.#isSending) void this.#sendProgress()

@@ -4,21 +4,16 @@ import { JOBS, SCHEDULER, type GatheredChanges, type JobChange } from '../../../
 export interface JobRecorderPorts {
   /** Writes the changes to the log. Jobs do not depend on it. */
   record(command: GatheredChanges): Promise<unknown>
-  /** Jobs that are not detached and run, according to the log. */
+  /** The attached jobs that the log lists as running. */
   listedAsRunning(): string[]
   clock: Clock
   log: Logger
 }
 
-/**
- * Writes to the log when jobs begin and end, so that people can list them. Detached jobs have records of their own.
- */
+/** Records job starts and ends in the log, for the job list. Detached jobs have their own records. */
 export class JobRecorder {
   readonly #ports: JobRecorderPorts
-  /**
-   * Starts and ends that are not in the log yet, in order. One entry is on its way at a time, so that none overtakes
-   * another.
-   */
+  /** Changes that are not in the log yet. Only one entry is in flight at a time, which preserves their order. */
   #changes: { change: JobChange; atMs: number }[] = []
   #inFlight: { change: JobChange; atMs: number }[] = []
   /** Job → since when it has been listed as running while this leader does not know it. */
@@ -52,10 +47,7 @@ export class JobRecorder {
     this.#inFlight = []
   }
 
-  /**
-   * Jobs that have been listed as running for as long as a lease lasts, and that no requester has sent to this
-   * leader.
-   */
+  /** Jobs that have been listed as running for a whole lease period without being resubmitted to this leader. */
   unclaimed(isLed: (jobId: string) => boolean, nowMs: number): string[] {
     const listed = new Set(this.#ports.listedAsRunning())
     for (const jobId of this.#unclaimed.keys()) if (!listed.has(jobId)) this.#unclaimed.delete(jobId)

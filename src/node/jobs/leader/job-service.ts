@@ -33,7 +33,7 @@ import {
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { JobLeader } from './job-leader.ts'
 
-/** Answers the messages that go to the leader of jobs. While this peer does not lead, it names the leader instead. */
+/** Handles the requests for the job leader. On other peers it fails with NOT_LEADER and a leader hint. */
 export class JobService {
   readonly #transport: Transport
   readonly #notLeader: () => { leader?: PeerId; term: number }
@@ -59,10 +59,7 @@ export class JobService {
     return this.#leader && [...this.#leader.jobs].flatMap(({ plan }) => plan.runtimeEnv?.bundle?.path ?? [])
   }
 
-  /**
-   * Sets the leader of jobs when a term of this peer begins (its first entry is committed), and clears it when the
-   * term ends.
-   */
+  /** Sets the job leader once this peer's first entry of a term is committed, and clears it when the term ends. */
   lead(leader: JobLeader | undefined): void {
     this.#leader?.stop()
     this.#leader = leader
@@ -162,10 +159,7 @@ export class JobService {
     return detached
   }
 
-  /**
-   * @param atLeast the newest term that the caller has heard of. A leader of an earlier term has been replaced, and
-   * does not know it yet.
-   */
+  /** @param atLeast The newest term that the caller has seen. A leader of an earlier term is stale. */
   #required(atLeast = 0): JobLeader {
     if (this.#leader !== undefined && this.#leader.term >= atLeast) return this.#leader
     const hint = this.#notLeader()
@@ -181,7 +175,7 @@ async function readPlan(body: AsyncIterable<Uint8Array>, planHash: string): Prom
   throw new ShoalError('PLAN_INVALID', { reason: 'the plan that arrived is not the plan that was sent' })
 }
 
-/** Hashes a plan piece by piece as it arrives. Hashing a large one at once would hold up heartbeats. */
+/** Hashes a plan incrementally. Hashing a large one at once would delay heartbeats. */
 async function* hashed(body: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array, void> {
   for await (const chunk of body) {
     hash.update(chunk)

@@ -17,7 +17,7 @@ export interface InputLocations {
   holdersOf(blockId: string): string[]
 }
 
-/** Makes what the scheduler needs of a job: its stages, and for each task the peers near its input. */
+/** Builds the scheduler's view of a job: its stages, and each task's preferred locations. */
 export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLocations): JobSpec {
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
@@ -57,7 +57,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
 }
 
-/** A peer that holds this part of what the best one holds is as good. */
+/** A peer is preferred if it holds at least this fraction of the bytes that the best peer holds. */
 const LOCALITY_FRACTION = 0.9
 
 /** The peers that hold most of these bytes. */

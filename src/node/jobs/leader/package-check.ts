@@ -9,13 +9,13 @@ export interface PackageCheckPorts {
   log: Logger
 }
 
-/** What a job's closures import, and the bundle with those packages that travel. */
+/** The packages that a job's closures import, and the bundle of those that are shipped with it. */
 export interface JobPackages {
   packages?: PackageNeed[]
   bundle?: Bundle
 }
 
-/** Jobs of which the leader remembers who has passed the check. */
+/** The number of package sets for which check results are cached. */
 const PASSED_MAX = 256
 
 /**
@@ -32,9 +32,9 @@ export class PackageCheck {
   }
 
   /**
-   * @returns warnings of versions that differ but ought to do, as ready text
-   * @throws PACKAGE_MISSING naming peer and package: also when others have it, for which tasks would run where is chance;
-   *   TOO_LARGE when the bundle exceeds the disk limit of a peer
+   * @returns formatted warnings about versions that differ but should be compatible
+   * @throws PACKAGE_MISSING if any executor lacks a package, because tasks may be placed on any of them; TOO_LARGE if
+   * the bundle exceeds a peer's disk limit
    */
   async check(executors: readonly PeerId[], { packages = [], bundle }: JobPackages): Promise<string[]> {
     if (packages.length === 0 && bundle === undefined) return []

@@ -17,8 +17,8 @@ type RunRequest = z.infer<typeof runTasks.request>
 type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
 /**
- * Makes the message that hands tasks to an executor.
- * @param isFirst true when the executor does not have the plan yet: then a small plan goes along
+ * Builds the request that launches tasks on an executor.
+ * @param isFirst True if the executor does not have the plan yet. A small plan is then inlined.
  */
 export function runRequest(
   job: ActiveJob,
@@ -49,7 +49,7 @@ export function runRequest(
   }
 }
 
-/** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
+/** Adds the current locations of cached inputs, which may be more than at submission. */
 function withCacheLocations(
   { plan }: ActiveJob,
   { stage, tasks }: RunTasks,
@@ -66,7 +66,7 @@ function withCacheLocations(
   })
 }
 
-/** Names the buckets that the tasks will read: only a worker decodes the plan at the executor. */
+/** Lists the buckets that the tasks will read. The executor cannot, because only its workers decode the plan. */
 function withPrefetch(
   plan: Plan,
   root: number,
@@ -81,7 +81,7 @@ function withPrefetch(
   })
 }
 
-/** The partitions of shuffles that a partition is computed from, but for those behind a cached one. */
+/** The shuffle partitions that a partition depends on, excluding those upstream of a cached partition. */
 function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generator<PartitionOf, undefined> {
   const { op, cached, fingerprint } = plan.nodes[of.node]!
   if (cached && cache.peers(fingerprint, of.partition).length > 0) return
@@ -89,7 +89,7 @@ function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generat
   for (const input of narrowInputs(plan, of.node, of.partition)) yield* bucketsRead(plan, input, cache)
 }
 
-/** Tells result tasks where and in which format to write their part files. */
+/** Where and in which format result tasks write their part files. */
 function saveOptions({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'> {
   const format =
     action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined

@@ -74,7 +74,7 @@ export class SchedulerBackend {
     }
   }
 
-  /** Has the executor forget the job with the next `flush`. */
+  /** Queues a command to forget the job, for the next `flush`. */
   forget(peer: string, jobId: string): void {
     this.#toForget.set(peer, (this.#toForget.get(peer) ?? new Set<string>()).add(jobId))
   }

@@ -4,11 +4,11 @@ import { packLocations, type PackedLocations, type ShuffleLocations } from '../.
 type Packed = Required<Pick<PackedLocations, 'id' | 'holders' | 'at'>>
 
 /**
- * Packs the map locations of a job's shuffles once, and sends them to each executor once. In every batch of tasks they
- * would cost maps × reducers.
+ * Encodes the map output locations of a job's shuffles once, and sends them to each executor once. Repeating them in
+ * every batch of tasks would cost O(maps × reducers).
  */
 export class SentLocations {
-  /** By the scheduler's array of peers, which it replaces when an output comes or goes. */
+  /** Keyed by the scheduler's array of peers, which it replaces whenever an output is added or lost. */
   readonly #packed = new WeakMap<readonly string[], Packed>()
   /** Executor → ids that it has acknowledged. */
   readonly #known = new Map<string, Set<string>>()
@@ -30,7 +30,7 @@ export class SentLocations {
       if (id !== undefined) this.#known.set(peer, (this.#known.get(peer) ?? new Set<string>()).add(id))
   }
 
-  /** It may come back as a new process. */
+  /** The executor may return as a new process, without these locations. */
   forget(peer: string): void {
     this.#known.delete(peer)
   }

@@ -1,4 +1,4 @@
-/** Runs one piece of work at a time. All who ask while it runs share one more run after it. */
+/** Runs a function without overlap. All calls made during a run are coalesced into one follow-up run. */
 export class CoalescingRunner {
   readonly #work: () => Promise<void>
   #running: Promise<void> | undefined
@@ -12,7 +12,7 @@ export class CoalescingRunner {
     return this.#running === undefined && this.#next === undefined
   }
 
-  /** Settles as a run that begins after this call. */
+  /** Settles with the outcome of a run that starts after this call. */
   run(): Promise<void> {
     if (this.#running === undefined) return this.#next ?? this.#start()
     const start = (): Promise<void> => this.#start()

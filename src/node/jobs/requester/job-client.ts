@@ -45,8 +45,8 @@ import { SessionLease } from './session-lease.ts'
 import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
 
 /**
- * The requester of jobs. It keeps each plan and the results that it has accepted, so a job outlives its leader: the
- * next one is sent both. It runs in a client behind its peer, or in a peer that is its own requester.
+ * The requester of jobs, in a client or an embedded peer. It retains each plan and the list of accepted results, and
+ * resubmits both after a leader change, so a job outlives its leader.
  */
 export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
@@ -207,14 +207,14 @@ export class JobClient implements JobRunner {
     this.#lease.markRenewed()
   }
 
-  /** Sends the job to the present leader. The job fails when no leader takes it within the caller's patience. */
+  /** Resubmits the job to the current leader. The job fails if no leader accepts it within the retry timeout. */
   async #resubmit(job: OpenJob): Promise<void> {
     try {
       await job.submissions.run()
       await this.#fetcher.reportLost(job)
     } catch (error) {
       if (!this.#jobs.has(job.jobId)) return
-      // A leader refuses the jobs of a cancelled query for good.
+      // A leader permanently rejects the jobs of a cancelled query.
       if (hasCode(error, 'NO_QUORUM') || hasCode(error, 'JOB_CANCELLED')) job.failed.abort(error)
       else this.#log.debug({ error: toWire(error) }, 'the new leader could not be told of a job')
     }
@@ -254,7 +254,7 @@ export class JobClient implements JobRunner {
     return kept.map(({ session: _session, label: _label, ...report }) => report)
   }
 
-  /** Parses events and gives them to the listeners. Types that this version does not know are left out. */
+  /** Parses and emits events, skipping types that this version does not know. */
   #emitAll(raw: readonly unknown[] = []): JobEvent[] {
     const events = raw.map(asJobEvent).filter(event => event !== undefined)
     for (const event of events) this.#emit(event)
@@ -284,7 +284,7 @@ export class JobClient implements JobRunner {
   }
 }
 
-/** The fields that all events have, for those that the requester itself tells. */
+/** The common fields of the events that the requester itself emits. */
 function stamp({ jobId, name, term }: OpenJob): {
   v: typeof JOB_EVENT_VERSION
   jobId: string

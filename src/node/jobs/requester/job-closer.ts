@@ -5,21 +5,18 @@ import type { MeshAccess } from '../../access/mesh-access.ts'
 
 interface ClosedJob {
   jobId: string
-  /** All results came with the answer to the submission, so the leader has no more to say of the job. */
+  /** All results arrived in the submission's reply, so the leader has no further events for the job. */
   isSmall: boolean
 }
 
-/**
- * Tells the leader which jobs this requester has closed. Small jobs wait for the next submission, if it comes soon.
- */
+/** Reports closed jobs to the leader. Small jobs are piggybacked on the next submission, if it comes soon. */
 export class JobCloser {
   readonly #access: MeshAccess
   readonly #log: Logger
   readonly #onEvents: (events: readonly unknown[] | undefined) => void
-  /** Small jobs that are over, and that the leader has not been told of. */
+  /** Closed small jobs that have not been reported yet. */
   #deferred: string[] = []
   #lingerTimer: NodeJS.Timeout | undefined
-  /** Messages to the leader without an answer yet. */
   readonly #inFlight = new Set<Promise<void>>()
 
   /** @param onEvents gets the last events of a closed job */
@@ -50,7 +47,7 @@ export class JobCloser {
     this.#track(queryId, this.#access.callLeader(cancelJob, ended))
   }
 
-  /** Takes the small jobs that are over, for the next submission to name. */
+  /** Removes and returns the unreported small jobs, to include them in a submission. */
   takeDeferred(): string[] {
     clearTimeout(this.#lingerTimer)
     this.#lingerTimer = undefined
@@ -80,7 +77,7 @@ export class JobCloser {
     void settled.then(() => this.#inFlight.delete(settled))
   }
 
-  /** Resolves when the leader has been told of all closed jobs, or cannot be reached. */
+  /** Resolves when all closed jobs have been reported, or the leader is unreachable. */
   async flush(): Promise<void> {
     this.#sendDeferred()
     await Promise.all(this.#inFlight)

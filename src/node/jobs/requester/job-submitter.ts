@@ -13,7 +13,7 @@ export class JobSubmitter {
   readonly #session: string
   readonly #closer: JobCloser
   readonly #gate: VersionGate
-  /** Warnings about packages that were printed already. Each is printed once. */
+  /** Package warnings already printed, so that each appears once. */
   readonly #warned = new Set<string>()
 
   constructor(access: MeshAccess, session: string, closer: JobCloser) {
@@ -55,7 +55,10 @@ export class JobSubmitter {
     }
   }
 
-  /** A small plan leaves at once. A large one waits until the mesh can read it, and is offered by its hash if the leader may have it. */
+  /**
+   * Sends a small plan at once. A large one waits until the mesh version supports it, and is first offered by hash if
+   * the leader may already have it.
+   */
   async #sendPlan(
     job: OpenJob,
     head: z.infer<typeof submitJob.request>,

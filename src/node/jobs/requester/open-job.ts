@@ -26,20 +26,20 @@ export interface OpenJob {
   isOrdered: boolean
   results: ResultQueue
   failed: AbortController
-  /** Aborts when the job is over, so that no later message about it reaches the leader or an executor. */
+  /** Aborts when the job ends, so that no later message about it reaches the leader or an executor. */
   ended: AbortController
   progress: JobProgress | undefined
-  /** All results came with the answer to the submission, so no executor and no leader will say more of this job. */
+  /** All results arrived in the submission's reply, so no further messages about this job will come. */
   isSmall: boolean
-  /** Highest term of a leader that took the job. Messages of earlier leaders are ignored. */
+  /** The highest term of a leader that accepted the job. Messages from earlier terms are ignored. */
   term: number
-  /** One at a time: a second one would share the link with the first, and slow it down. */
+  /** Serializes submissions: concurrent ones would compete for the same link. */
   submissions: CoalescingRunner
   /** A leader may have the plan. */
   wasSent: boolean
 }
 
-/** Takes the offered results. @returns for each whether this client has all of it. @throws BAD_MESSAGE */
+/** Queues the offered results. @returns for each whether the executor may drop it. @throws BAD_MESSAGE */
 export function takeResults(
   { results }: OpenJob,
   ready: { executor: string; results: ResultOffer[] },
@@ -53,8 +53,8 @@ export function takeResults(
 }
 
 /**
- * Waits, unless the job fails; what is there already still counts. A race against one promise for the whole job would keep every
- * result in memory until the job ends.
+ * Rejects when the job fails, unless `promise` has already settled. Racing against one job-wide promise instead would
+ * retain every result until the job ends.
  */
 export function unlessFailed<T>({ failed }: OpenJob, promise: Promise<T>): Promise<T> {
   return Promise.race([promise, raceAbort(promise, failed.signal)])

@@ -2,11 +2,11 @@ import type { AbortOptions } from '../../../base/index.ts'
 import { processTimeZone, type Plan, type RuntimeEnv } from '../../../rdd/client.ts'
 import type { BundleUploader } from '../../packages/bundle-uploader.ts'
 
-/** Gives the plans of one program their runtime environment. */
+/** Builds the runtime environment for the plans of one program. */
 export class ProgramEnvironment {
   readonly bundles: BundleUploader
   readonly #variables: Record<string, string>
-  /** Stays set, so that the program's jobs with packages go on sharing their workers. */
+  /** Never reset, so that the program's jobs with packages continue to share their workers. */
   #leavesState = false
 
   constructor(bundles: BundleUploader, variables: Readonly<Record<string, string>>) {

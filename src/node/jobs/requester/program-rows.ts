@@ -29,11 +29,11 @@ export class ProgramRows {
   readonly #session: string
   readonly #release: (rowsId: string) => void
   readonly #rows = new Map<string, Rows>()
-  /** One slice of each RDD stands for it. */
+  /** One slice per RDD, whose garbage collection signals that of the RDD. */
   readonly #owners = new WeakSet<Uint8Array>()
   readonly #collected = new FinalizationRegistry<string>(rowsId => this.#update(rowsId, { owners: -1 }))
 
-  /** @param release has the peers drop their copies */
+  /** @param release Makes the peers drop their copies. */
   constructor(session: string, release: (rowsId: string) => void) {
     this.#session = session
     this.#release = release

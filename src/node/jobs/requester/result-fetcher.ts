@@ -7,7 +7,7 @@ import type { SealedResult } from './result-queue.ts'
 import { ResultSpool } from './result-spool.ts'
 import { unlessFailed, type OpenJob } from './open-job.ts'
 
-/** How many connections may break while one sealed result is fetched. Then the leader has it computed again. */
+/** Attempts to fetch a sealed result while connections break. After that, the result is recomputed. */
 const PULL_TRIES_MAX = 2
 
 /** Yields the results of jobs. It fetches sealed results from their executors, and reports lost ones to the leader. */
@@ -39,8 +39,8 @@ export class ResultFetcher {
   }
 
   /**
-   * Fetches a sealed result, into the spool if there is one.
-   * @returns it, verified; undefined when it is lost, and the leader has it computed again
+   * Fetches and verifies a sealed result, into the spool if there is one.
+   * @returns undefined if the result is lost and must be recomputed
    */
   async #pull(
     job: OpenJob,
@@ -78,8 +78,8 @@ export class ResultFetcher {
   }
 
   /**
-   * Tells the leader which sealed results could not be fetched. Repeated with each renewal of the lease and to each
-   * new leader, until another attempt offers them.
+   * Reports the sealed results that could not be fetched. This is repeated at each lease renewal and to each new
+   * leader, until another attempt offers them.
    */
   async reportLost(job: OpenJob): Promise<void> {
     const { jobId } = job

@@ -5,7 +5,7 @@ export interface SealedResult {
   executor: string
   checksum: number
   sizeBytes: number
-  /** How many of its last bytes are the task's share of accumulators. */
+  /** The length of the accumulator updates at the end of the result. */
   updateBytes?: number
 }
 
@@ -22,9 +22,7 @@ function bytesOf({ bytes, updates }: PartialResult): number {
   return bytes.byteLength + (updates?.byteLength ?? 0)
 }
 
-/**
- * Orders the results of a job's partitions: they arrive in any order, and the consumer takes one for each partition.
- */
+/** Buffers a job's results, which arrive in any order, and gives the consumer exactly one per partition. */
 export class ResultQueue {
   /** Partitions that the consumer has not got yet, ascending. */
   readonly #wanted: Set<number>
@@ -41,7 +39,7 @@ export class ResultQueue {
     this.#ordered = ordered
   }
 
-  /** Takes an offered result. @returns true when the executor need not keep it */
+  /** Queues an offered result. @returns true if the executor may drop it */
   offer(offer: Offer): boolean {
     const { partition } = offer.id
     if (this.#accepted.has(partition) || !this.#wanted.has(partition)) return true
@@ -93,17 +91,14 @@ export class ResultQueue {
     this.#wanted.delete(partition)
   }
 
-  /**
-   * The executor could not give its sealed result.
-   * @returns false when another attempt has offered one, so that nothing is lost
-   */
+  /** Marks a sealed result as lost. @returns false if another attempt has already offered a replacement */
   lose(partition: number, executor: string): boolean {
     if (this.#ready.has(partition) || !this.#wanted.has(partition)) return false
     this.#lost.set(partition, executor)
     return true
   }
 
-  /** Results that the leader must have computed again. */
+  /** The results that must be recomputed. */
   lost(): { partition: number; executor: string }[] {
     return Array.from(this.#lost, ([partition, executor]) => ({ partition, executor }))
   }

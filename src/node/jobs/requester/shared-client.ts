@@ -17,7 +17,7 @@ interface Pieces {
   filled: number
 }
 
-/** How many updates may arrive in pieces at the same time. Above it the oldest one begins anew. */
+/** The most chunked updates being reassembled at once. Above it, the oldest is dropped and must be resent. */
 const ASSEMBLED_MAX = 64
 
 /**
