@@ -10,9 +10,9 @@ import { readMeshKeyFile } from '../../src/node/index.ts'
 import { DemoMesh } from './demo-mesh.ts'
 import { storeFiles } from './files-scene.ts'
 import { readInputs } from './inputs.ts'
-import { runExampleJobs, delayByAirport } from './questions.ts'
+import { runExampleJobs, delayByAirport } from './example-jobs.ts'
 import { Screen } from './screen.ts'
-import { runFailoverScene } from './survival.ts'
+import { runFailoverScene } from './failover-scene.ts'
 import { watchedJob } from './watched-job.ts'
 
 /**

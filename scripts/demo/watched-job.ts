@@ -5,7 +5,7 @@ import { BOOK } from './files-scene.ts'
 import { readInputs } from './inputs.ts'
 import { countWords } from './oracle.ts'
 import { whole, type Screen } from './screen.ts'
-import { runWithKills } from './survival.ts'
+import { runWithKills } from './failover-scene.ts'
 
 /** Gives two dozen partitions: few enough to distinguish, and enough for several waves of tasks. */
 const PARTITION_BYTES = 50 * 1024

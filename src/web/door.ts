@@ -7,15 +7,15 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import type { Mesh } from '../node/index.ts'
-import { AccessControl } from './admission.ts'
+import { AccessControl } from './access-control.ts'
 import { HTTP_SERVER } from './config.ts'
 import { loginTicket } from './door-token.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
 import { Router } from './router.ts'
 import { allRoutes } from './routes.ts'
 import { QueryPool } from './sql/query-pool.ts'
-import { ClientErrorHandler } from './unparsed-requests.ts'
-import { RequestHandler } from './visitors.ts'
+import { ClientErrorHandler } from './client-error-handler.ts'
+import { RequestHandler } from './request-handler.ts'
 
 export interface DoorOptions {
   mesh: Mesh

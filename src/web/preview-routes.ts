@@ -1,7 +1,7 @@
 import { collect, ShoalError, withDeadline } from '../base/index.ts'
 import type { FileEntry } from '../dht/client.ts'
 import type { Mesh } from '../node/index.ts'
-import { fileHead } from './api/file-answers.ts'
+import { fileHead } from './api/file-browser.ts'
 import { formatOf } from './api/table-format.ts'
 import { PREVIEW } from './config.ts'
 import type { Reply, Route, RouteParts, RequestContext } from './route.ts'

@@ -20,7 +20,7 @@ import { runningPeers, type RunningPeer } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
-import { pickFault, injectFault, restartPeer, type FaultContext } from './harms.ts'
+import { pickFault, injectFault, restartPeer, type FaultContext } from './faults.ts'
 
 export interface ChaosOptions {
   actions: FaultName[]

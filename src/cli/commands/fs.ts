@@ -1,5 +1,5 @@
 import { Command, type Command as CommandType } from 'commander'
-import { adminCommands } from './fs/care.ts'
+import { adminCommands } from './fs/admin.ts'
 import { changeCommands } from './fs/changes.ts'
 import { healthCommands } from './fs/health.ts'
 import { listingCommands } from './fs/listings.ts'

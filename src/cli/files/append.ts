@@ -5,7 +5,7 @@ import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
 import { withAdvice } from './advice.ts'
-import { noteDegraded } from './moved.ts'
+import { noteDegraded } from './transfer-summary.ts'
 
 /** `shoal fs append`: appends all sources in one atomic operation. */
 export async function appendFiles(

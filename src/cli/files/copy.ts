@@ -3,7 +3,7 @@ import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
-import { TransferSummary } from './moved.ts'
+import { TransferSummary } from './transfer-summary.ts'
 import { expandAll, targetPath } from './paths.ts'
 
 /** `shoal fs cp`: inside the mesh. */

@@ -9,7 +9,7 @@ import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
-import { TransferSummary } from './moved.ts'
+import { TransferSummary } from './transfer-summary.ts'
 import { consistency, expandAll } from './paths.ts'
 
 const FILES_AT_ONCE = 8

@@ -17,7 +17,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
-import { TransferSummary } from './moved.ts'
+import { TransferSummary } from './transfer-summary.ts'
 import { consistency, expandAll } from './paths.ts'
 
 export interface GetOptions {

@@ -12,7 +12,7 @@ import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { withAdvice, writeAdvice } from './advice.ts'
-import { TransferSummary, noteDegraded } from './moved.ts'
+import { TransferSummary, noteDegraded } from './transfer-summary.ts'
 import { targetPath } from './paths.ts'
 
 export interface PutOptions extends Pick<

@@ -8,7 +8,7 @@ import { JobBar } from './job-bar.ts'
 import { importJob } from './job-file.ts'
 import { isDataset, isDetachedJob, printValue } from './job-value.ts'
 import { RunningJobs } from './running-jobs.ts'
-import { SkewWarnings } from './skew-notes.ts'
+import { SkewWarnings } from './skew-warnings.ts'
 
 /** An unclosed mesh keeps the process alive. The user is warned if no job runs this long after the module ends. */
 const UNCLOSED_WARNING_MS = 5_000

@@ -3,7 +3,7 @@ import type { ApiResponses } from './api-types.ts'
 import { fileRoutes } from './file-routes.ts'
 import { jobRoutes } from './job-routes.ts'
 import { liveStream } from './live-stream.ts'
-import { meshState, MeshPoller } from './mesh-watch.ts'
+import { meshState, MeshPoller } from './mesh-poller.ts'
 
 /** The JSON API of the web UI. Most routes read this peer's local state, and so work without a leader. */
 export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {

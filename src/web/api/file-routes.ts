@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
-import { fileHead, listingOf, trashOf } from './file-answers.ts'
+import { fileHead, listingOf, trashOf } from './file-browser.ts'
 
 /** The file browser's API. Uploads, renames and removals go through WebHDFS. */
 export function fileRoutes(mesh: Mesh): Route[] {

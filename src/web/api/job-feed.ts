@@ -2,7 +2,7 @@ import { raceAbort, toWire } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { JobEvent, LiveEvents } from './api-types.ts'
 import { PAGE } from './config.ts'
-import { liveEvent } from './mesh-watch.ts'
+import { liveEvent } from './mesh-poller.ts'
 
 /** Follows one job's events for one live stream, with backpressure. */
 export class JobFeed implements Disposable {

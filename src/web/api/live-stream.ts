@@ -2,7 +2,7 @@ import { sleep } from '../../base/index.ts'
 import type { RouteParts, RequestContext } from '../route.ts'
 import { PAGE } from './config.ts'
 import { JobFeed } from './job-feed.ts'
-import { liveEvent, type MeshPoller } from './mesh-watch.ts'
+import { liveEvent, type MeshPoller } from './mesh-poller.ts'
 
 /**
  * The server-sent events for one page. Nothing is queued for a slow client: it gets only the latest mesh state, and job

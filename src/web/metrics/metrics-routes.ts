@@ -2,7 +2,7 @@ import { Counter, Gauge, Registry } from 'prom-client'
 import { METERS, type MeterReading } from '../../node/index.ts'
 import type { Route, RouteParts } from '../route.ts'
 import { countJobs, countRequests } from './counted-series.ts'
-import { COLLECTED_SERIES } from './read-series.ts'
+import { COLLECTED_SERIES } from './collected-series.ts'
 
 /**
  * `/metrics`, for Prometheus. It reports only local state, so it also works while other peers hang or there is no

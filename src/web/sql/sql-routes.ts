@@ -10,7 +10,7 @@ import {
 } from '../../base/index.ts'
 import { SQL_API } from '../config.ts'
 import type { Reply, Route, RequestContext } from '../route.ts'
-import { errorReply } from '../send-answer.ts'
+import { errorReply } from '../send-reply.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from './formats.ts'
 import type { QueryPool } from './query-pool.ts'
 import type { RunningQuery } from './query-process.ts'

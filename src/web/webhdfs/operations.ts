@@ -10,7 +10,7 @@ import * as lookups from './lookups.ts'
 import { invalidParameter } from './parameters.ts'
 import { getFileChecksum, open } from './reads.ts'
 import { remoteException } from './remote-exception.ts'
-import { isDataRequest } from './second-step.ts'
+import { isDataRequest } from './data-redirect.ts'
 import { concat, truncate } from './splices.ts'
 import { append, create } from './writes.ts'
 

@@ -5,7 +5,7 @@ import type { Call } from './call.ts'
 import { blockBytesOf, fileOf } from './file-status.ts'
 import { hdfsChecksum } from './hdfs-checksum.ts'
 import { remoteException } from './remote-exception.ts'
-import { isDataRequest, redirectToData } from './second-step.ts'
+import { isDataRequest, redirectToData } from './data-redirect.ts'
 
 interface Range {
   start: number

@@ -4,7 +4,7 @@ import type { Reply } from '../route.ts'
 import { planAttributes, wantedAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
 import { fileOf } from './file-status.ts'
-import { fileUri, isDataRequest, redirectToData } from './second-step.ts'
+import { fileUri, isDataRequest, redirectToData } from './data-redirect.ts'
 
 /** The file becomes visible when its last byte is stored, or not at all. */
 export async function create(call: Call): Promise<Reply> {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { describeJob } from '../../../src/cli/job/job-report.ts'
 import { timeline } from '../../../src/cli/job/job-timeline.ts'
 import { skewLine } from '../../../src/cli/job/skew-line.ts'
-import { SkewWarnings } from '../../../src/cli/job/skew-notes.ts'
+import { SkewWarnings } from '../../../src/cli/job/skew-warnings.ts'
 import type { JobEvent } from '../../../src/rdd/events/job-event.ts'
 import { viewJob } from '../../../src/rdd/events/job-view.ts'
 

@@ -5,7 +5,7 @@ import { noSums } from '../../../src/rdd/events/job-view.ts'
 import { chaptersOf } from '../../../src/web/page/model/chapters.ts'
 import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'
-import { workerTimeOf, jobSummary } from '../../../src/web/page/model/story.ts'
+import { workerTimeOf, jobSummary } from '../../../src/web/page/model/job-summary.ts'
 import { JobScript } from '../../support/job-script.ts'
 import { runs } from '../../support/thorough.ts'
 

@@ -4,9 +4,9 @@ import type { MeshEvent } from '../../../src/node/index.ts'
 import { MeshDiary } from '../../../src/node/status/mesh-diary.machine.ts'
 import type { Connectivity } from '../../../src/web/api/api-types.ts'
 import { linksOf } from '../../../src/web/page/model/links.ts'
-import { mergeHistory, snapshotAt } from '../../../src/web/page/model/moment.ts'
-import { eventLogOf } from '../../../src/web/page/model/news.ts'
-import { healthSummary } from '../../../src/web/page/model/verdict.ts'
+import { mergeHistory, snapshotAt } from '../../../src/web/page/model/mesh-snapshot.ts'
+import { eventLogOf } from '../../../src/web/page/model/event-log.ts'
+import { healthSummary } from '../../../src/web/page/model/health-summary.ts'
 
 const PEERS = ['p1', 'p2', 'p3', 'p4', 'p5']
 

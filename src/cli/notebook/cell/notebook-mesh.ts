@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts'
 import { connect, type JobEvent, type Mesh } from '../../../node/index.ts'
 import { formatTaskOutput, type TaskOutput } from '../../../rdd/client.ts'
 import { RunningJobs } from '../../job/running-jobs.ts'
-import { SkewWarnings } from '../../job/skew-notes.ts'
+import { SkewWarnings } from '../../job/skew-warnings.ts'
 import { Cell } from './cell.ts'
 
 /** Maximum entries in the job-to-cell map. Output of older jobs goes to the latest cell. */

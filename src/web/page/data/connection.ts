@@ -1,9 +1,9 @@
 import type { ListedJob, LiveEvents, MeshHistory, MeshState, OtherServers } from '../../api/api-types.ts'
 import { JobRecorder } from '../model/job-recorder.ts'
-import { mergeHistory, HISTORY_MS } from '../model/moment.ts'
+import { mergeHistory, HISTORY_MS } from '../model/mesh-snapshot.ts'
 import { partitionsOf, type Partition } from '../model/partitions.ts'
-import { getJson } from './ask.ts'
-import { PROBE_TIMEOUT_MS, findFailoverUrl } from './other-peers.ts'
+import { getJson } from './api-client.ts'
+import { PROBE_TIMEOUT_MS, findFailoverUrl } from './failover.ts'
 
 /** The peer is suspected after three missed heartbeats. */
 const SILENCE_MS = 6_000

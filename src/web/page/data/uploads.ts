@@ -1,5 +1,5 @@
 import { linkTo } from './address.ts'
-import { ApiError } from './ask.ts'
+import { ApiError } from './api-client.ts'
 
 export interface Upload {
   readonly file: File

@@ -1,5 +1,5 @@
 import type { Stage } from '../model/replay.ts'
-import { shorten } from '../model/words.ts'
+import { shorten } from '../model/format.ts'
 import { xy } from './shapes.ts'
 
 /** [maximum task count, square size]. A larger stage gets a progress bar. */

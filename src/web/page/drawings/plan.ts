@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import { tasksAt, type Replay, type Stage, type TaskState } from '../model/replay.ts'
-import { bytes, listed, whole } from '../model/words.ts'
+import { bytes, listed, whole } from '../model/format.ts'
 import { classes, el, stageColor, type Child } from '../parts/el.ts'
 import { useWidth } from '../parts/hooks.ts'
 import { planLayout, type StageBox } from './plan-layout.ts'

@@ -1,7 +1,7 @@
 import type { ListedJob, QueryStep } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { doneOf } from '../model/queries.ts'
-import { bytes, plural, took, whole } from '../model/words.ts'
+import { bytes, plural, took, whole } from '../model/format.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { statusPill } from '../parts/frames.ts'
 

@@ -1,6 +1,6 @@
-import type { Presence } from '../model/moment.ts'
+import type { Presence } from '../model/mesh-snapshot.ts'
 import type { Partition } from '../model/partitions.ts'
-import { shortName } from '../model/words.ts'
+import { shortName } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { squareAt, type CardSize, type PeerPosition, type RingLayout } from './ring-layout.ts'
 import { around, xy } from './shapes.ts'

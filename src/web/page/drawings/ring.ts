@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { Partition } from '../model/partitions.ts'
-import { listed, plural, sentences, shorten, whole } from '../model/words.ts'
+import { listed, plural, sentences, shorten, whole } from '../model/format.ts'
 import { classes, el, stageColor, type Child } from '../parts/el.ts'
 import { useWidth } from '../parts/hooks.ts'
 import { ringLayout, squareAt, type RingLayout } from './ring-layout.ts'

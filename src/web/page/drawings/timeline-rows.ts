@@ -1,5 +1,5 @@
 import { isFailure, type Attempt, type Lane, type Replay } from '../model/replay.ts'
-import { shortName } from '../model/words.ts'
+import { shortName } from '../model/format.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { box } from './shapes.ts'
 

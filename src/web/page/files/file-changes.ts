@@ -1,5 +1,5 @@
 import { linkTo } from '../data/address.ts'
-import { send } from '../data/ask.ts'
+import { send } from '../data/api-client.ts'
 import { openDialog } from '../parts/dialog.ts'
 
 /** The dialogs that change the namespace. Each resolves with the path that results, or undefined if nothing changed. */

@@ -1,7 +1,7 @@
 import { byName } from '../../../base/units.ts'
 import type { ApiResponses, Listing, MeshState, TableFormat } from '../../api/api-types.ts'
 import { codeOf } from '../model/file-code.ts'
-import { bytes, shortName, whole } from '../model/words.ts'
+import { bytes, shortName, whole } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { useApi, useQueryParam } from '../parts/hooks.ts'

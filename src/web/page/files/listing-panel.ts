@@ -1,6 +1,6 @@
 import type { Listing } from '../../api/api-types.ts'
 import { navigate, linkTo } from '../data/address.ts'
-import { bytes, clock, whole } from '../model/words.ts'
+import { bytes, clock, whole } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { empty, panel, sign } from '../parts/frames.ts'
 import { table, type Column } from '../parts/table.ts'

@@ -1,6 +1,6 @@
 import type { ApiResponses } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
-import { bytes, clock, whole } from '../model/words.ts'
+import { bytes, clock, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { headline, loading, panel, sign } from '../parts/frames.ts'
 import { table, type Column } from '../parts/table.ts'

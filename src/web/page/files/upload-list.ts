@@ -1,5 +1,5 @@
 import type { Upload, Uploads } from '../data/uploads.ts'
-import { bytes, plural } from '../model/words.ts'
+import { bytes, plural } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 
 /** Limit on queued and finished uploads in the list. Those that need attention are always shown. */

@@ -1,6 +1,6 @@
 import type { Absence, Replay, Stage, Failover } from './replay.ts'
-import { jobSummary } from './story.ts'
-import { capital, listed, sentences, spelled, took } from './words.ts'
+import { jobSummary } from './job-summary.ts'
+import { capital, listed, sentences, spelled, took } from './format.ts'
 
 /** One step of the "How it works" walkthrough: a moment of a job, and the concept that it illustrates. */
 export interface Chapter {

@@ -3,7 +3,7 @@ import { JobViewer } from '../../../rdd/events/job-view.ts'
 import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
 import { lanesOf } from './lanes.ts'
 import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, Failover } from './replay.ts'
-import { plural } from './words.ts'
+import { plural } from './format.ts'
 
 /** Inputs to a replay that are not in the job's events. */
 export interface ReplayContext {

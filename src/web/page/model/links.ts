@@ -1,6 +1,6 @@
 import { byName } from '../../../base/units.ts'
 import type { Connectivity, MeshState, PeerVitals } from '../../api/api-types.ts'
-import { bytes, took } from './words.ts'
+import { bytes, took } from './format.ts'
 
 /** Worst first. `unknown`: neither end reports its links. */
 export const LINK_STATES = ['cut', 'relayed', 'slow', 'unknown', 'direct'] as const

@@ -1,6 +1,6 @@
-import type { LogLine } from '../model/news.ts'
+import type { LogLine } from '../model/event-log.ts'
 import type { Replay } from '../model/replay.ts'
-import type { Level } from '../model/verdict.ts'
+import type { Level } from '../model/health-summary.ts'
 import { classes, el, stageColor, type Child } from './el.ts'
 
 /** Layout primitives shared by all views. */

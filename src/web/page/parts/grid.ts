@@ -1,6 +1,6 @@
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Cell, ResultColumn } from '../model/result-rows.ts'
-import { whole } from '../model/words.ts'
+import { whole } from '../model/format.ts'
 import { classes, el, type Child } from './el.ts'
 import { scrolling } from './table.ts'
 

@@ -2,7 +2,7 @@ import type { RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ApiResponses } from '../../api/api-types.ts'
 import { currentAddress, setQueryParam } from '../data/address.ts'
-import { getJson } from '../data/ask.ts'
+import { getJson } from '../data/api-client.ts'
 
 /** Browsers rate-limit `history.replaceState`. */
 const URL_DEBOUNCE_MS = 300

@@ -1,4 +1,4 @@
-import { ApiError, send } from '../data/ask.ts'
+import { ApiError, send } from '../data/api-client.ts'
 import { ResultReader, type QueryFailure } from '../model/result-rows.ts'
 import { lastStatement } from '../model/sql-text.ts'
 

@@ -1,7 +1,7 @@
 import { h } from 'preact'
 import { cellsOf, withScale } from '../model/result-rows.ts'
 import { mayWrite } from '../model/sql-text.ts'
-import { plural, took } from '../model/words.ts'
+import { plural, took } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { Grid } from '../parts/grid.ts'

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useReducer, useRef } from 'preact/hooks'
 import { linkTo } from '../data/address.ts'
 import { queryOfGroup } from '../model/queries.ts'
-import { plural, took, whole } from '../model/words.ts'
+import { plural, took, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { headline, panel } from '../parts/frames.ts'
 import type { ViewProps } from '../views/view-props.ts'

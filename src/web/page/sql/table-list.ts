@@ -1,6 +1,6 @@
 import type { ListedTable } from '../../sql/stored-tables.ts'
 import { sqlName } from '../model/sql-text.ts'
-import { shorten } from '../model/words.ts'
+import { shorten } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { empty, panel } from '../parts/frames.ts'
 

@@ -1,6 +1,6 @@
 import type { ListedTable } from '../../sql/stored-tables.ts'
 import { currentAddress, setQueryParam } from '../data/address.ts'
-import { send } from '../data/ask.ts'
+import { send } from '../data/api-client.ts'
 import { mayWrite } from '../model/sql-text.ts'
 import { Editor } from './editor.ts'
 import { Download, QueryRun, type SqlRequest } from './query-run.ts'

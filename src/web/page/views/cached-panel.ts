@@ -1,5 +1,5 @@
 import type { CachedDataset, MeshState } from '../../api/api-types.ts'
-import { bytes, plural, shorten, whole } from '../model/words.ts'
+import { bytes, plural, shorten, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { useApi } from '../parts/hooks.ts'

@@ -1,6 +1,6 @@
-import { ApiError, send } from '../data/ask.ts'
+import { ApiError, send } from '../data/api-client.ts'
 import type { LiveState } from '../data/connection.ts'
-import { shorten } from '../model/words.ts'
+import { shorten } from '../model/format.ts'
 import { openDialog } from '../parts/dialog.ts'
 import { el, type Child } from '../parts/el.ts'
 import { mayChange } from './view-props.ts'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { OutputLine, Replay } from '../model/replay.ts'
-import { plural, took, whole } from '../model/words.ts'
+import { plural, took, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { scrolling } from '../parts/table.ts'

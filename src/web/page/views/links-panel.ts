@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks'
 import type { MeshState } from '../../api/api-types.ts'
 import { LINK_STATES, linksOf, type Links, type LinkState, type PoorLink } from '../model/links.ts'
-import { plural, shortName } from '../model/words.ts'
+import { plural, shortName } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { LiveState } from '../data/connection.ts'
 import { setPreference, preference, type Preference } from '../data/preferences.ts'
-import { shortName } from '../model/words.ts'
+import { shortName } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { sign } from '../parts/frames.ts'
 import { hasToken } from './view-props.ts'

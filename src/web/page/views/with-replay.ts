@@ -1,7 +1,7 @@
 import { h, type FunctionComponent } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Replay } from '../model/replay.ts'
-import { sentences } from '../model/words.ts'
+import { sentences } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { headline, loading, statusPill } from '../parts/frames.ts'
 import { namesOf, type ViewProps } from './view-props.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { limitOf, modeOf, ownerOf } from '../../../src/cli/files/care.ts'
+import { limitOf, modeOf, ownerOf } from '../../../src/cli/files/admin.ts'
 import { byteLine } from '../../../src/cli/terminal/byte-progress.ts'
 
 describe('arguments of quota, chmod and chown', () => {

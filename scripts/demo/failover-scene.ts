@@ -6,7 +6,7 @@ import type { DemoMesh } from './demo-mesh.ts'
 import { BOOK, byName } from './files-scene.ts'
 import type { Inputs } from './inputs.ts'
 import { countWords } from './oracle.ts'
-import { totalOf, showProgress } from './questions.ts'
+import { totalOf, showProgress } from './example-jobs.ts'
 import { whole, type Screen } from './screen.ts'
 
 /** A first run without failures measures this machine's speed on this many copies of the book. */

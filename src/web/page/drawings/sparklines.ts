@@ -1,5 +1,5 @@
 import type { MeshHistory } from '../../api/api-types.ts'
-import { periodsOf } from '../model/moment.ts'
+import { periodsOf } from '../model/mesh-snapshot.ts'
 import { el, type Child } from '../parts/el.ts'
 import { box, xy } from './shapes.ts'
 

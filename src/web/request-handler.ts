@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ShoalError, toWire, type Logger } from '../base/index.ts'
-import { isRead, type AccessControl } from './admission.ts'
+import { isRead, type AccessControl } from './access-control.ts'
 import { HTTP_SERVER } from './config.ts'
-import { ConnectionLimits } from './places.ts'
+import { ConnectionLimits } from './connection-limits.ts'
 import { RequestBody } from './request-body.ts'
 import { text, type Reply } from './route.ts'
 import type { RouteMatch, Router } from './router.ts'
-import { errorReply, sendReply } from './send-answer.ts'
+import { errorReply, sendReply } from './send-reply.ts'
 
 /** Validates, authorizes and routes each request, and sends its reply. */
 export class RequestHandler {

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { noteDegraded } from '../../../src/cli/files/moved.ts'
+import { noteDegraded } from '../../../src/cli/files/transfer-summary.ts'
 
 afterEach(() => vi.restoreAllMocks())
 

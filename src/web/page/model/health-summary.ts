@@ -1,6 +1,6 @@
 import type { Connectivity } from '../../api/api-types.ts'
-import type { MeshSnapshot, PeerSnapshot, Presence } from './moment.ts'
-import { capital, listed, plural, sentences, spelled } from './words.ts'
+import type { MeshSnapshot, PeerSnapshot, Presence } from './mesh-snapshot.ts'
+import { capital, listed, plural, sentences, spelled } from './format.ts'
 
 export type Level = 'ok' | 'warn' | 'bad'
 

@@ -1,7 +1,7 @@
 import type { Skew } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { isFailure, type Replay } from '../model/replay.ts'
-import { bytes, listed, plural, shorten, took, whole } from '../model/words.ts'
+import { bytes, listed, plural, shorten, took, whole } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 
 const SKEWS_SHOWN = 2

@@ -5,7 +5,7 @@ import { isCode } from '../cell/cell-source.ts'
 import { DOT_NAMES } from '../cell/dot-commands.ts'
 import { shortened } from '../display/showable.ts'
 import type { Content } from '../protocol/wire.ts'
-import { TypeScriptService } from './typed-help.ts'
+import { TypeScriptService } from './typescript-service.ts'
 
 interface CursorRequest {
   code: string

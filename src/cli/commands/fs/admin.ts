@@ -54,7 +54,7 @@ function quota(): Command {
     command,
     ['shoal fs quota /data --bytes 10g', 'shoal fs quota /data'],
     async (args, options, settings) => {
-      const { quota: limit } = await import('../../files/care.ts')
+      const { quota: limit } = await import('../../files/admin.ts')
       await limit(args[0]!, options, settings)
     },
   )
@@ -85,24 +85,24 @@ function snapshot(): Command {
       create,
       ['shoal fs snapshot create /data before-cleaning'],
       async ([directory, name], _, settings) => {
-        const { createSnapshot } = await import('../../files/care.ts')
+        const { createSnapshot } = await import('../../files/admin.ts')
         await createSnapshot(directory!, name, settings)
       },
     ),
     withAction(list, ['shoal fs snapshot list /data'], async ([directory], _, settings) => {
-      const { listSnapshots } = await import('../../files/care.ts')
+      const { listSnapshots } = await import('../../files/admin.ts')
       await listSnapshots(directory!, settings)
     }),
     withAction(
       rename,
       ['shoal fs snapshot rename /data before good'],
       async ([directory, name, to], _, settings) => {
-        const { renameSnapshot } = await import('../../files/care.ts')
+        const { renameSnapshot } = await import('../../files/admin.ts')
         await renameSnapshot([directory!, name!, to!], settings)
       },
     ),
     withAction(remove, ['shoal fs snapshot delete /data before'], async ([directory, name], _, settings) => {
-      const { deleteSnapshot } = await import('../../files/care.ts')
+      const { deleteSnapshot } = await import('../../files/admin.ts')
       await deleteSnapshot(directory!, name!, settings)
     }),
   ]
@@ -120,7 +120,7 @@ function setrep(): Command {
     command,
     ['shoal fs setrep 2 /data/old.csv'],
     async ([replicas, ...paths], options, settings) => {
-      const { setReplication } = await import('../../files/care.ts')
+      const { setReplication } = await import('../../files/admin.ts')
       await setReplication(Number(replicas), paths, options, settings)
     },
   )
@@ -136,7 +136,7 @@ function chmod(): Command {
     command,
     ['shoal fs chmod 640 /data/flights.csv'],
     async ([mode, ...paths], options, settings) => {
-      const { modeOf, setAttributes } = await import('../../files/care.ts')
+      const { modeOf, setAttributes } = await import('../../files/admin.ts')
       await setAttributes({ mode: modeOf(mode!) }, paths, options, settings)
     },
   )
@@ -152,7 +152,7 @@ function chown(): Command {
     command,
     ['shoal fs chown ada:staff /data'],
     async ([owner, ...paths], options, settings) => {
-      const { ownerOf, setAttributes } = await import('../../files/care.ts')
+      const { ownerOf, setAttributes } = await import('../../files/admin.ts')
       await setAttributes(ownerOf(owner!), paths, options, settings)
     },
   )
@@ -168,7 +168,7 @@ function touch(): Command {
     command,
     ['shoal fs touch /data/_SUCCESS'],
     async (args, { create, ...options }, settings) => {
-      const { touch: setTime } = await import('../../files/care.ts')
+      const { touch: setTime } = await import('../../files/admin.ts')
       await setTime(args, { ...options, noCreate: create === false }, settings)
     },
   )
@@ -179,7 +179,7 @@ function df(): Command {
     new Command('df').description('Show capacity, used and free space per peer.'),
   ).option('-b, --bytes', 'sizes in bytes')
   return withAction(command, ['shoal fs df'], async (_args, options, settings) => {
-    const { showDisks } = await import('../../files/care.ts')
+    const { showDisks } = await import('../../files/admin.ts')
     await showDisks(options, settings)
   })
 }

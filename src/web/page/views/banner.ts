@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { LiveState } from '../data/connection.ts'
-import { eventLogOf } from '../model/news.ts'
-import { clock, listed } from '../model/words.ts'
+import { eventLogOf } from '../model/event-log.ts'
+import { clock, listed } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 
 /** Minimum interval between screen reader announcements. */

@@ -1,6 +1,6 @@
-import type { LogLine } from './news.ts'
+import type { LogLine } from './event-log.ts'
 import { doneAt, leaderAt, runningAt, type Replay } from './replay.ts'
-import { capital, plural, sentences, spelled, took, whole } from './words.ts'
+import { capital, plural, sentences, spelled, took, whole } from './format.ts'
 
 /** Maximum peer failures and failovers in the summary. The timeline marks show all of them. */
 const CHANGES_MAX = 4

@@ -1,7 +1,7 @@
 import type { MeshEvent } from '../../api/api-types.ts'
-import type { MeshEventOf, Presence } from './moment.ts'
-import type { Level } from './verdict.ts'
-import { plural } from './words.ts'
+import type { MeshEventOf, Presence } from './mesh-snapshot.ts'
+import type { Level } from './health-summary.ts'
+import { plural } from './format.ts'
 
 /** A line of the "What happened" panel. */
 export interface LogLine {
