@@ -6,7 +6,7 @@ import { openDoor } from '../../src/web/door.ts'
 import { InProcessMesh } from './in-process-mesh.ts'
 import { WebHdfsClient } from './webhdfs-client.ts'
 
-/** One peer with its door in this process, for all tests of a file. */
+/** One peer with its HTTP server in this process, for all tests of a file. */
 export function useHttpServer(onOpen: (mesh: Mesh, client: WebHdfsClient) => void): void {
   const stack = new AsyncDisposableStack()
   beforeAll(async () => {

@@ -39,7 +39,7 @@ describe('find', () => {
     [['-name', '*', '-type', 'd', '-print'], ['data']],
   ])('%j', (words, expected) => expect(fitting(words, entries)).toEqual(expected))
 
-  it('looks everywhere unless told where', () => {
+  it('starts at the root by default', () => {
     expect(parseFind(['-type', 'f']).paths).toEqual(['/'])
     expect(parseFind(['/a', '/b', '-newer', '/c'])).toMatchObject({ paths: ['/a', '/b'], newerThan: ['/c'] })
   })

@@ -7,7 +7,7 @@ import { SkewWarnings } from '../../../src/cli/job/skew-warnings.ts'
 import type { JobEvent } from '../../../src/rdd/events/job-event.ts'
 import { viewJob } from '../../../src/rdd/events/job-view.ts'
 
-type Told = JobEvent extends infer Event
+type UnnumberedEvent = JobEvent extends infer Event
   ? Event extends JobEvent
     ? Omit<Event, 'v' | 'jobId' | 'term' | 'seq'>
     : never
@@ -32,15 +32,27 @@ const NO_FIGURES = {
   largestGroup: 0,
 }
 
-function numbered(events: readonly Told[], term = 1): JobEvent[] {
+function numbered(events: readonly UnnumberedEvent[], term = 1): JobEvent[] {
   return events.map((event, seq) => ({ v: 1, jobId: 'abc/7', term, seq, ...event }))
 }
 
-function begins(stage: number, partition: number, peer: string, timeMs: number, attempt = 0): Told {
+function begins(
+  stage: number,
+  partition: number,
+  peer: string,
+  timeMs: number,
+  attempt = 0,
+): UnnumberedEvent {
   return { type: 'task-started', timeMs, stage, partition, attempt, peer, speculative: false }
 }
 
-function ends(stage: number, partition: number, peer: string, timeMs: number, figures: object = {}): Told {
+function ends(
+  stage: number,
+  partition: number,
+  peer: string,
+  timeMs: number,
+  figures: object = {},
+): UnnumberedEvent {
   const at = { stage, partition, attempt: 0, peer }
   return {
     type: 'task-ended',
@@ -109,7 +121,7 @@ const EVENTS = numbered([
       spilledBytes: 5_000_000,
     }),
     attempt: 2,
-  } as Told,
+  } as UnnumberedEvent,
   {
     type: 'stage-ended',
     timeMs: 1_000,

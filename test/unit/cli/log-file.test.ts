@@ -11,10 +11,10 @@ const linesOf = (path: string): string[] =>
     .split('\n')
     .filter(line => line !== '')
 
-test('a log on a full disk drops lines, and says how many as soon as there is room', async () => {
+test('a log on a full disk drops lines, and reports their count once it can write again', async () => {
   await using folder = await tempFolder('log-full')
   const path = join(folder.path, 'peer.log')
-  // The device on which nothing has ever room.
+  // This device is always full.
   symlinkSync('/dev/full', path)
   const log = new LogFile({ path })
   for (const line of ['a', 'b', 'c']) log.write(`${line}\n`)

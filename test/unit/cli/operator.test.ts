@@ -177,14 +177,14 @@ describe('shoal status', () => {
     expect(text).not.toContain('all there')
   })
 
-  test('while not all answer, it does not promise that all copies are there', () => {
+  test('with unresponsive peers, it does not claim full replication', () => {
     expect(shown(withMembers(member(1), member(2), member(10, { liveness: 'suspect' })))).toContain(
       'none is known to be lost, but not all peers answer',
     )
     expect(shown(withPeer(undefined))).toContain('none is known to be lost, but not all peers answer')
   })
 
-  test('states tell draining, quarantined, back, and gone for good', () => {
+  test('states distinguish draining, quarantined, returned and departed peers', () => {
     const rows = plain(
       memberTable({
         peerId: 'id-9',
@@ -208,7 +208,7 @@ describe('shoal status', () => {
   test.each<[string, PeerVitals | undefined, string]>([
     ['is read-only', vitals({ space: 'full' }), 'p1: its disk is full: it is read-only'],
     ['writes only metadata', vitals({ space: 'reserve' }), 'p1: its disk is full: it writes only metadata'],
-    ['has little room', vitals({ space: 'low' }), 'p1: its disk is nearly full'],
+    ['is low on space', vitals({ space: 'low' }), 'p1: its disk is nearly full'],
     [
       'lost its log',
       vitals({ forgot: true }),
@@ -262,7 +262,7 @@ describe('a peer that lags', () => {
   })
 })
 
-test('shoal plan counts copies in English', () => {
+test('shoal plan pluralizes its counts', () => {
   const plan = {
     peerId: 'id-1',
     name: 'p1',
@@ -283,7 +283,7 @@ test('shoal plan counts copies in English', () => {
   expect(describePlan({ ...plan, unplaced: 1 })).toContain('1 replica would find no peer')
 })
 
-test('shoal report tells all of each peer, of dead ones what is known, and leaves out who left', () => {
+test('shoal report details live peers, shows what is known of dead ones, and omits those that left', () => {
   const report = withMembers(
     member(1, { zone: 'east', weight: 2 }),
     member(2, { state: 'down', liveness: 'dead', role: 'learner' }),
@@ -326,30 +326,32 @@ function file(given: Partial<CheckedFile>): CheckedFile {
 }
 
 describe('shoal fs fsck', () => {
-  const tell = (checked: CheckedFile, options: FsckOptions = {}): string =>
+  const render = (checked: CheckedFile, options: FsckOptions = {}): string =>
     plain(describeChecked(checked, options).join('\n'))
 
   test('names the peers that a missing partition waits for, and nothing of partitions that are well', () => {
     const blocks = [block(0, ['good', 'good', 'good']), block(1, ['dead', 'dead'])]
-    expect(tell(file({ missing: 1, blocks }))).toBe(
+    expect(render(file({ missing: 1, blocks }))).toBe(
       '/f: 1 partition MISSING, 2.0 KiB in 2 partitions, ×3\n' +
         '  partition 1: 0 of 3 replicas; p1, p2 are down: it comes back with any of them',
     )
   })
 
-  test('names who has a corrupt copy, who lost one, and who has the good ones when asked', () => {
+  test('names who has a corrupt replica, who lost one, and who has the good ones when asked', () => {
     const blocks = [block(0, ['corrupt', 'good', 'missing'])]
     const bad = file({ partitions: 1, underReplicated: 1, corrupt: 1, blocks })
-    expect(tell(bad)).toContain('  partition 0: 1 of 3 replicas; corrupt at p1; missing from the disk of p3')
-    expect(tell(bad, { locations: true })).toMatch(/; good at p2$/)
-    expect(tell(bad, { blocks: true })).toMatch(/; 1\.0 KiB, block b-0$/)
+    expect(render(bad)).toContain(
+      '  partition 0: 1 of 3 replicas; corrupt at p1; missing from the disk of p3',
+    )
+    expect(render(bad, { locations: true })).toMatch(/; good at p2$/)
+    expect(render(bad, { blocks: true })).toMatch(/; 1\.0 KiB, block b-0$/)
   })
 
-  test('tells copies in doubt from those of peers that are known to be dead', () => {
-    const told = block(0, ['good', 'dead', 'dead'])
-    told.holders[2]!.inDoubt = true
-    const bad = file({ partitions: 1, underReplicated: 1, inDoubt: 1, blocks: [told] })
-    expect(tell(bad)).toBe(
+  test('distinguishes replicas in doubt from those of peers that are known to be dead', () => {
+    const checked = block(0, ['good', 'dead', 'dead'])
+    checked.holders[2]!.inDoubt = true
+    const bad = file({ partitions: 1, underReplicated: 1, inDoubt: 1, blocks: [checked] })
+    expect(render(bad)).toBe(
       '/f: 1 partition under-replicated, 1 replica in doubt, 2.0 KiB in 1 partition, ×3\n' +
         '  partition 0: 1 of 3 replicas; p2 is down; in doubt at p3: no answer from there',
     )
@@ -360,7 +362,7 @@ describe('shoal fs fsck', () => {
 
   test('shows partitions that are well when blocks are asked for', () => {
     const blocks = [block(0, ['good', 'good', 'good'])]
-    expect(tell(file({ partitions: 1, blocks }), { blocks: true, locations: true })).toBe(
+    expect(render(file({ partitions: 1, blocks }), { blocks: true, locations: true })).toBe(
       '/f: healthy, 2.0 KiB in 1 partition, ×3\n' +
         '  partition 0: 3 of 3 replicas; good at p1, p2, p3; 1.0 KiB, block b-0',
     )
@@ -401,7 +403,7 @@ describe('shoal fs verify', () => {
     ...(reason !== undefined && { reason }),
   })
 
-  test('names the corrupt copy, its peer, and what became of it', () => {
+  test('names the corrupt replica, its peer, and what became of it', () => {
     const sums = { ...none }
     const replicas = [
       replica(1, 'good', 'good'),
@@ -448,14 +450,14 @@ describe('shoal status --check', () => {
       /^p3 is down$/m,
     ],
     [
-      'too few copies',
+      'too few replicas',
       withFiles({ underReplicated: 2 }),
       'degraded',
       /^replicas: 2 partitions under-replicated/m,
     ],
     ['a full disk', withPeer(vitals({ space: 'full' })), 'degraded', /^p1: its disk is full/m],
     [
-      'a file without a living copy',
+      'a file without a live replica',
       withFiles({ underReplicated: 1, missing: 1 }),
       'critical',
       /partitions? missing/,
@@ -472,14 +474,14 @@ describe('shoal status --check', () => {
   })
 })
 
-test('a disk that peers share counts once, whoever asks', () => {
+test('a disk that peers share counts once, in every report', () => {
   const peers = ['a', 'a', 'b', undefined].map((disk, at) => ({
     peerId: `id-${at}`,
     name: `p${at}`,
     vitals: vitals({}, disk === undefined ? {} : { disk }),
   }))
   const report = { ...REPORT, peers }
-  // 30 MiB of copies at each of four peers, and 90 MiB free on each of three disks.
+  // 30 MiB of replicas at each of four peers, and 90 MiB free on each of three disks.
   expect(shown(report)).toContain('disks: 120 MiB used by replicas, 270 MiB free of 390 MiB')
   expect(plain(describePeers(report))).toMatch(/capacity +390 MiB/)
 })

@@ -86,7 +86,7 @@ const UNDER_WAY: JobEvent[] = [
   },
 ]
 
-test('a job that still runs is timed until now, a cancelled one tells why', () => {
+test('a job that still runs is timed until now, a cancelled one shows its reason', () => {
   const job = { jobId: 'a/1', name: 'count', requester: 'r', relay: 'p', startedMs: 1_000 }
   const rows = jobTable(
     [

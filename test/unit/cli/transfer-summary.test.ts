@@ -10,7 +10,7 @@ test.each([
     '1 partition under-replicated for now: no space on the disks of p2, p3\n',
   ],
   [{}, ''],
-])('of %j it says why copies are missing', (stored, said) => {
+])('explains the under-replication in %j', (stored, said) => {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   noteDegraded(stored, { json: false, wait: true, stale: false, debug: false })
   expect(write.mock.calls.map(([text]) => text).join('')).toBe(said)

@@ -80,7 +80,7 @@ test('the time without a leader counts for the stage, and moves no attempt that 
   ])
 })
 
-test.each([1, 4, 8])('of tasks that were handed to a peer with %i workers, so many run', workers => {
+test.each([1, 4, 8])('a peer with %i workers runs that many of its assigned tasks', workers => {
   const script = new JobScript([20]).leads(0, 'p1')
   for (let task = 0; task < 20; task++) script.gives(0, 'p1', 0, task)
   expect(runningAt(replayOf(script.events(), workers, 500), 500)).toHaveLength(workers)

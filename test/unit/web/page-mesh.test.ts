@@ -10,7 +10,7 @@ import { healthSummary } from '../../../src/web/page/model/health-summary.ts'
 
 const PEERS = ['p1', 'p2', 'p3', 'p4', 'p5']
 
-function look(timeMs: number, { gone = '', leader = 'p1', term = 1, ...copies } = {}): MeshEvent[] {
+function eventsAt(timeMs: number, { gone = '', leader = 'p1', term = 1, ...copies } = {}): MeshEvent[] {
   return [
     ...PEERS.map((name): MeshEvent => ({
       timeMs,
@@ -52,7 +52,7 @@ test.each([
   ],
 ])('the verdict on %j is "%s"', (state, head, text) => {
   expect(
-    healthSummary(snapshotAt(look(0, state), 0), false, { pairs: [], mayBeLost: 2, indispensable: [] }),
+    healthSummary(snapshotAt(eventsAt(0, state), 0), false, { pairs: [], mayBeLost: 2, indispensable: [] }),
   ).toMatchObject({
     head,
     text: expect.stringContaining(text),
@@ -74,7 +74,7 @@ test.each<[Connectivity | undefined, string]>([
   ],
   [undefined, ''],
 ])('the margin of five live voters with the links %j is "%s"', (connectivity, margin) => {
-  expect(healthSummary(snapshotAt(look(0), 0), false, connectivity).text).toBe(
+  expect(healthSummary(snapshotAt(eventsAt(0), 0), false, connectivity).text).toBe(
     `Every partition has all its replicas. p1 leads.${margin}`,
   )
 })
@@ -118,7 +118,7 @@ test('the diary keeps what changed, and gives back each moment', () => {
     { ...lacking, leader: 'p2', term: 3, isMoving: true },
     { leader: 'p2', term: 3 },
   ]
-  for (const [timeMs, state] of states.entries()) diary.note(look(timeMs, state))
+  for (const [timeMs, state] of states.entries()) diary.note(eventsAt(timeMs, state))
   expect(eventLogOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
     '2 p1 is gone.',
     '2 No leader: an election begins.',
@@ -129,13 +129,13 @@ test('the diary keeps what changed, and gives back each moment', () => {
     '5 Every partition has all its replicas again.',
   ])
   for (const [timeMs, state] of states.entries())
-    expect(snapshotAt(diary.since(0), timeMs).peers).toEqual(snapshotAt(look(0, state), 0).peers)
+    expect(snapshotAt(diary.since(0), timeMs).peers).toEqual(snapshotAt(eventsAt(0, state), 0).peers)
 })
 
 test('a peer that comes and goes for ever does not push out what is known of the others', () => {
   const diary = new MeshDiary()
   for (let timeMs = 0; timeMs < HISTORY.eventsMax + 100; timeMs++)
-    diary.note(look(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
+    diary.note(eventsAt(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
   diary.assertInvariants()
   expect(snapshotAt(diary.since(0), Infinity).peers.map(({ state }) => state)).toEqual([
     'up',
@@ -149,11 +149,11 @@ test('a peer that comes and goes for ever does not push out what is known of the
 test('looks that overlap give each sample and event once, in either order', () => {
   const history = (...times: number[]) => {
     const samples = times.map(timeMs => ({ timeMs, cpuCores: 0, runningTasks: 0, rssBytes: 0, usedBytes: 0 }))
-    return { nowMs: times.at(-1)!, events: look(0), peers: [{ peerId: 'p1', name: 'p1', samples }] }
+    return { nowMs: times.at(-1)!, events: eventsAt(0), peers: [{ peerId: 'p1', name: 'p1', samples }] }
   }
   const [early, late] = [history(2_000, 4_000, 6_000), history(4_030, 6_030, 8_030)]
   for (const { events, peers } of [mergeHistory(early, late), mergeHistory(late, early)]) {
-    expect(events).toEqual(look(0))
+    expect(events).toEqual(eventsAt(0))
     expect(peers[0]!.samples.map(({ timeMs }) => Math.round(timeMs / 1_000))).toEqual([2, 4, 6, 8])
   }
 })

@@ -18,7 +18,7 @@ export class CellOutput {
   readonly #publish: Publish
   readonly #buffered = new Map<Stream, string>()
   #timer: NodeJS.Timeout | undefined
-  /** When the text sent so far would be through at one message each `flushMs`. */
+  /** Leaky bucket: when the messages sent so far would have drained at one per `flushMs`. */
   #dueMs = 0
   #offered = { textBytes: 0, displays: 0, displayBytes: 0 }
   #displaysLeftOut = 0

@@ -182,7 +182,7 @@ function markRetries(
 function changesOf(
   lifecycle: readonly JobEvent[],
   { since, nameOf }: EventMapping,
-): Pick<Replay, 'absences' | 'takeOvers'> {
+): Pick<Replay, 'absences' | 'failovers'> {
   const absences: Absence[] = []
   const failovers: Failover[] = []
   const absenceOf = (peerId: string): Absence | undefined =>

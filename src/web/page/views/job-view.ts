@@ -41,7 +41,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
     ...stages.map(({ toMs = 0 }) => toMs),
   ])
   // Memoize what does not depend on the playhead, so that it is not rebuilt for each frame.
-  const still = useMemo(() => {
+  const fixed = useMemo(() => {
     const stageButton = (id: number): Child =>
       el(
         'button.plain',
@@ -52,7 +52,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
     return {
       troubles: jobProblems(replay),
       output: h(TaskOutput, { replay, stage: zoomed }),
-      story: jobSummary(replay),
+      summary: jobSummary(replay),
       progress: replay.status === 'running' && progress(replay),
       legend: legendOf(replay, stageButton),
       longest: longestTasks(replay),
@@ -63,15 +63,15 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
   const beside = [
     button,
     el('span.moment', el('b', took(atMs)), ` ${activityAt(replay, atMs)}`),
-    still.legend,
+    fixed.legend,
   ]
   return [
-    jobHeadline(replay, props, still),
-    still.troubles,
+    jobHeadline(replay, props, fixed),
+    fixed.troubles,
     panel(
       { title: 'Task timeline', explain: EXPLAIN.timeline, beside },
       h(Timeline, { replay, span, atMs, onTime: seek }),
-      still.longest,
+      fixed.longest,
     ),
     el(
       'div.pair',
@@ -80,9 +80,9 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
         panel(
           { title: 'The plan', explain: EXPLAIN.plan },
           h(Plan, { replay, atMs, chosen: zoomed, onChoose }),
-          still.stages,
+          fixed.stages,
         ),
-        still.spent,
+        fixed.spent,
       ),
       panel(
         { title: 'Where it ran', explain: EXPLAIN.ring, beside: el('span.quiet', `at ${took(atMs)}`) },
@@ -90,11 +90,11 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
         marks.length > 0 && eventList(marks, atMs, took, seek),
       ),
     ),
-    still.output,
+    fixed.output,
   ]
 }
 
-function jobHeadline(replay: Replay, props: ViewProps, still: { story: string; progress: Child }): Child {
+function jobHeadline(replay: Replay, props: ViewProps, fixed: { summary: string; progress: Child }): Child {
   const {
     view: { jobId, name },
     status,
@@ -112,9 +112,9 @@ function jobHeadline(replay: Replay, props: ViewProps, still: { story: string; p
         el('a', { href: linkTo('how', jobId) }, 'step by step'),
       ],
       head: [shorten(name, 120), ' ', statusPill(status, ` ${word} ${took(durationMs)}`)],
-      text: still.story,
+      text: fixed.summary,
     },
-    still.progress,
+    fixed.progress,
     status === 'running' && cancelButton({ id: jobId, name }, props),
   )
 }

@@ -97,7 +97,7 @@ test.each([
 })
 
 test.each(Object.keys(CLAIMS))(
-  'the saved outputs of %s are what it claims, and tell of no machine',
+  'the saved outputs of %s are what it claims, and reveal nothing about the machine',
   async name => {
     const notebook = await readNotebook(notebookPath(name))
     expect(brokenClaims(name, notebook)).toEqual([])

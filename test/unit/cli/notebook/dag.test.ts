@@ -43,7 +43,7 @@ test.each([
       ),
   ],
   ['a sort', () => pairs().sortByKey().coalesce(1)],
-])('in %s, each box lies in one frame and on no other box', async (_what, make) => {
+])('in %s, each box is inside one frame and overlaps no other box', async (_what, make) => {
   const { stages, boxes, arrows } = await dag(make())
   const keys = boxes.map(box => box.key)
   expect(arrows.filter(({ from, to }) => !keys.includes(from) || !keys.includes(to))).toEqual([])

@@ -31,7 +31,7 @@ const PARQUET = new Uint8Array(
 
 let peers: InProcessMesh
 let mesh: Mesh
-let door: Door
+let server: Door
 let token: string
 
 beforeAll(async () => {
@@ -39,7 +39,7 @@ beforeAll(async () => {
   const peer = peers.peers[0]!
   mesh = peer.mesh
   token = doorToken(peer.meshKey())
-  door = await openDoor({
+  server = await openDoor({
     mesh,
     meshId: peer.meshId,
     meshKey: () => peer.meshKey(),
@@ -52,13 +52,13 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await door[Symbol.asyncDispose]()
+  await server[Symbol.asyncDispose]()
   await peers[Symbol.asyncDispose]()
 })
 
 /** The answer; of an error its status and message as one line. */
 async function api(method: 'GET' | 'POST', path: string, query: Record<string, string>) {
-  const response = await fetch(`${door.url}api/v1/${path}?${new URLSearchParams(query).toString()}`, {
+  const response = await fetch(`${server.url}api/v1/${path}?${new URLSearchParams(query).toString()}`, {
     method,
     headers: { authorization: `Bearer ${token}` },
   })
@@ -180,7 +180,9 @@ describe('a preview and the offered code', () => {
     onTestFinished(() => rmSync(folder, { recursive: true }))
     writeFileSync(join(folder, 'own.csv'), CSV)
     expect(await api('POST', 'files/preview', { path: `file:${folder}/own.csv` })).toMatch(/^400/)
-    expect((await fetch(`${door.url}api/v1/files/preview?path=/a.tsv`, { method: 'POST' })).status).toBe(401)
+    expect((await fetch(`${server.url}api/v1/files/preview?path=/a.tsv`, { method: 'POST' })).status).toBe(
+      401,
+    )
   })
 })
 

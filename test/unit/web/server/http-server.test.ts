@@ -72,7 +72,7 @@ async function ask(
   return await promise
 }
 
-test('health is told to everybody, and nothing else', async () => {
+test('only the health checks need no token', async () => {
   expect(await ask('/healthz')).toMatchObject({ status: 200, text: 'ok\n' })
   expect(await ask('/readyz')).toMatchObject({ status: 200, text: 'ready\n' })
   expect((await ask('/anything')).status).toBe(401)
@@ -116,7 +116,7 @@ test('a request that calls the peer by a foreign name is refused, also with the 
   expect((await ask('/nowhere', { ...BEARER, origin: 'http://elsewhere.example' }, 'PUT')).status).toBe(403)
 })
 
-test('an open door lets readers in, and nobody else; a further name is its own', async () => {
+test('an open server allows only anonymous reads, and accepts an extra host name', async () => {
   await using open = await openAnother({ open: 'read', hosts: ['Shoal.example'] })
   expect((await ask('/nowhere', { host: 'shoal.example' }, 'GET', open.port)).status).toBe(404)
   expect((await ask('/nowhere', {}, 'PUT', open.port)).status).toBe(401)
@@ -185,7 +185,7 @@ test('a header that does not come in time gets 408', async () => {
   expect(await raw('GET /healthz HTTP/1.1\r\n', hasty.port)).toMatch(/^HTTP\/1.1 408 /)
 })
 
-test('when all places are taken, guests get 503 and health is still told', async () => {
+test('at the connection limit, requests get 503 but health checks succeed', async () => {
   lower(HTTP_SERVER, { admittedConnectionsMax: 0 })
   await using full = await openAnother()
   expect((await ask('/nowhere', BEARER, 'GET', full.port)).status).toBe(503)

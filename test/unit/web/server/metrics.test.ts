@@ -8,16 +8,16 @@ import { useHttpServer } from '../../../support/use-door.ts'
 
 const ROOT = new URL('../../../../', import.meta.url)
 let mesh: Mesh
-let door: { url: string; token: string }
+let server: { url: string; token: string }
 
 useHttpServer((opened, client) => {
   mesh = opened
-  door = client
+  server = client
 })
 
 async function scrape() {
   return await (
-    await fetch(`${door.url}metrics`, { headers: { authorization: `Bearer ${door.token}` } })
+    await fetch(`${server.url}metrics`, { headers: { authorization: `Bearer ${server.token}` } })
   ).text()
 }
 
@@ -38,8 +38,8 @@ function promtool(args: string[], input = '') {
   return { status, stderr }
 }
 
-test('metrics need the token, and tell the state of the mesh', async () => {
-  expect((await fetch(`${door.url}metrics`)).status).toBe(401)
+test('metrics need the token, and report the state of the mesh', async () => {
+  expect((await fetch(`${server.url}metrics`)).status).toBe(401)
   expect(await values()).toMatchObject({ has_leader: 1, is_leader: 1, 'members{state="up"}': 1, workers: 1 })
 })
 

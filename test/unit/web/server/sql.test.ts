@@ -27,21 +27,21 @@ const LARGE = "select i, repeat('x', 600) as pad from range(100000) t(i)"
 
 let peers: InProcessMesh
 let peer: Peer
-let door: Door
+let server: Door
 
 beforeAll(async () => {
   peers = await InProcessMesh.start(1)
   peer = peers.peers[0]!
-  door = await newDoor()
+  server = await newServer()
   await peer.mesh.fs.put('/sales.csv', 'shop,amount\nnorth,3\nsouth,4\nnorth,5\n')
 })
 
 afterAll(async () => {
-  await door[Symbol.asyncDispose]()
+  await server[Symbol.asyncDispose]()
   await peers[Symbol.asyncDispose]()
 })
 
-async function newDoor(): Promise<Door> {
+async function newServer(): Promise<Door> {
   return await openDoor({
     mesh: peer.mesh,
     meshId: peer.meshId,
@@ -58,7 +58,7 @@ const bearer = (): string => `Bearer ${doorToken(peer.meshKey())}`
 
 async function post(
   body: string | object,
-  { accept = '*/*', signal, at = door }: { accept?: string; signal?: AbortSignal; at?: Door } = {},
+  { accept = '*/*', signal, at = server }: { accept?: string; signal?: AbortSignal; at?: Door } = {},
 ): Promise<Response> {
   return await fetch(`${at.url}api/v1/sql`, {
     method: 'POST',
@@ -87,7 +87,7 @@ async function failure(asked: Promise<Response>): Promise<string> {
 /** A response of which nothing is read yet. */
 async function paused(sql: string, accept = 'text/csv'): Promise<IncomingMessage> {
   const headers = { authorization: bearer(), accept }
-  const asking = request(`${door.url}api/v1/sql`, { method: 'POST', headers, agent: false })
+  const asking = request(`${server.url}api/v1/sql`, { method: 'POST', headers, agent: false })
   const [response] = await once(asking.end(JSON.stringify({ sql })), 'response')
   return response
 }
@@ -110,7 +110,7 @@ const runningJobs = async (): Promise<number> =>
   (await peer.mesh.jobs()).filter(({ status }) => status === 'running').length
 
 /** Starts a query that never ends. @returns what makes its client leave */
-async function endless(at = door): Promise<() => void> {
+async function endless(at = server): Promise<() => void> {
   const leaving = new AbortController()
   onTestFinished(() => leaving.abort())
   post(ENDLESS, { signal: leaving.signal, at }).catch(() => {})
@@ -141,11 +141,11 @@ test('a result comes in the format that Accept names', async () => {
 })
 
 test('a query needs the token, even where readers do not', async () => {
-  expect((await fetch(`${door.url}api/v1/jobs`)).status).toBe(200)
+  expect((await fetch(`${server.url}api/v1/jobs`)).status).toBe(200)
   const body = '{"sql": "select 1"}'
-  expect((await fetch(`${door.url}api/v1/sql`, { method: 'POST', body })).status).toBe(401)
+  expect((await fetch(`${server.url}api/v1/sql`, { method: 'POST', body })).status).toBe(401)
   const headers = { authorization: bearer(), origin: 'http://elsewhere.invalid' }
-  expect((await fetch(`${door.url}api/v1/sql`, { method: 'POST', body, headers })).status).toBe(403)
+  expect((await fetch(`${server.url}api/v1/sql`, { method: 'POST', body, headers })).status).toBe(403)
 })
 
 test('files of the peer and remote addresses are refused', async () => {
@@ -168,7 +168,7 @@ test('files of the peer and remote addresses are refused', async () => {
       )
   }
   expect([seen, readdirSync(folder)]).toEqual([[], ['private.csv']])
-  // Whether the peer's machine has a file is not told either.
+  // Whether the peer's machine has a file is not revealed either.
   const here = await failure(post(`from '${path}'`))
   expect(here).toMatch(/^404 NOT_FOUND/)
   expect(await failure(post(`from '${join(folder, 'missing.csv')}'`))).toBe(
@@ -190,7 +190,7 @@ describe.runIf(isFull)('results', () => {
     ).toBe('amount\n4\n')
     const headers = { authorization: bearer() }
     const body = '{"sql": "select ? - 1 as n", "values": [9223372036854775807]}'
-    const response = await fetch(`${door.url}api/v1/sql`, { method: 'POST', headers, body })
+    const response = await fetch(`${server.url}api/v1/sql`, { method: 'POST', headers, body })
     expect(await response.text()).toContain('{"n":9223372036854775806}')
   })
 
@@ -274,7 +274,7 @@ describe.runIf(isFull)('statements', () => {
       .execute(`create table listed (n int); create view listed_view as select n + 1 as m from listed;
       create view listed_broken as from '/gone.csv'; create view listed_dropped as select 1; drop view listed_dropped`)
     await peer.mesh.fs.rm('/gone.csv')
-    const url = `${door.url}api/v1/tables`
+    const url = `${server.url}api/v1/tables`
     const response = await fetch(url, { method: 'POST', headers: { authorization: bearer() } })
     const tables: { name: string }[] = JSON.parse(await response.text())
     expect(tables.filter(({ name }) => name.startsWith('listed'))).toEqual([
@@ -303,7 +303,7 @@ describe.runIf(isFull)('statements', () => {
       AWS_EC2_METADATA_DISABLED: 'true',
     })
     onTestFinished(() => void setAwsVariables(before))
-    await using own = await newDoor()
+    await using own = await newServer()
     for (const body of [
       { sql: "from 's3://bucket/rows.csv'" },
       { sql: "from delta_scan('s3://bucket/table')" },
@@ -362,7 +362,7 @@ describe.runIf(isFull)('errors', () => {
       [101, 413],
       [10, 408],
     ] as const) {
-      const asking = request(`${door.url}api/v1/sql`, {
+      const asking = request(`${server.url}api/v1/sql`, {
         method: 'POST',
         headers: { authorization: bearer() },
       })
@@ -387,7 +387,7 @@ describe.runIf(isFull)('errors', () => {
     const statusOf = async (sql: string): Promise<string> => {
       const body = JSON.stringify({ sql })
       const head = `Host: localhost\r\nAuthorization: ${bearer()}\r\nContent-Length: ${body.length}`
-      const socket = connect(door.port, '127.0.0.1')
+      const socket = connect(server.port, '127.0.0.1')
       socket.write(`POST /api/v1/sql HTTP/1.0\r\n${head}\r\n\r\n${body}`)
       return (await text(socket)).split(' ')[1]!
     }
@@ -398,8 +398,8 @@ describe.runIf(isFull)('errors', () => {
 describe.runIf(isFull && process.platform === 'linux')('query processes', () => {
   // A query of an earlier test may still hold a slot, or have a job, while it is cancelled.
   beforeEach(async () => {
-    await door[Symbol.asyncDispose]()
-    door = await newDoor()
+    await server[Symbol.asyncDispose]()
+    server = await newServer()
     await waitFor('the end of earlier jobs', async () => (await runningJobs()) === 0)
   })
 
@@ -434,7 +434,7 @@ describe.runIf(isFull && process.platform === 'linux')('query processes', () => 
   test('one that does not react to a cancellation is killed', async () => {
     lower(SQL_API, { runningMax: 1, cancelMs: 100 })
     const before = queryProcesses()
-    await using own = await newDoor()
+    await using own = await newServer()
     expect((await post('select 1', { at: own })).status).toBe(200)
     const stopped = queryProcesses().find(pid => !before.includes(pid))!
     process.kill(stopped, 'SIGSTOP')
@@ -445,7 +445,7 @@ describe.runIf(isFull && process.platform === 'linux')('query processes', () => 
 
   test('one that exceeds its memory is killed, and the error says so', async () => {
     lower(SQL_API, { memoryBytes: 400 * 2 ** 20 })
-    await using own = await newDoor()
+    await using own = await newServer()
     const sql = "from read_csv('/' || md5(repeat('x', 600000000)) || '.csv')"
     expect(await failure(post(sql, { at: own }))).toMatch(/^422 TASK_MEMORY.*400 MiB/)
     expect((await post('select 1', { at: own })).status).toBe(200)
@@ -453,7 +453,7 @@ describe.runIf(isFull && process.platform === 'linux')('query processes', () => 
 
   test('one that cannot start fails its query with the cause', async () => {
     lower(SQL_API, { runningMax: 1 })
-    await using own = await newDoor()
+    await using own = await newServer()
     const { execPath } = process
     process.execPath = `${execPath}-removed`
     const failed = await failure(post('select 1', { at: own })).finally(() => (process.execPath = execPath))
@@ -465,7 +465,7 @@ describe.runIf(isFull && process.platform === 'linux')('query processes', () => 
     const before = queryProcesses()
     const started = (): number[] => queryProcesses().filter(pid => !before.includes(pid))
     {
-      await using own = await newDoor()
+      await using own = await newServer()
       for (const _ of [1, 2]) await post('select 1', { at: own })
       expect(started()).toHaveLength(1)
       lower(SQL_API, { idleMs: 1 })

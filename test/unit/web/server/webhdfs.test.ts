@@ -46,7 +46,7 @@ function dial() {
   return connect(Number(new URL(hdfs.url).port), '127.0.0.1')
 }
 
-/** Sends a request as it is written, and reads until the door closes the connection. */
+/** Sends a request as it is written, and reads until the server closes the connection. */
 async function raw(method: string, path: string, query: string, rest = '\r\n') {
   const socket = dial()
   socket.write(`${method} /webhdfs/v1${path}?op=${query} HTTP/1.1\r\nHost: localhost:81\r\n${rest}`)
@@ -304,7 +304,7 @@ test('an upload that breaks off, is malformed or stands still leaves the old fil
   )
   lower(HTTP_SERVER, { bodyIdleMs: 50 })
   expect(await raw('PUT', file, query, 'Content-Length: 5\r\n\r\nab')).toMatch(/^HTTP\/1.1 408/)
-  await waitFor('the writes to be called off', async () => (await fs.openWrites(dir)).length === 0)
+  await waitFor('the writes to be aborted', async () => (await fs.openWrites(dir)).length === 0)
   expect(await text(fs.get(file))).toBe('0123456789')
 })
 
@@ -317,7 +317,7 @@ test('a client that sends all before it reads hears why its upload was refused',
   expect(await text(socket)).toContain('FileAlreadyExistsException')
 })
 
-test('uploads and reads beyond their own limits are told to come again', async () => {
+test('uploads and reads beyond their own limits get a retriable error', async () => {
   lower(WEBHDFS, { uploadsMax: 1, readsMax: 1 })
   const { body, status } = hdfs.upload(`${dir}/g`)
   body.write('g')
