@@ -1,7 +1,12 @@
+import { existsSync } from 'node:fs'
 import { extname, join, relative, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { ShoalError } from '../base/errors.ts'
 
-/** Shoal's own files never travel: every worker has them. */
+/**
+ * Shoal's own modules are never shipped: plans refer to them by path, and each worker loads its own. Plans outlive upgrades, so
+ * `index` must always mean `'shoal'`. The package exports nothing else, so other paths come only from imports of internal files.
+ */
 
 const SOURCES = fileURLToPath(new URL('../', import.meta.url))
 export const LIBRARY_ROOT = join(SOURCES, '..')
@@ -17,6 +22,14 @@ export function libraryModule(file: string): string | undefined {
   return path === 'cli/job/job-library' ? 'index' : path
 }
 
+/** @throws PACKAGE_MISSING for a module that only another release has */
 export function libraryUrl(path: string): string {
-  return pathToFileURL(join(SOURCES, path + extname(import.meta.url))).href
+  const file = join(SOURCES, path + extname(import.meta.url))
+  if (existsSync(file)) return pathToFileURL(file).href
+  throw new ShoalError(
+    'PACKAGE_MISSING',
+    { package: 'shoal', peer: '' },
+    `the job imports Shoal's internal module "${path}", which this release does not have; ` +
+      `import from 'shoal' instead, and submit the job again`,
+  )
 }
