@@ -1,37 +1,19 @@
-/** Writes numbers, strings and bytes, each value in one form only. */
-export class ByteWriter {
-  #buffer = new Uint8Array(1024)
-  #view = new DataView(this.#buffer.buffer)
-  #length = 0
+import { ByteWriter } from '../rows/codec/index.ts'
 
-  bytes(): Uint8Array {
-    return this.#buffer.slice(0, this.#length)
-  }
-
-  byte(value: number): void {
-    this.#reserve(1)
-    this.#buffer[this.#length++] = value
+/** Writes the primitives of the closure format. Each value has exactly one encoding. */
+export class ClosureWriter extends ByteWriter {
+  constructor() {
+    // Capture has already enforced the size limit.
+    super(1024, Infinity)
   }
 
   boolean(value: boolean): void {
     this.byte(value ? 1 : 0)
   }
 
-  /** Writes a whole number from 0 on, in groups of 7 bits (LEB128). */
-  count(value: number): void {
-    let rest = value
-    while (rest >= 0x80) {
-      this.byte((rest % 0x80) | 0x80)
-      rest = Math.floor(rest / 0x80)
-    }
-    this.byte(rest)
-  }
-
   /** Writes a number as IEEE 754. NaN always has the same bits. */
   number(value: number): void {
-    this.#reserve(8)
-    this.#view.setFloat64(this.#length, Number.isNaN(value) ? Number.NaN : value, true)
-    this.#length += 8
+    this.float64(Number.isNaN(value) ? Number.NaN : value)
   }
 
   /** Writes a string as UTF-8, or as UTF-16 where lone surrogates would not survive that. */
@@ -44,30 +26,17 @@ export class ByteWriter {
 
   blob(bytes: Uint8Array): void {
     this.count(bytes.length)
-    this.#reserve(bytes.length)
-    this.#buffer.set(bytes, this.#length)
-    this.#length += bytes.length
+    this.bytes(bytes)
   }
 
   list<T>(items: readonly T[], write: (item: T) => void): void {
     this.count(items.length)
     for (const item of items) write(item)
   }
-
-  #reserve(bytes: number): void {
-    const needed = this.#length + bytes
-    if (needed <= this.#buffer.length) return
-    const larger = new Uint8Array(Math.max(needed, this.#buffer.length * 2))
-    larger.set(this.#buffer)
-    this.#buffer = larger
-    this.#view = new DataView(larger.buffer)
-  }
 }
 
-/**
- * Reads what ByteWriter wrote. It allocates no more than the input's length. @throws RangeError for any other bytes
- */
-export class ByteReader {
+/** Never allocates more than the input's length. @throws RangeError for malformed input */
+export class ClosureReader {
   readonly #bytes: Buffer
   #at = 0
 

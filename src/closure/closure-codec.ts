@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path'
 import { ShoalError } from '../base/index.ts'
 import { isForOlderReaders } from '../rows/codec/index.ts'
-import { ByteReader, ByteWriter } from './byte-stream.ts'
+import { ClosureReader, ClosureWriter } from './byte-stream.ts'
 import type {
   Capture,
   CapturedClosure,
@@ -68,7 +68,7 @@ type ValueTag = (typeof VALUE_TAGS)[number]
 type ClosureGraph = Pick<CapturedClosure, 'root' | 'nodes' | 'links'>
 
 export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderReaders() } = {}): Uint8Array {
-  const writer = new ByteWriter()
+  const writer = new ClosureWriter()
   const variables = closure.links?.variables ?? []
   const places = withPlaces ? placesOf(closure.nodes) : []
   const version = places.length > 0 ? 3 : variables.length > 0 || closure.nodes.some(needsVersion2) ? 2 : 1
@@ -83,7 +83,7 @@ export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderR
       writer.string(root)
       writer.string(name)
     })
-  return writer.bytes()
+  return writer.copy()
 }
 
 /** @param name Of a package's node, the file below the root; of a function, the package that it imports. */
@@ -98,7 +98,7 @@ function placesOf(nodes: readonly Node[]): Place[] {
   return places
 }
 
-function readPlace(reader: ByteReader, nodes: readonly Node[]): void {
+function readPlace(reader: ClosureReader, nodes: readonly Node[]): void {
   const [node, root, name] = [nodes[reader.count()], reader.string(), reader.string()]
   checkPlace(root, name)
   if (node?.kind === 'package') node.place = { root, file: name }
@@ -122,7 +122,7 @@ function needsVersion2(node: Node): boolean {
 /** Decodes what encodeClosure wrote. The warnings do not travel. @throws BAD_MESSAGE for any other bytes */
 export function decodeClosure(bytes: Uint8Array): ClosureGraph {
   try {
-    const reader = new ByteReader(bytes)
+    const reader = new ClosureReader(bytes)
     const version = reader.byte()
     if (version < 1 || version > VERSION) throw new RangeError(`version ${version} instead of ${VERSION}`)
     const count = reader.count()
@@ -149,7 +149,7 @@ export function badClosure(error: unknown): ShoalError<'BAD_MESSAGE'> {
   )
 }
 
-function writeValue(writer: ByteWriter, value: Value): void {
+function writeValue(writer: ClosureWriter, value: Value): void {
   const tag = (name: ValueTag): void => writer.byte(VALUE_TAGS.indexOf(name))
   switch (value.kind) {
     case 'primitive':
@@ -177,7 +177,7 @@ function writeValue(writer: ByteWriter, value: Value): void {
   }
 }
 
-function writePrimitive(writer: ByteWriter, value: Primitive, tag: (name: ValueTag) => void): void {
+function writePrimitive(writer: ClosureWriter, value: Primitive, tag: (name: ValueTag) => void): void {
   if (typeof value === 'number') {
     tag('number')
     writer.number(value)
@@ -191,7 +191,7 @@ function writePrimitive(writer: ByteWriter, value: Primitive, tag: (name: ValueT
   else tag(value === null ? 'null' : 'undefined')
 }
 
-function readValue(reader: ByteReader, nodes: number): Value {
+function readValue(reader: ClosureReader, nodes: number): Value {
   const tag = VALUE_TAGS[reader.byte()]
   switch (tag) {
     case 'undefined':
@@ -227,23 +227,23 @@ function readValue(reader: ByteReader, nodes: number): Value {
   throw new RangeError('a value of unknown kind')
 }
 
-function readBigint(reader: ByteReader): bigint {
+function readBigint(reader: ClosureReader): bigint {
   const digits = reader.string()
   if (!/^-?[0-9a-f]+$/.test(digits)) throw new RangeError('a bigint without digits')
   return digits.startsWith('-') ? -BigInt(`0x${digits.slice(1)}`) : BigInt(`0x${digits}`)
 }
 
-function writeSymbol(writer: ByteWriter, symbol: SymbolValue): void {
+function writeSymbol(writer: ClosureWriter, symbol: SymbolValue): void {
   writer.boolean(symbol.wellKnown)
   writer.string(symbol.key)
 }
 
-function readSymbol(reader: ByteReader): SymbolValue {
+function readSymbol(reader: ClosureReader): SymbolValue {
   const wellKnown = reader.boolean()
   return { kind: 'symbol', key: reader.string(), wellKnown }
 }
 
-function writeProperty(writer: ByteWriter, { key, value, hidden, setter }: Property): void {
+function writeProperty(writer: ClosureWriter, { key, value, hidden, setter }: Property): void {
   writer.byte(
     (typeof key === 'string' ? PROPERTY.stringKey : 0) |
       (hidden ? PROPERTY.hidden : 0) |
@@ -255,7 +255,7 @@ function writeProperty(writer: ByteWriter, { key, value, hidden, setter }: Prope
   if (setter !== undefined) writeValue(writer, setter)
 }
 
-function readProperty(reader: ByteReader, nodes: number): Property {
+function readProperty(reader: ClosureReader, nodes: number): Property {
   const flags = reader.byte()
   if (flags >= 2 * PROPERTY.accessor) throw new RangeError('a property of unknown kind')
   const key = flags & PROPERTY.stringKey ? reader.string() : readSymbol(reader)
@@ -265,27 +265,27 @@ function readProperty(reader: ByteReader, nodes: number): Property {
   return property
 }
 
-function writeParts(writer: ByteWriter, { proto, properties }: ObjectParts): void {
+function writeParts(writer: ClosureWriter, { proto, properties }: ObjectParts): void {
   writeOptional(writer, proto, value => writeValue(writer, value))
   writer.list(properties, property => writeProperty(writer, property))
 }
 
-function readParts(reader: ByteReader, nodes: number): ObjectParts {
+function readParts(reader: ClosureReader, nodes: number): ObjectParts {
   const proto = readOptional(reader, () => readValue(reader, nodes))
   const properties = reader.list(() => readProperty(reader, nodes))
   return proto === undefined ? { properties } : { proto, properties }
 }
 
-function writeOptional<T>(writer: ByteWriter, value: T | undefined, write: (value: T) => void): void {
+function writeOptional<T>(writer: ClosureWriter, value: T | undefined, write: (value: T) => void): void {
   writer.boolean(value !== undefined)
   if (value !== undefined) write(value)
 }
 
-function readOptional<T>(reader: ByteReader, read: () => T): T | undefined {
+function readOptional<T>(reader: ClosureReader, read: () => T): T | undefined {
   return reader.boolean() ? read() : undefined
 }
 
-function writeNode(writer: ByteWriter, node: Node): void {
+function writeNode(writer: ClosureWriter, node: Node): void {
   const value = (item: Value): void => writeValue(writer, item)
   writer.byte(NODE_TAGS.indexOf(node.kind))
   switch (node.kind) {
@@ -351,7 +351,7 @@ function writeNode(writer: ByteWriter, node: Node): void {
   }
 }
 
-function readNode(reader: ByteReader, nodes: number): Node {
+function readNode(reader: ClosureReader, nodes: number): Node {
   const value = (): Value => readValue(reader, nodes)
   const kind = NODE_TAGS[reader.byte()]
   switch (kind) {
@@ -413,7 +413,7 @@ function readNode(reader: ByteReader, nodes: number): Node {
  * Reads the name of a package. This peer looks the name up below `node_modules`, so it must be nothing but the name
  * of a package.
  */
-function readPackage(reader: ByteReader): Node {
+function readPackage(reader: ClosureReader): Node {
   const [name, version, subpath] = [reader.string(), reader.string(), reader.string()]
   if (packageName(name) !== name) throw new RangeError(`a package called ${name}`)
   if (!/^\.(\/|$)/.test(subpath) || /(^|\/)\.\.(\/|$)/.test(subpath))
@@ -422,7 +422,7 @@ function readPackage(reader: ByteReader): Node {
   return { kind: 'package', package: name, version, subpath, as, path: reader.list(() => reader.string()) }
 }
 
-function writeFunction(writer: ByteWriter, node: FunctionNode): void {
+function writeFunction(writer: ClosureWriter, node: FunctionNode): void {
   writer.string(node.source)
   writer.boolean(node.form === 'method')
   writeOptional(writer, node.name, name => writer.string(name))
@@ -445,7 +445,7 @@ function writeFunction(writer: ByteWriter, node: FunctionNode): void {
   })
 }
 
-function readFunction(reader: ByteReader, nodes: number): FunctionNode {
+function readFunction(reader: ClosureReader, nodes: number): FunctionNode {
   return {
     kind: 'function',
     source: reader.string(),
@@ -462,7 +462,7 @@ function readFunction(reader: ByteReader, nodes: number): FunctionNode {
   }
 }
 
-function readCapture(reader: ByteReader, nodes: number): Capture {
+function readCapture(reader: ClosureReader, nodes: number): Capture {
   const name = reader.string()
   // It becomes part of the text that is compiled: nothing but a name may stand there.
   if (!/^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u.test(name))
@@ -470,7 +470,7 @@ function readCapture(reader: ByteReader, nodes: number): Capture {
   return { name, value: readValue(reader, nodes), assigned: reader.boolean(), early: reader.boolean() }
 }
 
-function readLocation(reader: ByteReader): SourceLocation {
+function readLocation(reader: ClosureReader): SourceLocation {
   const location = { file: reader.string(), line: reader.number(), column: reader.number() }
   if (!isPosition(location.line) || !isPosition(location.column))
     throw new RangeError('a place outside of any file')

@@ -18,11 +18,13 @@ const SHORT_TEXT_UNITS = 24
  * gaps.
  */
 export class ByteWriter {
+  readonly #limitBytes: number
   #buffer: Buffer
   #view: DataView
   #length = 0
 
-  constructor(capacityBytes: number) {
+  constructor(capacityBytes: number, limitBytes = BATCH_BYTES_MAX) {
+    this.#limitBytes = limitBytes
     this.#buffer = Buffer.alloc(capacityBytes)
     this.#view = new DataView(this.#buffer.buffer)
   }
@@ -185,12 +187,12 @@ export class ByteWriter {
   }
 
   #grow(needed: number): void {
-    if (needed > BATCH_BYTES_MAX) {
-      const details = { what: 'one batch of rows', bytes: needed, limitBytes: BATCH_BYTES_MAX }
+    if (needed > this.#limitBytes) {
+      const details = { what: 'one batch of rows', bytes: needed, limitBytes: this.#limitBytes }
       throw new ShoalError(
         'TOO_LARGE',
         details,
-        `one batch of rows is larger than ${BATCH_BYTES_MAX} bytes: make elements smaller`,
+        `one batch of rows is larger than ${this.#limitBytes} bytes: make elements smaller`,
       )
     }
     const wider = Buffer.alloc(Math.max(needed, this.#buffer.length * 2))

@@ -1,3 +1,11 @@
+/**
+ * Rows as bytes, and rows as values. `codec` serializes batches of rows in a columnar format, for shuffles, caches and object
+ * files. `values` defines how values hash, compare and add up.
+ *
+ * Read first: `codec/batch-format.ts`, `codec/row-encoder.ts`, `values/hashing.ts`.
+ */
+
+export { ByteWriter } from './byte-writer.ts'
 export { classOf, declareClass, declaredPrototype, isDeclared } from './declared-classes.ts'
 export { isForOlderReaders, writeForOlderReaders } from './extra-properties.ts'
 export { estimateBytes } from './estimate-bytes.ts'
