@@ -1,4 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { totalLabel } from '../../../rdd/io/untidy/classifier.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Reading, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import type { FragmentHost } from '../../duckdb/fragment-host.ts'
@@ -12,9 +13,6 @@ interface Staged {
 
 /** The last lines are looked for in so much of a file's end. */
 const TAIL_BYTES = 16 * 1024
-/** The first value of a record that sums up the others. */
-export const TOTALS =
-  /^[\s"]*((?:grand |overall )?(?:totals?|totale|totaal|sum|summe|somme|gesamt(?:summe)?|итого|合計|合计)):?[\s"]*$/i
 
 /** Finds the records that spreadsheets add to a CSV file, and that would count as data: empty rows and a row of totals. */
 export class OddRows {
@@ -69,12 +67,11 @@ export class OddRows {
     const tail = (typeof text === 'string' ? tailOf(text) : text.subarray(-TAIL_BYTES)).toString().trimEnd()
     const lastAt = tail.lastIndexOf('\n') + 1
     const cells = lastAt === 0 ? [] : tail.slice(lastAt).split(quoting.delimiter)
-    const column = cells.findIndex(cell => /[^\s"]/.test(cell))
-    const label = TOTALS.exec(cells[column] ?? '')?.[1]
-    if (label === undefined) return
+    const total = totalLabel(cells)
+    if (total === undefined) return
     host.warn(
       `totals ${names.join()}`,
-      `${file.path}: its last row has "${label}" in column "${names[column]}", and counts as data: ` +
+      `${file.path}: its last row has "${total.label}" in column "${names[total.column]}", and counts as data: ` +
         `read_csv(path, skip_footer = 1) leaves a row of totals out, and skip_footer = 0 keeps it`,
     )
   }

@@ -1,5 +1,5 @@
 import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { TOTALS } from '../files/odd-rows.ts'
+import { TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
 
 /** Messages about a value that does not fit the type of its column. */
@@ -80,7 +80,7 @@ function adviceOn(format: Scan['format'], misfit: Misfit): string {
   const separated = /^-?(?:[\d.]*\d,\d+|[1-9]\d{0,2}(?:\.\d{3})+)$/.test(misfit.value)
   if (format === 'csv' && separated)
     return `name the type, as in ${named}, or the form of the numbers, as in decimal_separator = ',', thousands = '.'`
-  if (format === 'csv' && TOTALS.test(misfit.value))
+  if (format === 'csv' && TOTAL_LABEL.test(misfit.value))
     return `read_csv(path, skip_footer = 1) leaves a row of totals out`
   return `name the type, as in ${named}, or infer it from all records with sample_size = -1`
 }

@@ -13,7 +13,8 @@ import {
   type Guess,
   type TextSample,
 } from './guess.ts'
-import { dateHint, numberHint, type TextValues } from './text-hints.ts'
+import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
+import { textHint } from './text-hints.ts'
 
 export interface Verification {
   format: 'csv' | 'json'
@@ -29,11 +30,8 @@ const CODE = String.raw`\s*(?:-?0\d.*|\+\d{7,}|Nan)\s*`
 const POWER = String.raw`\s*\d{2,}[eE]\d+\s*`
 /** 1.200, which is 1200 where commas are decimal. */
 const GROUPED = String.raw`-?[1-9]\d{0,2}\.\d{3}`
-/** The numbers that spreadsheets have for the days from 2000 to 2050, and names of columns that would hold dates. */
-const SERIAL_DAYS = {
-  range: '36526 AND 55153',
-  name: /(?:^|[^a-z])(?<!per.)(?:day|date|datum)(?:$|[^a-z])|_at$|_on$|Date$/i,
-} as const
+/** 2000-01-01. A smaller fraction never counts as a serial date, because the class `fraction` also decides types. */
+const FRACTIONAL_SERIAL_MIN = 36_526
 
 /**
  * Checks DuckDB's guesses against their samples. A type that would change a value gives way to one that holds it, in all files.
@@ -108,13 +106,15 @@ function classOf(guess: Guess, text: string, { format, isLenient }: Verification
   if (type === 'HUGEINT')
     return `coalesce(${verdict}, CASE WHEN TRY_CAST(${text} AS BIGINT) IS NULL THEN 'wide' ELSE '' END)`
   if (type !== 'BIGINT' && type !== 'DOUBLE') return `coalesce(${verdict}, '')`
-  const mayBeDays = SERIAL_DAYS.name.test(nameOf(guess))
-  const serial = `WHEN ${mayBeDays ? `${value} BETWEEN ${SERIAL_DAYS.range}` : 'false'} THEN 'serial'`
+  const mayBeDays = SERIAL_DATES.name.test(nameOf(guess))
+  const serialFrom = (min: number): string =>
+    `WHEN ${mayBeDays ? `${value} BETWEEN ${min} AND ${SERIAL_DATES.max}` : 'false'} THEN 'serial'`
+  const serial = serialFrom(SERIAL_DATES.min)
   // One pattern settles most values, for less than a cast costs.
   if (type === 'BIGINT')
     return `CASE WHEN ${matches(text, String.raw`0|-?[1-9]\d{0,17}`)} THEN CASE ${serial} ELSE '' END ELSE coalesce(${verdict}, CASE ${serial} ELSE '' END) END`
   const ordinary = `strlen(${text}) <= 15 AND ${matches(text, String.raw`-?(?:0|[1-9]\d*)\.(?:\d\d?|\d{4,})`)}`
-  const fraction = `WHEN ${ordinary} THEN CASE ${serial} ELSE 'fraction' END`
+  const fraction = `WHEN ${ordinary} THEN CASE ${serialFrom(FRACTIONAL_SERIAL_MIN)} ELSE 'fraction' END`
   const unread = `${unparsed} WHEN ${value} IS NULL THEN 'code'`
   const grouped =
     `WHEN ${matches(text, GROUPED)} THEN CASE WHEN suffix(${text}, '0') THEN 'grouped 0' ELSE 'grouped' END ` +
@@ -217,9 +217,10 @@ function lookAtText(
   for (const column of byColumn(texts)) {
     const { guess, classes } = column
     const countOf = (name: string): number => classes.get(name)?.count ?? 0
-    const values: TextValues = {
+    const values: TextSummary = {
       numbers: countOf('number') + countOf('small'),
       small: countOf('small'),
+      numberExample: (classes.get('number') ?? classes.get('small'))?.examples[0],
       dates: countOf('date'),
       others: countOf(OTHER),
       examples: classes.get(OTHER)?.examples ?? [],
@@ -241,15 +242,16 @@ function lookAtText(
         )
       continue
     }
-    const hint = dateHint(values, format) ?? (format === 'csv' ? numberHint(values) : undefined)
-    if (hint === undefined) continue
+    const flaw = classifyText(values)
+    const hint = flaw && textHint(flaw, format)
+    if (flaw === undefined || hint === undefined) continue
     const keeping = format === 'csv' ? `types = {'name': 'VARCHAR'}` : 'columns = {…}'
     doubts.add(
       guess,
-      hint.example,
-      `read as text, but these look like ${hint.text}. ${keeping} keeps the text without this warning`,
+      flaw.example,
+      `read as text, but these look like ${hint}. ${keeping} keeps the text without this warning`,
     )
-    if (hint.hasDecimalCommas === true) withCommas.add(guess.sample)
+    if (flaw.kind === 'decimal comma' && flaw.hasComma) withCommas.add(guess.sample)
   }
   return withCommas
 }

@@ -1,3 +1,4 @@
+import { TOTAL_LABEL } from '../../../rdd/io/untidy/classifier.ts'
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { damaged } from './archive.ts'
 import { cellsIn, lettersOf, overlap, rangeOf, WHOLE_SHEET, type Area } from './areas.ts'
@@ -23,7 +24,6 @@ interface Reading {
 
 /** So many rows decide where the header is. */
 const HEAD_ROWS = TITLE_ROWS_MAX + 30
-const TOTAL = /^(?:grand )?total:?$/i
 
 /** Undefined for a sheet without values. */
 export function sheetTable(reading: Reading): SheetTable | undefined {
@@ -129,7 +129,7 @@ function isTotal(grid: Grid, row: number, columns: readonly number[]): boolean {
   const marks = (at: number): boolean[] =>
     columns
       .flatMap(column => grid.get(at, column) ?? [])
-      .map(({ text, isSum }) => isSum === true || TOTAL.test(text))
+      .map(({ text, isSum }) => isSum === true || TOTAL_LABEL.test(text))
   const above = marks(row - 1)
   return above.length > 0 && !above.includes(true) && marks(row).includes(true)
 }

@@ -1,3 +1,4 @@
+import { totalLabel } from '../../untidy/classifier.ts'
 import {
   columnLabel,
   doubtAboutCodes,
@@ -12,7 +13,7 @@ import {
   type Doubt,
 } from './csv-doubts.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
-import { isEmpty, isTotal } from './csv-shape.ts'
+import { isEmpty } from './csv-shape.ts'
 import { inferType, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
 
 /** The type of a column, and where it comes from. */
@@ -61,7 +62,7 @@ export class CsvColumns {
   doubts(): Doubt[] {
     // A total row has a warning of its own.
     const last = this.#sample.records.findLast(values => !isEmpty(values)) ?? []
-    const total = isTotal(last) ? last : undefined
+    const total = totalLabel(last) ? last : undefined
     return this.all.flatMap((column, index) => {
       const { key, type, source } = column
       // Naming the type does not say what a point means.

@@ -1,14 +1,9 @@
+import { classifyText, isNullMarker, SERIAL_DATES, type TextSummary } from '../../untidy/classifier.ts'
+import { dateFormatsOf } from '../../untidy/date-formats.ts'
 import { dateReader } from './csv-dates.ts'
 import { readNumber, type NumberNotation } from './csv-numbers.ts'
 import type { CsvOptions } from './csv-options.ts'
-import {
-  INFERRED_TYPES,
-  inferType,
-  lenientReaders,
-  strictReaders,
-  type CsvType,
-  type ValueReaders,
-} from './csv-types.ts'
+import { inferType, lenientReaders, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
 
 /** Finds columns whose inferred type is probably not what their author meant, and words the warning. */
 
@@ -35,46 +30,6 @@ const NOTATIONS = (
   ] satisfies NumberNotation[]
 ).map((notation: NumberNotation) => ({ notation, read: lenientReaders(strictReaders(notation)).number }))
 
-const DAY_FORMATS = [
-  ...['%d/%m/', '%m/%d/', '%d.%m.', '%d-%m-', '%m-%d-', '%d %b ', '%d-%b-'].flatMap(day => [
-    `${day}%Y`,
-    `${day}%y`,
-  ]),
-  '%Y/%m/%d',
-  '%Y.%m.%d',
-  '%Y-%m-%d',
-  '%b %d, %Y',
-  '%b %d %Y',
-  '%d. %b %Y',
-  '%Y年%m月%d日',
-]
-const TIME_FORMATS = [
-  '',
-  ' %H:%M',
-  ' %H:%M:%S',
-  ' %H:%M:%S.%f',
-  ' %I:%M %p',
-  ' %I:%M:%S %p',
-  ', %H:%M',
-  ', %H:%M:%S',
-]
-const DATE_LIKE = /^(?:\d{1,4}[-./ 年]+\w{1,9}[-./ 月]\d|[a-z]{3,9} \d\d?,? \d{4})/i
-/** It would pass for `%d.%m.%y`. */
-const VERSION = /^(?:\d\.\d+|\d+\.\d)\.\d\d$/
-/** Compiled when a column first looks like dates. */
-let dateFormats: { format: string; read: (text: string) => unknown }[] | undefined
-
-const DATE_NAME = /(?:^|[\W_])(?:date|day|datum)(?:$|[\W_])|[a-z]Date$|_(?:at|on)$/i
-/** The serial numbers of the years 1970 to 2050. */
-const SERIALS = { min: 25_569, max: 55_153 } as const
-const MISSING = /^(?:n\/?a|n\.a\.|null|none|nil|\\N|[-–—?.]|--|#[A-Z/0]+[!?]?|\s+)$/i
-const UNIT =
-  /^[-(]?(?:\p{Sc}|EUR|USD|GBP|CHF)\s?|\s?(?:\p{Sc}|%|EUR|USD|GBP|CHF)\)?$|\s(?:[kcm]?[gmls]|h|min|pcs|°[CF]|[kmg]B)$/iu
-/** One word with a digit, such as a house number or an id with leading zeros: such columns are text on purpose. */
-const CODE = /^[+\w/-]*\d[\w/-]*$/
-/** Fewer values do not make a rule to which one value is the exception. */
-const RULE_VALUES_MIN = 3
-
 export function columnLabel(key: ColumnKey): string {
   return `column ${typeof key === 'number' ? key + 1 : JSON.stringify(key)}`
 }
@@ -99,7 +54,7 @@ export function doubtAboutText(
   const padded = options.trim === undefined ? paddedValue(values, readers) : undefined
   if (padded !== undefined)
     return paddingDoubt(`${columnLabel(key)} has spaces around values, as in ${shown(padded)}`)
-  const cause = otherSpelling(sample, readers) ?? otherDates(values, readers) ?? exception(values, readers)
+  const cause = otherSpelling(sample, readers) ?? flawAdvice(values, readers)
   if (cause === undefined) return undefined
   const text = `${columnLabel(key)} is read as text, because ${cause}. ${typeOption(key, 'string')} keeps it text`
   return [`csv column ${key}`, text]
@@ -126,6 +81,7 @@ export function notationsOf(values: readonly string[]): NumberNotation[] {
   return Array.from(byDecimal.values(), ([simplest]) => simplest!.notation)
 }
 
+/** Finds values such as `+5` or `(5)`, which are read only in a column whose type is declared. */
 function otherSpelling({ key, values }: ColumnSample, readers: ValueReaders): string | undefined {
   const odd = values.find(value => readers.number(value) === undefined)
   if (odd === undefined || !/[\d\uff10-\uff19]/.test(odd)) return undefined
@@ -133,17 +89,9 @@ function otherSpelling({ key, values }: ColumnSample, readers: ValueReaders): st
   if (values.every(value => /^\+\d{7,}$/.test(value) || /^\d+$/.test(value))) return undefined
   const lenient = lenientReaders(readers)
   const type = inferType(values, lenient)
-  if (type !== 'string' && type !== undefined) {
-    const example = values.find(value => readers[type](value) === undefined) ?? odd
-    return `${shown(example)} is an unusual spelling of a ${type}. ${typeOption(key, type)} reads it`
-  }
-  const notations = notationsOf(values)
-  if (notations.length > 0)
-    return `it has numbers such as ${shown(odd)}. Read them with ${notations.map(notationOption).join(' or ')}`
-  const bare = (value: string): string => value.replace(UNIT, '')
-  if (UNIT.test(odd) && notationsOf(values.map(bare)).length > 0)
-    return `its numbers have a unit, as in ${shown(odd)}. Convert them in a map()`
-  return undefined
+  if (type === 'string' || type === undefined) return undefined
+  const example = values.find(value => readers[type](value) === undefined) ?? odd
+  return `${shown(example)} is an unusual spelling of a ${type}. ${typeOption(key, type)} reads it`
 }
 
 export function notationOption(notation: NumberNotation): string {
@@ -154,53 +102,52 @@ export function notationOption(notation: NumberNotation): string {
 }
 
 /** The values of `dateFormat` under which all these values are dates. There are two for `01/02/2024`. */
-export function dateFormatsOf(values: readonly string[]): string[] {
-  if (!values.every(value => DATE_LIKE.test(value) && !VERSION.test(value))) return []
-  dateFormats ??= DAY_FORMATS.flatMap(day =>
-    TIME_FORMATS.map(time => ({ format: day + time, read: dateReader(day + time) })),
-  )
-  return dateFormats
-    .filter(({ read }) => values.every(value => read(value) !== undefined))
-    .map(({ format }) => format)
+export function validDateFormats(values: readonly string[]): string[] {
+  return dateFormatsOf(values).filter(format => values.every(dateReader(format)))
 }
 
 export function dateFormatOptions(formats: readonly string[]): string {
   return formats.map(format => `{ dateFormat: '${format}' }`).join(' or ')
 }
 
-function otherDates(values: readonly string[], readers: ValueReaders): string | undefined {
-  if (!values.every(value => DATE_LIKE.test(value))) return undefined
-  const odd = values.filter(value => readers.date(value) === undefined)
-  if (odd.length === 0) return undefined
-  const formats = dateFormatsOf(odd)
-  if (formats.length > 0)
-    return `it has dates such as ${shown(odd[0]!)}. Read them with ${dateFormatOptions(formats)}`
-  const isMixed = odd.slice(0, 100).every(value => dateFormatsOf([value]).length > 0)
-  return isMixed
-    ? `it has dates in several formats, such as ${shown(odd[0]!)}, and dateFormat names one`
-    : undefined
+function flawAdvice(values: readonly string[], readers: ValueReaders): string | undefined {
+  const flaw = classifyText(summarize(values, readers))
+  if (flaw === undefined) return undefined
+  const example = shown(flaw.example)
+  if (flaw.kind === 'null markers' || flaw.kind === 'strays') return nullAdvice(flaw.values, flaw.type)
+  if (flaw.kind === 'dates') {
+    const formats = validDateFormats(flaw.values)
+    if (formats.length > 0)
+      return `it has dates such as ${example}. Read them with ${dateFormatOptions(formats)}`
+    if (flaw.formats.length === 0)
+      return `it has dates in several formats, such as ${example}, and dateFormat names one`
+    const read = dateReader(flaw.formats[0]!)
+    const impossible = flaw.values.filter(value => read(value) === undefined)
+    return nullAdvice(impossible, 'date')
+  }
+  const notations = notationsOf(values.filter(value => !isNullMarker(value)))
+  if (notations.length > 0)
+    return `it has numbers such as ${example}. Read them with ${notations.map(notationOption).join(' or ')}`
+  return `its numbers have ${flaw.kind === 'decorated' ? 'a unit' : 'mixed separators'}, as in ${example}. Convert them in a map()`
 }
 
-/** Markers of missing values, or one stray value, in a column that has a type otherwise. */
-function exception(values: readonly string[], readers: ValueReaders): string | undefined {
-  for (const type of INFERRED_TYPES) {
-    const markers = new Set<string>()
-    const strays = new Set<string>()
-    let fitting = 0
-    for (const value of values) {
-      if (strays.has(value) || markers.has(value)) continue
-      if (readers[type](value) !== undefined) fitting++
-      else (MISSING.test(value) ? markers : strays).add(value)
-      if (strays.size > 1) break
-    }
-    const [stray] = strays
-    if (fitting === 0 || strays.size > 1) continue
-    const isRule = fitting >= Math.max(RULE_VALUES_MIN, values.length / 2)
-    if (stray !== undefined && (!isRule || (type === 'number' && CODE.test(stray)))) continue
-    const odd = [...strays, ...markers].slice(0, 5).map(shown).join(', ')
-    return `it has ${odd} among its ${type}s. If that means no value, pass { nullValues: [${odd}] }`
+function nullAdvice(values: readonly string[], type: CsvType): string {
+  const odd = values.slice(0, 5).map(shown).join(', ')
+  return `it has ${odd} among its ${type}s. If that means no value, pass { nullValues: [${odd}] }`
+}
+
+function summarize(values: readonly string[], readers: ValueReaders): TextSummary {
+  const classOf = (value: string): 'numbers' | 'dates' | 'others' =>
+    readers.number(value) !== undefined ? 'numbers' : readers.date(value) !== undefined ? 'dates' : 'others'
+  const { numbers = [], dates = [], others = [] } = Object.groupBy(values, classOf)
+  return {
+    numbers: numbers.length,
+    dates: dates.length,
+    small: numbers.filter(value => /^\d\d?$/.test(value)).length,
+    numberExample: numbers[0],
+    others: others.length,
+    examples: [...new Set(others)],
   }
-  return undefined
 }
 
 /** Programs print an exponent with a sign, or after a fraction. Without both, `12E3` is more likely a code. */
@@ -216,8 +163,9 @@ export function doubtAboutCodes({ key, values }: ColumnSample): Doubt | undefine
 
 /** Whether a column of numbers has the serial numbers that spreadsheets use for dates. */
 export function doubtAboutSerials({ key, values }: ColumnSample): Doubt | undefined {
-  if (typeof key === 'number' || !DATE_NAME.test(key)) return undefined
-  if (!values.every(value => Number(value) >= SERIALS.min && Number(value) <= SERIALS.max)) return undefined
+  const { name, min, max } = SERIAL_DATES
+  if (typeof key === 'number' || !name.test(key)) return undefined
+  if (!values.every(value => Number(value) >= min && Number(value) <= max)) return undefined
   const asDates = typeOption(key, 'date').replace(/ }$/, `, dateFormat: 'excel' }`)
   return [
     `csv column ${key}`,

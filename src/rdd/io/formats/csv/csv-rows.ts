@@ -1,8 +1,9 @@
+import { totalLabel } from '../../untidy/classifier.ts'
 import { pointAdvice, pointDoubt, type CsvColumn } from './csv-columns.ts'
 import {
   columnLabel,
   dateFormatOptions,
-  dateFormatsOf,
+  validDateFormats,
   notationOption,
   notationsOf,
   POINT_OR_THOUSANDS,
@@ -13,7 +14,7 @@ import {
 import type { CsvHead } from './csv-head.ts'
 import { isInferring, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'
-import { emptyDoubt, isEmpty, isTotal, totalDoubt } from './csv-shape.ts'
+import { emptyDoubt, isEmpty, totalDoubt } from './csv-shape.ts'
 import { inferType, lenientReaders, strictReaders, type ValueReaders } from './csv-types.ts'
 import { isRounded } from '../exact-number.ts'
 
@@ -71,7 +72,8 @@ export class CsvRows {
   /** The file has ended. */
   end(): void {
     const { header, skipFooter } = this.#options
-    if (header === true && skipFooter === undefined && isTotal(this.#last)) this.#warn(totalDoubt(this.#last))
+    if (header === true && skipFooter === undefined && totalLabel(this.#last))
+      this.#warn(totalDoubt(this.#last))
   }
 
   #skipsEmpty(values: readonly string[]): boolean {
@@ -110,7 +112,7 @@ export class CsvRows {
     const column = this.#head.columns.all[index]!
     const fault = `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none`
     if (!this.givesAdvice) throw new CsvError(fault, -1)
-    const advice = isTotal(values)
+    const advice = totalLabel(values)
       ? '{ skipFooter: 1 } skips a total in the last row'
       : this.#advice(column, text)
     throw new CsvError(`${fault}; ${advice}`, -1)
@@ -124,7 +126,7 @@ export class CsvRows {
     if (this.#lenient[type](text) !== undefined) return `${typeOption(key, type)} reads it`
     const notations = type === 'number' ? notationsOf([text]) : []
     if (notations.length > 0) return `read it with ${notations.map(notationOption).join(' or ')}`
-    const formats = type === 'date' ? dateFormatsOf([text]) : []
+    const formats = type === 'date' ? validDateFormats([text]) : []
     if (formats.length > 0) return `read it with ${dateFormatOptions(formats)}`
     const asText =
       source === 'options'

@@ -10,19 +10,9 @@ const USUAL_DELIMITERS = [',', '\t', ';', '|'] as const
 /** A header is looked for in so many records. */
 const RECORDS_MAX = 30
 const NUMERIC = /^\s*[-(]?\p{Sc}?\d[\d.,:/ -]*$/u
-const TOTAL =
-  /^(?:(?:grand |sub-?)?total(?:s|e|es| général)?|sum|summe|gesamt(?:summe|ergebnis)?|totaal|summa|итого|合計|合计|总计):?$/iu
 
 export function isEmpty(values: Values): boolean {
   return values.every(value => value === '' || value.trim() === '')
-}
-
-/** A label such as `Total`, followed by nothing but numbers and empty cells. */
-export function isTotal(values: Values): boolean {
-  const at = values.findIndex(value => value !== '')
-  if (at < 0 || !TOTAL.test(values[at]!.trim())) return false
-  const rest = values.slice(at + 1).filter(value => value.trim() !== '')
-  return rest.length > 0 && rest.every(value => /\d/.test(value))
 }
 
 export function totalDoubt(values: Values): Doubt {

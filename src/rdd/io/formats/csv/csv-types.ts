@@ -19,7 +19,7 @@ export interface ValueNotation extends NumberNotation {
 export type ValueReaders = Record<CsvType, (text: string) => unknown>
 
 /** The types that are inferred, the likeliest first. */
-export const INFERRED_TYPES = ['number', 'boolean', 'date'] as const satisfies CsvType[]
+const INFERRED_TYPES = ['number', 'boolean', 'date'] as const satisfies CsvType[]
 
 /** Readers that accept only unambiguous spellings, so that they can infer types. */
 export function strictReaders(notation: ValueNotation): ValueReaders {
