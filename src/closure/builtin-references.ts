@@ -7,39 +7,33 @@ import { isReplacement } from './replaced-globals.ts'
 /** A value that every peer has under the same name. */
 export type Reference = Extract<Value, { kind: 'global' | 'builtin' }>
 
-/**
- * Modules that are not searched for values: touching them prints a warning, starts something, or loads what no
- * closure needs.
- */
+/** Modules that are not indexed: loading them prints a warning, has side effects, or is of no use to closures. */
 const SKIPPED_MODULES = /^(_|node:|sys$|punycode$|inspector|trace_events$|wasi$|cluster$|repl$|domain$)/
 
-/**
- * Global accessors that are read, because their values deserve a name. Others (localStorage…) warn when they are
- * read.
- */
+/** Global accessors that are safe to read. Others, such as localStorage, print a warning. */
 const READ_ACCESSORS = new Set(['process', 'Buffer', 'performance', 'crypto', 'navigator'])
 
 type Index = Map<object, Reference>
 
-/** The standard globals of one global object, and the names of all that stands on them. */
+/** The standard globals of one realm, and references to their members. */
 interface GlobalIndex {
   values: Map<string, object>
   index: Index
 }
 
-/** The names of values by global object: functions of a `node:vm` context have the intrinsics of their own realm. */
+/** One index per global object, because each `node:vm` context has its own intrinsics. */
 const globalIndexes = new WeakMap<object, GlobalIndex>()
 let moduleIndex: Index | undefined
-/** Node's own values of globals. A task in this process must find them, too, after the program has replaced them. */
+/** Node's original globals, which local tasks need after the program has replaced them. */
 const originals = new Map<string, object>()
 
-/** Gives the name that an object of Node or of the language has on any peer; undefined for every other object. */
+/** Returns the portable reference to a built-in object of Node or JavaScript; undefined for any other object. */
 export function builtinReference(value: object, globals: Iterable<object>): Reference | undefined {
   for (const global of [globalThis, ...globals]) {
     const { values, index } = indexOfGlobal(global)
     const found = index.get(value)
     if (found === undefined) continue
-    // Only what is found is checked, because the check asks the inspector.
+    // Checked only on a hit, because the check calls the inspector.
     const [name = ''] = found.path
     const root = values.get(name)
     if (isReplacement(name, root)) continue
@@ -59,7 +53,7 @@ function displacedGlobal(value: object): Reference | undefined {
   return { kind: 'global', path: [name] }
 }
 
-/** Finds the value of a name on this peer. @throws when this peer has nothing of that name */
+/** Resolves a reference in this process. @throws if it does not exist here */
 export function resolveReference(reference: Reference): unknown {
   let value: unknown = globalThis
   if (reference.kind === 'builtin') {
@@ -79,8 +73,8 @@ export function resolveReference(reference: Reference): unknown {
 const probing = new Set<string>()
 
 /**
- * Whether a function leaves this global to the executing peer. It does so with standard globals, unless the program has
- * replaced them by something that can be copied.
+ * Whether a global is resolved by name on the executor. Standard globals are, unless the program has replaced them with
+ * a serializable value.
  * @param probe captures a value, or throws CLOSURE_REFUSED
  */
 export function travelsByName(
@@ -175,7 +169,7 @@ function indexModules(): Index {
   return index
 }
 
-/** Adds the functions that stand on a value, its prototype object, and the functions on that. */
+/** Indexes a value's static methods, its prototype and the prototype's methods. */
 function addMembers(index: Index, value: object, reference: (path: string[]) => Reference): void {
   addFunctions(index, value, name => reference([name]))
   const prototype = typeof value === 'function' ? ownValue(value, 'prototype', false) : undefined

@@ -57,7 +57,7 @@ export class ClosureReader {
     return value === 1
   }
 
-  /** Reads a number of things that take a byte each at the least, or an index into them. */
+  /** Reads a length or an index. Every item takes at least one byte, so it cannot exceed the input's length. */
   count(): number {
     let value = 0
     for (let scale = 1; ; scale *= 0x80) {

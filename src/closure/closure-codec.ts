@@ -18,14 +18,14 @@ import type {
 import { packageName } from './packages/package-files.ts'
 
 /**
- * The bytes of a captured closure: a version, the root, the nodes; each value a tag and its content. Written by hand
- * because equal captures must give equal bytes (they are named by their hash): v8.serialize writes the same string or
- * number differently depending on how the engine happens to hold it, and msgpack loses -0 and lone surrogates.
+ * The binary closure format: a version, the root and the nodes, with each value as a tag and its content. Closures are
+ * identified by hash, so the encoding must be canonical: the output of v8.serialize depends on V8's internal
+ * representation, and msgpack loses -0 and lone surrogates.
  *
- * Version 2 adds views, hidden properties and accessors, and ends with links. What needs none of these is written as
- * version 1, because the ids of declared classes in stored rows are hashes of these bytes.
+ * Version 2 adds views, non-enumerable properties, accessors and trailing links. Closures without these use version 1,
+ * because the ids of registered classes in stored rows are hashes of these bytes.
  *
- * Version 3 ends with the places that packages have in the program.
+ * Version 3 appends the paths at which the program has its packages.
  */
 const VERSION = 3
 
@@ -86,7 +86,7 @@ export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderR
   return writer.copy()
 }
 
-/** @param name Of a package's node, the file below the root; of a function, the package that it imports. */
+/** @param name For a package node, the file relative to `root`; for a function, the package that it imports. */
 type Place = [node: number, root: string, name: string]
 
 function placesOf(nodes: readonly Node[]): Place[] {
@@ -119,7 +119,7 @@ function needsVersion2(node: Node): boolean {
   return node.kind === 'view' || properties.some(({ hidden, setter }) => hidden ?? setter)
 }
 
-/** Decodes what encodeClosure wrote. The warnings do not travel. @throws BAD_MESSAGE for any other bytes */
+/** The inverse of `encodeClosure`. Warnings are not serialized. @throws BAD_MESSAGE for malformed input */
 export function decodeClosure(bytes: Uint8Array): ClosureGraph {
   try {
     const reader = new ClosureReader(bytes)
@@ -409,10 +409,7 @@ function readNode(reader: ClosureReader, nodes: number): Node {
   throw new RangeError('a node of unknown kind')
 }
 
-/**
- * Reads the name of a package. This peer looks the name up below `node_modules`, so it must be nothing but the name
- * of a package.
- */
+/** Validates the name and subpath, because they become part of a path under `node_modules`. */
 function readPackage(reader: ClosureReader): Node {
   const [name, version, subpath] = [reader.string(), reader.string(), reader.string()]
   if (packageName(name) !== name) throw new RangeError(`a package called ${name}`)
@@ -464,7 +461,7 @@ function readFunction(reader: ClosureReader, nodes: number): FunctionNode {
 
 function readCapture(reader: ClosureReader, nodes: number): Capture {
   const name = reader.string()
-  // It becomes part of the text that is compiled: nothing but a name may stand there.
+  // The name is spliced into compiled source, so it must be an identifier.
   if (!/^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u.test(name))
     throw new RangeError(`a variable called ${name}`)
   return { name, value: readValue(reader, nodes), assigned: reader.boolean(), early: reader.boolean() }

@@ -5,19 +5,19 @@ import type { PackageNeed } from './packages/packages.ts'
 import type { ImportedName } from './worker-modules.ts'
 
 /**
- * A captured closure as plain data: a table of nodes, and values that point into it. Functions are nodes of their own
- * kind that only capture makes, so no value of the user's, whatever its shape, can turn into code.
+ * A captured closure as plain data: a table of nodes, and values that point into it. Only capture creates function
+ * nodes, so user data can never be mistaken for code.
  */
 export interface CapturedClosure {
   root: Value
   nodes: Node[]
   /** The packages that the closure names. */
   packages: PackageNeed[]
-  /** Warnings for people, in the order found: what works, but perhaps not as meant. */
+  /** Warnings for the user, in the order found. */
   warnings: string[]
   /** The environment variables that its functions read. */
   environment: EnvironmentRead[]
-  /** The size when encoded, by estimate. The limit was checked against it. */
+  /** The estimated encoded size, against which the limit was checked. */
   sizeBytes: number
   /** The broadcasts and accumulators that the closure refers to. */
   shared: readonly SharedHandle[]
@@ -26,8 +26,8 @@ export interface CapturedClosure {
 }
 
 /**
- * What closures have in common, by keys that are equal where the program had one object or one variable. Closures that
- * are revived with the same CapturedState make each of these once.
+ * State shared between closures: equal keys mean the same object or variable in the program. Closures that are
+ * deserialized with the same CapturedState create each of these once.
  */
 export interface ClosureLinks {
   objects: [node: number, key: number][]
@@ -35,7 +35,7 @@ export interface ClosureLinks {
   variables: [node: number, capture: number, key: number][]
 }
 
-/** The objects and variables that were revived so far, by their keys. */
+/** The objects and variables deserialized so far, by key. */
 export type CapturedState = Map<number, unknown>
 
 export interface EnvironmentRead {
@@ -52,7 +52,7 @@ export type Value =
   | { kind: 'node'; id: number }
   /** A value that the executing peer finds by name: `['Math', 'max']`, or `[]` for the global object itself. */
   | { kind: 'global'; path: string[] }
-  /** A module of Node, or what is found under it by name. */
+  /** A built-in module of Node, or a member of it. */
   | { kind: 'builtin'; module: string; path: string[] }
   /** `Symbol.for(key)`, or `Symbol[key]` when well known. */
   | SymbolValue
@@ -67,7 +67,7 @@ export interface SymbolValue {
 
 export interface Property {
   key: string | SymbolValue
-  /** Of an accessor, the getter. */
+  /** For an accessor, the getter. */
   value: Value
   /** The property is not enumerable. */
   hidden?: true
@@ -77,7 +77,7 @@ export interface Property {
 
 /** What any object may have besides its content. */
 export interface ObjectParts {
-  /** The prototype. Absent: the usual one of that kind of object. */
+  /** Absent if it is the default for this kind of object. */
   proto?: Value
   properties: Property[]
 }
@@ -88,10 +88,7 @@ export type Node =
   | ({ kind: 'map'; entries: [Value, Value][] } & ObjectParts)
   | ({ kind: 'set'; items: Value[] } & ObjectParts)
   | ({ kind: 'error' } & ObjectParts)
-  /**
-   * An object that `new constructor(...args)` makes again. Only constructors of `rebuildable` can
-   * (native-objects.ts).
-   */
+  /** An object rebuilt by `new constructor(...args)`. native-objects.ts lists the allowed constructors. */
   | ({ kind: 'native'; constructor: string; args: Primitive[] } & ObjectParts)
   /** The bytes under a typed array, a Buffer, a DataView or an ArrayBuffer. Each gets a copy of its own. */
   | { kind: 'bytes'; view: string; bytes: Uint8Array }
@@ -105,15 +102,15 @@ export type Node =
       properties: Property[]
     }
   | { kind: 'prototype-of'; constructor: Value }
-  /** A shared variable by its id. `of` is what its task must know of the variable. */
+  /** A broadcast or accumulator. `of` is the metadata that tasks need. */
   | { kind: 'shared'; what: ShippedHandle['what']; id: string; of: Value }
   | { kind: 'bound'; target: Value; thisArg: Value; args: Value[] }
   | FunctionNode
-  /** A class that the user has declared, by its id. The executing thread has made the class before. */
+  /** A registered class, which the executing thread has already defined. */
   | { kind: 'declared'; id: string }
   /** A value that the executing peer finds by name in a package that is installed there. */
   | ({ kind: 'package' } & PackageName)
-  /** A value that the worker has made itself, by running a module of the program or an `everywhere`. */
+  /** A value that the worker creates by running a user module or an `everywhere` call. */
   | ({ kind: 'imported' } & ImportedName)
 
 export interface Capture {
@@ -121,16 +118,13 @@ export interface Capture {
   value: Value
   /** The function assigns the variable, so it is rebuilt as `let`. */
   assigned: boolean
-  /**
-   * The variable is read while the function is being defined (`extends`, computed keys), so its value must be whole
-   * before.
-   */
+  /** The variable is read at definition time (`extends`, computed keys), so its value must be complete by then. */
   early: boolean
 }
 
 export interface FunctionNode {
   kind: 'function'
-  /** The text as its author wrote it. That of a class lacks the static state that `properties` carries. */
+  /** The original source. For a class, static state is blanked out and carried in `properties`. */
   source: string
   /** The text of a 'method' is an expression only inside an object literal. */
   form: 'expression' | 'method'
@@ -139,7 +133,7 @@ export interface FunctionNode {
   captures: Capture[]
   /** The function's own properties that its text does not define, static fields among them. */
   properties: Property[]
-  /** What was added to, or put in the place of, the function's prototype object. */
+  /** Additions to the function's prototype object, or its replacement. */
   prototype: { kind: 'extended'; parts: ObjectParts } | { kind: 'replaced'; value: Value } | undefined
   /** The program's folder of each package that the text names in an `import()`. */
   roots?: Map<string, string>

@@ -1,18 +1,17 @@
-/** Bounds of one captured closure: it goes to every peer that runs a task of the job. */
+/** Limits on one closure, which is sent to every peer that runs a task of the job. */
 export const closureLimits = {
   /**
-   * A closure has at most so many bytes of text and captured values. Beyond it a broadcast is the better way.
+   * The maximum size of source and captured values. Larger data belongs in a broadcast.
    * @default 1 MiB
    */
   maxBytes: 1 << 20,
-  /** A larger closure gets a warning: it still travels once to each peer. */
+  /** A larger closure causes a warning. */
   warnBytes: 64 << 10,
   /**
-   * A closure has at most so many functions, instances and containers of containers. Rows of primitives do not count,
-   * because `maxBytes` bounds those. More than this is a whole program caught by accident. It also bounds the depth
-   * of recursion.
+   * The maximum number of functions, instances and nested containers. Flat rows do not count, because `maxBytes` bounds
+   * them. More suggests that a whole program was captured by accident. It also bounds recursion depth.
    */
   maxNodes: 1000,
-  /** So many parsed texts of functions are kept. The capture of the same text again skips the parser. */
+  /** The capacity of the cache of parsed function sources. */
   parsedTextsMax: 512,
 } as const

@@ -1,4 +1,4 @@
-/** What a top level must not do on workers, because each of them would do it again. */
+/** Side effects that top-level code must not have on workers, because every worker would repeat them. */
 
 export type Deed =
   | `calls ${string}()`
@@ -6,7 +6,7 @@ export type Deed =
   | 'starts a process'
   | 'starts a server'
   | 'exits the process'
-  /** Only forbidden in a module that runs for its settings. */
+  /** Forbidden only in a module that runs just to configure packages. */
   | 'sends a request'
 
 const withSync = (names: string): string[] => names.split(' ').flatMap(name => [name, `${name}Sync`])

@@ -25,7 +25,7 @@ export interface InspectedLocation {
   scriptId: string
   /** URL or pseudo name of the script, '' for code of `new Function`. */
   url: string
-  /** From 0, as V8 counts; of the place V8 calls the function's location, not of its first character. */
+  /** Zero-based. This is V8's [[FunctionLocation]], not the function's first character. */
   line: number
   column: number
 }
@@ -33,7 +33,7 @@ export interface InspectedLocation {
 export interface InspectedScript {
   url: string
   source: string
-  /** Where the source begins, as locations count. */
+  /** The position at which the source starts, in V8's coordinates. */
   startLine: number
   startColumn: number
 }
@@ -45,32 +45,32 @@ export interface LoadedScript {
   isModule: boolean
 }
 
-/** A function that is running, with the variables that it sees. */
+/** A stack frame and its scopes. */
 export interface Caller {
   scriptId: string
   scopes: ClosureScope[]
 }
 
 const GROUP = 'shoal-capture'
-/** Inspections are slower while the debugger is enabled, so a large capture disables it after so many. */
+/** Inspections are slower while the debugger is enabled, so a large capture disables it after this number. */
 const ENABLED_INSPECTIONS_MAX = 8
 
-/** Hands values from JavaScript to the inspector and back, without a name that a user's code could see. */
+/** Passes values to and from the inspector without a global that user code could see. */
 interface Exchange {
   given: unknown
   taken: unknown
 }
 
 /**
- * Looks into functions of this thread through `node:inspector`, which answers synchronously inside the process. The
- * Runtime domain is never enabled; the Debugger domain only to read scripts, and at most until a capture ends, since a
- * debugger that stays enabled turns off V8's compilation cache.
+ * Inspects functions of this thread through an in-process, synchronous `node:inspector` session. The Runtime domain is
+ * never enabled. The Debugger domain is enabled only to read scripts, and at most until a capture ends, because it
+ * turns off V8's compilation cache.
  */
 class FunctionInspector {
   readonly #session = new Session()
   readonly #exchange: Exchange = { given: undefined, taken: undefined }
   readonly #exchangeId: string
-  /** The scripts that were alive when last asked, by id. */
+  /** The loaded scripts as of the last refresh, by id. */
   readonly #scripts = new Map<string, Omit<InspectedScript, 'source'> & { loaded: LoadedScript }>()
   /** Inspections since the debugger was enabled; undefined while it is disabled. */
   #inspections: number | undefined
@@ -132,9 +132,7 @@ class FunctionInspector {
     }
   }
 
-  /**
-   * Whether a script of this URL was loaded, as of the last time that a function of an unknown script was looked at.
-   */
+  /** Whether a script with this URL was loaded at the last refresh. */
   isLoaded(url: string): boolean {
     for (const known of this.#scripts.values()) if (known.url === url) return true
     return false
@@ -242,7 +240,7 @@ class FunctionInspector {
     }
   }
 
-  /** Brings the list of scripts up to date. To enable the debugger takes tens of milliseconds with large packages loaded. */
+  /** Refreshes the script list. Enabling the debugger takes tens of milliseconds with large packages loaded. */
   #withDebugger<T>(read: () => T): T {
     try {
       if (this.#inspections === undefined) {
@@ -301,7 +299,7 @@ function objectId(remote: Runtime.RemoteObject): string {
 
 let inspector: FunctionInspector | undefined
 
-/** Runs a synchronous capture, whose steps share one reading of the list of scripts. */
+/** Runs a synchronous capture whose steps share one refresh of the script list. */
 export function sharingScripts<T>(capture: () => T): T {
   inspector ??= new FunctionInspector()
   return inspector.during(capture)
@@ -323,7 +321,7 @@ export function inspectScript(scriptId: string): InspectedScript | undefined {
   return inspector.script(scriptId)
 }
 
-/** Reads the scripts that are alive now, as V8 has them: without types, and as a loader has rewritten them. */
+/** Returns the sources of loaded scripts as V8 sees them, after type stripping and loader transforms. */
 export function scriptSources(
   isWanted: (script: LoadedScript) => boolean,
 ): (LoadedScript & { source: string })[] {
@@ -331,22 +329,19 @@ export function scriptSources(
   return inspector.sources(isWanted)
 }
 
-/** Gives the functions on the stack that are of wanted scripts. That takes some milliseconds. */
+/** Returns the stack frames of the selected scripts. Takes a few milliseconds. */
 export function inspectCallers(isWanted: (scriptId: string) => boolean): Caller[] {
   inspector ??= new FunctionInspector()
   return inspector.callers(isWanted)
 }
 
-/**
- * Whether the program has loaded code of this file. A file that only passes on the exports of others may seem not to
- * be loaded.
- */
+/** Whether the program has loaded this file. A file with only re-exports may be missed. */
 export function isLoaded(file: string): boolean {
   inspector ??= new FunctionInspector()
   return inspector.isLoaded(pathToFileURL(file).href)
 }
 
-/** Gives the path of a `file:` URL. Other names (REPL1, evalmachine.<anonymous>) stay as they are. */
+/** Converts a `file:` URL to a path. Other names (REPL1, evalmachine.<anonymous>) are unchanged. */
 export function scriptFile(url: string): string {
   return url.startsWith('file:') ? fileURLToPath(url) : url
 }

@@ -4,7 +4,7 @@ import type { ImportedName } from './worker-modules.ts'
 /** In a worker: the variables of each module that has run, and the results of each `everywhere`. */
 export const topLevels = new Map<string, object>()
 
-/** In the program: the values that closures have named, so that local tasks run no module again. */
+/** In the program: the values that closures refer to by name, so that local tasks need not rerun modules. */
 const named = new Map<string, unknown>()
 
 export function noteNamed({ from, path }: ImportedName, value: unknown): void {

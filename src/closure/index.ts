@@ -1,3 +1,10 @@
+/**
+ * Closure serialization. It reads a function's free variables through the V8 inspector, encodes them with its source, and
+ * rebuilds the function on a worker. Values that cannot be copied are imported there, from packages or the program's modules.
+ *
+ * Read first: `closure-graph.ts`, `capture/capture.ts`, `deserialize/deserialize.ts`.
+ */
+
 import type * as ModuleRunner from './worker/module-runner.ts'
 
 export { capture, captureValue, type CaptureOptions, type TracedClosure } from './capture/capture.ts'

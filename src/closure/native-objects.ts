@@ -2,14 +2,11 @@ import { types } from 'node:util'
 import type { Primitive } from './closure-graph.ts'
 import { isObject } from './value-shape.ts'
 
-/** How an object with state inside the engine is described by plain arguments, and made again from them. */
+/** Converts a native object to primitive constructor arguments and back. */
 interface Rebuild {
   matches(value: object): boolean
   describe(value: object): Primitive[]
-  /**
-   * Makes the object again. It must stand any arguments, because they come off the wire. Throws what the constructor
-   * throws.
-   */
+  /** The arguments come off the wire, so they may have any type. Throws what the constructor throws. */
   build(args: readonly Primitive[]): object
 }
 
@@ -100,7 +97,7 @@ function intl(
       matches: value => value instanceof format,
       describe: value => {
         const { locale, ...options } = (value as IntlFormat).resolvedOptions() as Options
-        // Lists among them (pluralCategories) are answers, not options.
+        // Arrays (pluralCategories) are derived values, not options.
         return [locale, ...Object.entries(options).flatMap(option => (isObject(option[1]) ? [] : option))]
       },
       build: ([locale, ...options]) => {
@@ -111,7 +108,7 @@ function intl(
   ]
 }
 
-/** Says in a word for people what an object is when no copy of it can work elsewhere; undefined when one can. */
+/** Describes an object that can never be serialized; undefined for any other. */
 export function unshippable(value: object): { what: string; advice: string } | undefined {
   if (types.isProxy(value)) return { what: 'a Proxy', advice: 'capture the values you need from it instead' }
   if (types.isPromise(value)) return { what: 'a Promise', advice: 'await it before and capture its result' }
@@ -136,7 +133,7 @@ export function unshippable(value: object): { what: string; advice: string } | u
   return undefined
 }
 
-/** Names an instance of a class that is not the user's own: "a Socket", "an Agent". */
+/** Describes an instance for messages: "a Socket", "an Agent". */
 export function instanceName(value: object): string {
   const prototype = Object.getPrototypeOf(value) as object | null
   const constructor: unknown = prototype === null ? undefined : Reflect.get(prototype, 'constructor')

@@ -12,7 +12,10 @@ const SOURCES = fileURLToPath(new URL('../', import.meta.url))
 export const LIBRARY_ROOT = join(SOURCES, '..')
 const BIN = join(LIBRARY_ROOT, 'bin', sep)
 
-/** The path of one of Shoal's modules below its sources, without an ending; `index` for all that `'shoal'` can mean. */
+/**
+ * The path of a Shoal module relative to the sources, without extension; `index` for every file that `'shoal'` resolves
+ * to.
+ */
 export function libraryModule(file: string): string | undefined {
   if (file.startsWith(BIN)) return 'index'
   if (!file.startsWith(SOURCES)) return undefined

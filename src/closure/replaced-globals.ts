@@ -11,8 +11,8 @@ type Origin = 'node' | 'package' | 'user'
 const origins = new WeakMap<Function, Origin>()
 
 /**
- * Whether the program has put this value in the place of a standard global. The value itself must tell, because the program
- * may have done so before Shoal was loaded. Polyfills and instrumentation from packages count as the standard global.
+ * Whether the program has replaced a standard global with this value. Only the value can show that, because it may have
+ * happened before Shoal loaded. Polyfills and instrumentation from packages count as the standard global.
  */
 export function isReplacement(name: string, value: unknown): boolean {
   if (NEVER_REPLACED.test(name) || value === undefined || types.isProxy(value)) return false
@@ -28,7 +28,7 @@ export function isReplacement(name: string, value: unknown): boolean {
   return constructor === undefined || DATA_CLASSES.test(constructor.name) || originOf(constructor) === 'user'
 }
 
-/** The functions of `Math`, `Date` and their like among these that the program has added or replaced. */
+/** Returns the `members` of `Math`, `Date` and the like that the program has monkey-patched. */
 export function replacedMembers(globals: object, name: string, members: ReadonlySet<string>): string[] {
   const holder: unknown =
     /^(Math|Date|JSON|Number|Object|Array|String)$/.test(name) && Reflect.get(globals, name)

@@ -1,31 +1,31 @@
 import type { PackageNeed } from './packages/packages.ts'
 
-/** The packages that an encoded value of a shared variable names. A closure that holds these bytes needs them, too. */
+/** The packages that a shared variable's encoded value depends on. A closure that holds these bytes needs them too. */
 export const packagesInBytes = new WeakMap<object, readonly PackageNeed[]>()
 
-/** What a closure has in place of a shared variable: its name, and what a task must know of it beforehand. */
+/** The serialized form of a broadcast or accumulator. */
 export interface ShippedHandle {
   what: 'broadcast' | 'accumulator'
-  /** What a task must know of the variable. It is captured in turn. */
+  /** Metadata for tasks, which is captured recursively. */
   of: unknown
 }
 
 /**
- * A variable that every peer knows by its id. Capture ships the reference in its place, never its value, and revive
- * asks the executing task for its own end of the variable.
+ * A broadcast or accumulator. Capture serializes its id instead of its value, and deserialization resolves the id
+ * through the running task.
  */
 export abstract class SharedHandle {
   abstract readonly id: string
-  /** Gives what a closure has in place of the variable. @throws where the variable cannot be used any more */
+  /** @throws if the variable can no longer be used */
   abstract shipped(): ShippedHandle
 
-  /** Those that its value names. */
+  /** The packages that its value depends on. */
   get packages(): readonly PackageNeed[] {
     return []
   }
 }
 
-/** The executing task's end of shared variables. */
+/** Resolves shared variables for the running task. */
 export interface SharedPort {
   handle(what: ShippedHandle['what'], id: string, of: unknown): object
 }

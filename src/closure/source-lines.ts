@@ -4,8 +4,8 @@ import { basename } from 'node:path'
 const INLINE_MAP = /\/\/# sourceMappingURL=data:application\/json;(?:charset=utf-8;)?base64,([\w+/=]+)/g
 
 /**
- * Writes a place in a module as "lib.ts:3". tsx and Vite move code to other lines, and say where it was in an inline source map.
- * @param line From 0, and so is the column.
+ * Formats a position as "lib.ts:3", applying the inline source map of tsx or Vite.
+ * @param line Zero-based, like the column.
  */
 export function placeIn(file: string, text: string, line: number, column: number): string {
   return `${basename(file)}:${(originalLine(text, line, column) ?? line) + 1}`

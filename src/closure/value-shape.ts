@@ -1,7 +1,7 @@
 import type { SymbolValue } from './closure-graph.ts'
 import { isDeepStrictEqual, types } from 'node:util'
 
-/** Questions about values that run none of the user's code: descriptors and brands, no property reads. */
+/** Inspects values without running user code, through descriptors and brand checks instead of property reads. */
 
 export function isObject(value: unknown): value is object {
   return (typeof value === 'object' && value !== null) || typeof value === 'function'
@@ -15,7 +15,7 @@ export function isNativeText(text: string): boolean {
   return /\{\s*\[native code\]\s*\}\s*$/.test(text)
 }
 
-/** Gives the function whose prototype object this is; undefined for any other object. */
+/** Returns the function whose `prototype` this is; undefined for any other object. */
 export function ownConstructor(value: object): Function | undefined {
   if (types.isProxy(value)) return undefined
   const constructor: unknown = Object.getOwnPropertyDescriptor(value, 'constructor')?.value
@@ -24,7 +24,7 @@ export function ownConstructor(value: object): Function | undefined {
   return own === value ? constructor : undefined
 }
 
-/** Whether this is a prototype object of the engine without a constructor: those of iterators and the like. */
+/** Whether this is a built-in prototype without a constructor, such as an iterator's. */
 export function isEnginePrototype(proto: object): boolean {
   return Object.values(Object.getOwnPropertyDescriptors(proto)).some(
     ({ value, enumerable }) =>
@@ -32,7 +32,7 @@ export function isEnginePrototype(proto: object): boolean {
   )
 }
 
-/** Whether a value leads nowhere further: bytes, dates, and plain objects and arrays of primitives. */
+/** Whether a value is flat: bytes, a date, or a plain object or array of primitives. */
 export function isRow(value: object): boolean {
   if (typeof value === 'function' || types.isProxy(value)) return false
   if (Array.isArray(value)) return !value.some(isObject)
@@ -53,19 +53,19 @@ export function isNamespace(variable: string, value: unknown): value is object {
   return variable.startsWith('import_') && !types.isProxy(value) && ['__esModule', 'default'].some(isFixed)
 }
 
-/** Gives the engine's name of a view, whatever the user's prototypes say: "Float64Array", "DataView"… */
+/** Returns a view's built-in type name, such as "Float64Array", even for a subclass. */
 export function viewName(view: ArrayBufferView): string {
   return types.isDataView(view) ? 'DataView' : String(Reflect.get(typedArray, Symbol.toStringTag, view))
 }
 
-/** Answers without listing the indexes, which takes long. */
+/** Avoids enumerating the indexes, which is slow. */
 export function isViewWithProperties(view: ArrayBufferView): boolean {
   return types.isTypedArray(view) ? !isDeepStrictEqual(view, view.subarray()) : Object.keys(view).length > 0
 }
 
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object
 
-/** Gives a symbol by a name that every process knows; undefined when there is none. */
+/** Serializes a registered or well-known symbol; undefined for a unique one. */
 export function symbolValue(symbol: symbol): SymbolValue | undefined {
   const key = Symbol.keyFor(symbol)
   if (key !== undefined) return { kind: 'symbol', key, wellKnown: false }
@@ -86,19 +86,19 @@ for (const name of Object.getOwnPropertyNames(Symbol)) {
   if (typeof value === 'symbol') wellKnownSymbols.set(value, name)
 }
 
-/** Writes one step of a path for people: ".name", "[0]", "["odd key"]". */
+/** Formats one path segment: ".name", "[0]", "["odd key"]". */
 export function pathStep(key: string | symbol): string {
   if (typeof key === 'symbol') return `[${String(key)}]`
   return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${shortly(key)}]`
 }
 
-/** Writes a map's key, short enough for a message. */
+/** Formats a map key, truncated for a message. */
 export function shortly(key: unknown): string {
   const text = typeof key === 'string' ? JSON.stringify(key) : isObject(key) ? '…' : String(key)
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`
 }
 
-/** Joins steps to one path. Variables of functions inside functions are set apart by " > ". */
+/** Joins path segments, with " > " before each variable of a nested function. */
 export function joinPath(steps: readonly string[]): string {
   return steps.map((step, i) => (i === 0 || /^[.[]/.test(step) ? step : ` > ${step}`)).join('')
 }

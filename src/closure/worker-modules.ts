@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { PackageName } from './packages/package-exports.ts'
 
-/** What a worker does before the tasks of a job, and what closures find there by name. */
+/** The setup that a worker runs before a job's tasks. These types are part of stored plans. */
 
 /** `vite`: the body of the function that Vite's module runner makes of a module. */
 export type ModuleFormat = 'module' | 'commonjs' | 'vite'
@@ -14,12 +14,12 @@ export type ShippedTarget =
   | { kind: 'library'; path: string }
 
 export interface ShippedModule {
-  /** In the program. */
+  /** The URL in the program. */
   url: string
   format: ModuleFormat
-  /** As the program has loaded it, and with accessors for its top-level variables. */
+  /** The source as the program loaded it, plus accessors for its top-level variables. */
   text: string
-  /** What its specifiers stand for. */
+  /** What its specifiers resolve to. */
   targets: [specifier: string, target: ShippedTarget][]
 }
 
@@ -43,22 +43,22 @@ export interface EverywhereStep {
   isNeeded: boolean
 }
 
-/** Where a step that is not needed fails, the job goes on with a warning. */
+/** If a step without `isNeeded` fails, the job continues with a warning. */
 export type ModuleStep =
-  /** `isWarned`: the program has warned already that it will be stopped. */
+  /** `isWarned`: the program has already warned about the module's forbidden side effect. */
   | { kind: 'module'; url: string; isNeeded: boolean; isWarned: boolean }
   /** A bare import. */
   | { kind: 'package'; name: PackageName }
   | EverywhereStep
 
 export interface WorkerModules {
-  /** The thread that has all this already, and in which local tasks run. */
+  /** The id of the program's thread. Local tasks run there, and need no setup. */
   thread: string
   modules: ShippedModule[]
   /** In the program's order. Each runs once in a worker. */
   steps: ModuleStep[]
   copies: VariableCopy[]
-  /** Declared classes for which a module that runs has a variable. */
+  /** Registered classes that are top-level variables of these modules. */
   classes: { id: string; url: string; name: string }[]
 }
 
@@ -69,7 +69,7 @@ export interface ImportedName {
   path: string[]
 }
 
-/** The global function through which a shipped module hands over the accessors of its variables. */
+/** The global function with which a shipped module registers the accessors of its variables. */
 export const REGISTER = 'shoal.module'
 
 export const THIS_THREAD = randomUUID()

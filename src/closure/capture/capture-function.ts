@@ -21,25 +21,25 @@ import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
 import { isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
 
-/** The graph that a capture is making, which takes the values that functions refer to. */
+/** The closure graph under construction, which receives the values that functions refer to. */
 export interface CaptureGraph {
-  /** Has the free names of functions whose own global object cannot be found. */
+  /** The fallback for functions whose global object cannot be found. */
   globals: object | undefined
   value(value: unknown, isOnlyCalled?: boolean): Value
   properties(holder: object, keys: readonly (string | symbol)[], isPrototype?: boolean): Property[]
-  /** Takes these exports of a module as an object. */
+  /** Captures these exports of a module as a plain object. */
   exports(namespace: object, members: ReadonlySet<string>): Value
   read(holder: object, key: string): unknown
   packaged(name: PackageName, value: object): Node
-  /** Captures a value apart from this graph, to see whether it is refused. */
+  /** Captures a value outside this graph, to test whether it is serializable. */
   probe: (value: unknown) => unknown
 }
 
-/** The order in which functions were first captured, which is that of the calls of their operators. */
+/** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
 let functionsSeen = 0
 
-/** Takes the functions and classes of one capture: their text, their variables and their properties. */
+/** Captures functions and classes: their source, free variables and properties. */
 export class FunctionCapturer {
   readonly packages: PackageNeed[] = []
   readonly environment: EnvironmentRead[] = []
@@ -167,10 +167,7 @@ export class FunctionCapturer {
     }
   }
 
-  /**
-   * Checks what an `import()` in the text names. The executing peer finds packages; a file of the user's own exists
-   * only here.
-   */
+  /** Checks the specifier of an `import()`. Executors can resolve packages, but not the user's local files. */
   #import(specifier: string | undefined, roots: Map<string, string>): void {
     if (specifier === undefined || /^(\/|file:)/.test(specifier)) {
       this.#trail.warn('import() of a name that is computed, or of a path, is resolved on the executing peer')
@@ -207,7 +204,7 @@ export class FunctionCapturer {
     }
   }
 
-  /** Finds the global object that has a variable of the user's; undefined when the executing peer has its own. */
+  /** Finds the global object that holds a user-defined global; undefined if the executor provides the variable. */
   #globalsWith(name: string, use: VariableUse, realm: object | undefined): object | undefined {
     for (const globals of [realm, this.#graph.globals, globalThis]) {
       if (globals === undefined || !(name in globals)) continue
@@ -248,11 +245,11 @@ export class FunctionCapturer {
     return { name, value: shipped, assigned: use.assigned, early: use.early }
   }
 
-  /** Takes those exports of a module that the function uses by name. Others may be what cannot be shipped. */
+  /** Captures only the exports that the function uses, because the others may not be serializable. */
   #module(namespace: object, use: VariableUse): Value {
     const module = types.isProxy(namespace) ? undefined : this.#builtinModule(namespace)
     if (module !== undefined || use.whole) return module ?? this.#graph.value(namespace)
-    // A table of its own for each function: another one may use other members.
+    // Each function gets its own object, because another may use other members.
     return this.#graph.exports(namespace, use.members)
   }
 
@@ -266,8 +263,8 @@ export class FunctionCapturer {
   }
 
   /**
-   * Takes methods that were put on `F.prototype` or replaced there, and inheritance that was set up by hand. What a class's own text
-   * defines is in the text.
+   * Captures methods added to or replaced on `F.prototype`, and manual inheritance. Members of the class body are part
+   * of the source.
    */
   #prototypeOf(fn: Function, source: FunctionSource): FunctionNode['prototype'] {
     if (source.type !== 'function' && source.type !== 'class') return undefined

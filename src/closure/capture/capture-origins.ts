@@ -14,16 +14,15 @@ import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../valu
 const packageNames = new WeakMap<Function, PackageName>()
 
 /**
- * Finds out where functions and classes come from, and refuses those that cannot be copied because of that. Functions
- * of the engine and of Node travel by name or not at all. Those of packages without a public name are refused, and so
- * are instances with #private state.
+ * Determines where functions and classes come from. Built-in and package functions are serialized by name, and refused
+ * if they have no public one. Instances with #private state are refused too.
  */
 export class CaptureOrigins {
   readonly #trail: CaptureTrail
-  /** The global objects of other contexts that the capture has met. Their intrinsics have the same names as ours. */
+  /** The global objects of other realms seen so far. Their intrinsics have the same names as ours. */
   readonly #realms = new Set<object>()
 
-  /** The program's functions that the capture has met, and how many of them it has learnt from. */
+  /** The user functions seen so far, and how many of them have had their scopes indexed. */
   readonly #functions: readonly Function[]
   #learnt = 0
 
@@ -36,15 +35,12 @@ export class CaptureOrigins {
     this.#realms.add(globals)
   }
 
-  /** Gives the name under which every peer has a value, if there is one. */
+  /** Returns the portable reference to a built-in value. */
   reference(value: object): Reference | undefined {
     return types.isProxy(value) ? undefined : builtinReference(value, this.#realms)
   }
 
-  /**
-   * Gives the name of a prototype of the engine in any realm: "Map" for Map.prototype; undefined for prototypes of
-   * the user's own.
-   */
+  /** Names a built-in prototype of any realm: "Map" for Map.prototype. Undefined for user-defined prototypes. */
   builtinPrototype(proto: object): string | undefined {
     const reference = this.reference(proto)
     if (reference !== undefined)
@@ -71,7 +67,7 @@ export class CaptureOrigins {
       const url = locateFunction(constructor)?.url ?? ''
       if (isNodeScript(url)) this.refuseInstance(value)
       const text = textOf(constructor)
-      // What is no class has no #private state, and a package's may be sloppy: it travels by name.
+      // A constructor function has no #private state. It is serialized by name, so it need not parse in strict mode.
       const packaged = this.packaged(constructor, url)
       if (packaged !== undefined && usual === 'Object') this.#refuseHidden(value, packaged.package)
       if (packaged !== undefined && !text.startsWith('class')) continue
@@ -84,7 +80,7 @@ export class CaptureOrigins {
     }
   }
 
-  /** Refuses an object with hidden state: a library that hides state from enumeration would miss it in a copy. */
+  /** Refuses a package's object that has non-enumerable properties, which indicate internal state. */
   #refuseHidden(value: object, from: string): void {
     for (const [name, { enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
       if (enumerable === true) continue
@@ -102,15 +98,15 @@ export class CaptureOrigins {
     )
   }
 
-  /** The name that `packaged` has found for a function before. It spares the inspection. */
+  /** The cached result of `packaged`, which saves an inspection. */
   knownName(fn: Function): PackageName | undefined {
     return packageNames.get(fn)
   }
 
   /**
-   * Gives the name of a function that a package exports; undefined for a function of the user's own.
-   * @param url of the script that the function is from
-   * @throws CLOSURE_REFUSED when the function is of a package or of Node, and has no public name
+   * Returns the export name of a package's function; undefined for a user function.
+   * @param url of the script that defines the function
+   * @throws CLOSURE_REFUSED for a function of a package or of Node that has no public name
    */
   packaged(fn: Function, url: string): PackageName | undefined {
     if (isNodeScript(url)) {
@@ -134,7 +130,7 @@ export class CaptureOrigins {
     )
   }
 
-  /** Prefers the import that brought a function to a search of the package's exports, which loads modules. */
+  /** Tries the program's imports first, because searching the package's exports loads modules. */
   #packageName(fn: Function, file: string, folders: readonly PackageFolder[]): PackageName | undefined {
     learnFrom(this.#functions.slice(this.#learnt))
     this.#learnt = this.#functions.length
@@ -177,8 +173,8 @@ function isNodeScript(url: string): boolean {
 }
 
 /**
- * Checks that an instance can be made of its class's prototype and its own fields alone.
- * @throws CLOSURE_REFUSED for what is no class, keeps #private state, or extends a class with state inside the engine
+ * Checks that instances can be rebuilt from the prototype and their own fields.
+ * @throws CLOSURE_REFUSED for a non-class, a class with #private state, or a subclass of a native class
  */
 export function checkSerializableClass(type: Function): void {
   const site = { operator: 'registerClass', location: functionLocation(type) }

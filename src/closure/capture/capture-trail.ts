@@ -3,35 +3,29 @@ import { closureLimits } from '../config.ts'
 import { refusal, type CaptureSite } from './refusal.ts'
 import { joinPath } from '../value-shape.ts'
 
-/**
- * One step on the way from the function to a value. Steps are linked, so that any number of values can keep their
- * way.
- */
+/** One segment of the path from the root function to a value. Paths are linked lists that share their prefixes. */
 interface Step {
   part: string
   parent: Step | undefined
   depth: number
 }
 
-/** A place in the capture that it comes back to. */
+/** A saved position in the traversal. */
 export interface Position {
   step: Step | undefined
   place: SourceLocation | undefined
 }
 
-/** A message shows a way of at most so many steps whole. */
+/** Messages abbreviate longer paths. */
 const SHOWN_STEPS = 12
 
-/**
- * Keeps where a capture is, how many bytes and nodes it has taken, and what it has to warn of. Refusals and warnings
- * say by which way the capture has reached a value.
- */
+/** Tracks the current path, the size and the warnings of a capture. Errors show the path to the offending value. */
 export class CaptureTrail {
   readonly warnings: string[] = []
   sizeBytes = 0
   /** The capture was refused for its size. */
   isOversized = false
-  /** The place of the function that is being captured. It may be one that the user's function has captured. */
+  /** The source location of the function being captured: the root, or one that it refers to. */
   place: SourceLocation | undefined
   readonly #site: CaptureSite
   readonly #maxBytes: number
@@ -46,12 +40,12 @@ export class CaptureTrail {
     this.#maxNodes = maxNodes
   }
 
-  /** Whether the capture is at the user's function itself. */
+  /** Whether the traversal is at the root function. */
   get atStart(): boolean {
     return this.#step === undefined
   }
 
-  /** Begins with the user's function, which stands at this place. */
+  /** Records the location of the root function. */
   begin(location: SourceLocation | undefined): void {
     this.#site.location = location
     this.place = location
@@ -61,7 +55,7 @@ export class CaptureTrail {
     return { step: this.#step, place: this.place }
   }
 
-  /** Whether the way from a function's position to a later one goes through a variable that the function captures. */
+  /** Whether the path leaves the function at `from` through a free variable rather than a property. */
   static isThroughVariable(from: Position, to: Position): boolean {
     let step = to.step
     while (step !== undefined && step.parent !== from.step) step = step.parent
@@ -77,7 +71,7 @@ export class CaptureTrail {
     const parent = this.#step
     this.#step = { part, parent, depth: (parent?.depth ?? 0) + 1 }
     const result = act()
-    // Not in a finally: nothing goes on after a refusal.
+    // No `finally` is needed: an error ends the capture.
     this.#step = parent
     return result
   }
@@ -121,7 +115,7 @@ export class CaptureTrail {
     )
   }
 
-  /** For what turns out later to be wrong with the value at this place. */
+  /** Returns a function that reports an error at the current position, for checks that run later. */
   refusalHere(): (reason: string) => never {
     const position = this.position()
     return reason => {

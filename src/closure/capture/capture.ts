@@ -36,46 +36,48 @@ export interface CaptureOptions {
   maxBytes?: number
   /** Graph nodes, rows of primitives not counted. @default 1000 */
   maxNodes?: number
-  /** The operator that the function is for. Refusals name it. */
+  /** The operator that receives the function, for error messages. */
   operator?: string
-  /** The classes that the user has declared, with their ids. They travel apart from closures, once. */
+  /** The registered classes and their ids. They are sent once, separately from closures. */
   classes?: ReadonlyMap<Function, string>
   /** The global object that has the free names, when the function's own global cannot be found (a REPL's context). */
   globals?: object
-  /** What the program has chosen for its tasks. */
+  /** The program's runtime environment options. */
   runtimeEnv?: { envVars: Readonly<Record<string, string>>; modules: 'auto' | 'import' }
 }
 
 /**
- * Takes a function, and all that it refers to, as plain data: its text, the values of its captured variables, and in
- * the same way the functions and classes among those. Values are copied as they are now. Getters that use more than
- * data are read once; no other code of the user's runs.
+ * Converts a function to plain data: its source and, recursively, the current values of its free variables. Getters
+ * that depend on more than data are read once; no other user code runs.
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
 export function capture(fn: Function, options: CaptureOptions = {}): CapturedClosure {
   return captureValue(fn, options)
 }
 
-/** Takes any value in the same way: that of a broadcast. */
+/** Like `capture`, for any value, such as a broadcast. */
 export function captureValue(value: unknown, options: CaptureOptions): CapturedClosure {
   const { trace, ...closure } = new Capturer(options).capture(value)
   const [links] = linkClosures([trace])
   return { ...closure, links }
 }
 
-/** Gives the name of a value that workers have themselves, so that it is not copied. */
+/** Returns a reference to a value that workers create themselves, so that it is not copied. */
 export type NameOf = (value: unknown) => ImportedName | PackageName | undefined
 
 export interface Refused {
   error: ShoalError<'CLOSURE_REFUSED'>
   isOversized: boolean
-  /** From the value that was refused out to the root. `byVariable`: it leads to the one before by a variable that it captures. */
+  /** From the refused value up to the root. `byVariable`: this value holds the previous one in a free variable. */
   way: { value: unknown; byVariable: boolean }[]
-  /** The program's functions that the capture has met. */
+  /** The user functions seen before the error. */
   functions: readonly Function[]
 }
 
-/** Takes one of several values that belong together, or says what has led to a refusal. `linkClosures` then finds what they share. */
+/**
+ * Captures one of several related values, or returns the cause of the failure. `linkClosures` then finds what they
+ * share.
+ */
 export function tryCapture(value: unknown, options: CaptureOptions, nameOf: NameOf): TracedClosure | Refused {
   const capturer = new Capturer(options, nameOf)
   try {
@@ -90,13 +92,13 @@ export interface TracedClosure extends CapturedClosure {
   trace: CaptureTrace
 }
 
-/** A view of a part of a larger buffer gets a copy of its part: the rest may be huge, or a pool of other bytes. */
+/** A partial view of a larger buffer copies only its range: the rest may be huge, or a pool of unrelated bytes. */
 const SHARED_BUFFER_BYTES_MAX = 4096
 
-/** What a node or value takes besides its content, rounded up. The limit need not be exact. */
+/** The estimated overhead of a node or value. The size limit need not be exact. */
 const OVERHEAD_BYTES = 8
 
-/** A node that has its number, but whose content the capture has still to look at. */
+/** A node that has an id but has not been visited yet. */
 interface Pending {
   id: number
   value: object
@@ -112,18 +114,15 @@ class Capturer {
   readonly #classes: ReadonlyMap<Function, string> | undefined
   readonly #trace = new CaptureTrace()
   readonly #ids = this.#trace.ids
-  /** The object whose content is being taken. */
+  /** The object being visited. */
   #holder: Pending | undefined
-  /** The value that is being given its node, or a symbol that is being named. */
+  /** The value or symbol being added, in case it is refused. */
   #leaf: unknown
   readonly #nameOf: NameOf | undefined
   readonly #prototypes = new Set<object>()
   readonly #nodes: Node[] = []
   readonly #shared = new Set<SharedHandle>()
-  /**
-   * The nodes to look at. They stand in a list, because recursion over deep data of the user's could overflow the
-   * stack.
-   */
+  /** An explicit stack, because recursion could overflow on deeply nested data. */
   readonly #pending: Pending[] = []
 
   constructor(options: CaptureOptions, nameOf?: NameOf) {
@@ -155,7 +154,7 @@ class Capturer {
       this.#trail.return(next.position)
       this.#holder = next
       this.#nodes[next.id] = next.make()
-      // Depth first, and first things first: refusals name the first variable that is at fault.
+      // Depth first and in source order, so that an error names the first offending variable.
       this.#pending.push(...this.#pending.splice(before).reverse())
     }
     this.#trail.warnOfSize()
@@ -181,7 +180,7 @@ class Capturer {
     return { error, way, isOversized: this.#trail.isOversized, functions: this.#trace.functions }
   }
 
-  /** @param isOnlyCalled Nobody looks at the value itself, if it is a function. */
+  /** @param isOnlyCalled If the value is a function, its identity and properties are never observed. */
   #value(value: unknown, isOnlyCalled = false): Value {
     if (typeof value === 'symbol') return this.#named(value, {}) ?? this.#symbol(value)
     if (!isObject(value)) return this.#primitive(value as Primitive)
@@ -203,7 +202,7 @@ class Capturer {
     return this.#node(value, () => this.#object(value))
   }
 
-  /** @param key Stands for the value among the nodes. */
+  /** @param key Identifies the value in the node table. */
   #named(value: unknown, key: object): Value | undefined {
     const name = this.#nameOf?.(value)
     if (name === undefined || (typeof value === 'function' && this.#classes?.has(value))) return undefined
@@ -247,12 +246,12 @@ class Capturer {
     })
   }
 
-  /** Gives a value its node. The node gets its number before the capture looks inside, so that cycles end. */
+  /** Allocates a node. The id is assigned before the contents are visited, so that cycles terminate. */
   #node(value: object, make: () => Node): Value {
     const id = this.#nodes.length
     this.#ids.set(value, id)
     this.#leaf = value
-    // Before any loop over it: the length of a sparse array costs nothing to its owner.
+    // Charged before iterating, because a sparse array can have a huge length.
     this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
     this.#trail.countNode(isRow(value))
     this.#leaf = undefined
@@ -351,14 +350,14 @@ class Capturer {
     return { kind: 'error', ...parts }
   }
 
-  /** Takes own properties of a value, and its prototype where that is not the usual one of that kind of object. */
+  /** Captures own properties, and the prototype unless it is the default for this kind of object. */
   #parts(value: object, usual: string, keys = ownKeys(value)): ObjectParts {
     const proto = this.#proto(value, usual)
     const properties = this.#properties(value, keys, this.#prototypes.has(value))
     return proto === undefined ? { properties } : { proto, properties }
   }
 
-  /** @param isPrototype Its getters are for other objects, so they cannot be read here. */
+  /** @param isPrototype Its getters expect an instance, so they cannot be read here. */
   #properties(holder: object, keys: readonly (string | symbol)[], isPrototype = false): Property[] {
     const properties: Property[] = []
     for (const key of keys) {
@@ -398,7 +397,7 @@ class Capturer {
     if (proto === null) return this.#primitive(null)
     const name = this.#origins.builtinPrototype(proto)
     if (name !== undefined && isUsual(name, usual)) return undefined
-    // An error's own kind (TypeError) travels by name; other objects of Node or the engine have hidden state.
+    // Built-in error classes (TypeError) are serialized by name. Other built-in objects have hidden state.
     if (name !== undefined) {
       if (usual !== 'Error' || !name.endsWith('Error')) this.#origins.refuseInstance(value)
       return this.#origins.reference(proto) ?? { kind: 'global', path: [name, 'prototype'] }

@@ -4,7 +4,7 @@ import { mentionsIn, type Mention } from '../syntax/mentions.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import { isObject } from '../value-shape.ts'
 
-/** Stands for the name of a variable that the code computes. */
+/** Placeholder for a computed name, as in `process.env[key]`. */
 export const ANY_VARIABLE = ''
 
 const mentions = new WeakMap<FunctionSource, Mention[]>()
@@ -25,7 +25,7 @@ export function variablesRead(source: FunctionSource, name: string, value: unkno
   return mentions.get(source)!.flatMap(mention => (mention.name === name ? variableAt(value, mention) : []))
 }
 
-/** The environment variable that a mention reads, given the value of its name. It runs no getters of the program. */
+/** The environment variable that a reference reads, given the value of its identifier. Runs no user getters. */
 export function variableAt(
   value: unknown,
   { members, isChanged }: Pick<Mention, 'members' | 'isChanged'>,
@@ -44,7 +44,7 @@ function ownMember(holder: unknown, member: string): unknown {
   return isObject(holder) ? Object.getOwnPropertyDescriptor(holder, member)?.value : undefined
 }
 
-/** Replaces each computed name by the program's variables that these texts mention. */
+/** Replaces computed names with all environment variables that occur as words in `texts`. */
 export function withGuessedNames(
   reads: readonly EnvironmentRead[],
   texts: () => string[],
@@ -59,7 +59,7 @@ export function withGuessedNames(
   ]
 }
 
-/** The texts of a closure's functions, and the strings that they have captured. */
+/** The sources of a closure's functions, and its captured strings. */
 export function textsOf(nodes: readonly Node[]): string[] {
   return nodes.flatMap(node => {
     const captured = node.kind === 'function' ? node.captures : node.kind === 'object' ? node.properties : []
@@ -71,7 +71,7 @@ export function textsOf(nodes: readonly Node[]): string[] {
   })
 }
 
-/** Warns of the variables that the program has and its tasks will not. The time zone is always sent. */
+/** Warns about variables that are set in the program but not sent to tasks. TZ is always sent. */
 export function environmentWarnings(reads: readonly EnvironmentRead[], envVars: object = {}): string[] {
   return reads
     .filter(({ name }) => name !== 'TZ' && Object.hasOwn(process.env, name) && !Object.hasOwn(envVars, name))

@@ -5,15 +5,14 @@ import { functionSource, type FunctionSource } from '../syntax/function-source.t
 import { textOf } from '../value-shape.ts'
 
 /**
- * Gives the user's file and line in which a function was written; undefined for native and bound functions, and for
- * code that never had a file (`new Function`). Types are stripped in place, so a function in a .ts file stands at its
- * own line.
+ * Returns the file and line that define a function; undefined for native and bound functions and `new Function`. Type
+ * stripping preserves positions, so lines in .ts files are exact.
  */
 export function functionLocation(fn: Function): SourceLocation | undefined {
   return locationOf(fn, locateFunction(fn))
 }
 
-/** Gives the same for a function that the inspector has been asked about already. */
+/** Like `functionLocation`, for a function that has already been inspected. */
 export function locationOf(
   fn: Function,
   location: InspectedLocation | undefined,
@@ -23,15 +22,12 @@ export function locationOf(
   try {
     source = functionSource(textOf(fn))
   } catch {
-    // Not strict JavaScript: capture will refuse it, and wants to say where it is.
+    // Invalid in strict mode. Capture will refuse it, and needs the location for that error.
   }
   return sourceLocation(location, source)
 }
 
-/**
- * Finds where the text of a function starts. V8 gives another place: that of its parameters, of a class's
- * constructor…
- */
+/** Finds the start of a function's source. V8 reports the position of its parameters, or of a class's constructor. */
 export function sourceLocation(
   location: InspectedLocation,
   source: FunctionSource | undefined,

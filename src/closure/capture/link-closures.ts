@@ -5,9 +5,9 @@ import { sharedVariables, type VariableSite } from './variable-identity.ts'
 export class CaptureTrace {
   /** The node of each object. */
   readonly ids = new Map<object, number>()
-  /** Who refers to each object: its one holder, or undefined for several and for the root. */
+  /** The only referrer of each object; undefined if there are several, and for the root. */
   readonly holders = new Map<object, object | undefined>()
-  /** Objects of which a second copy would be noticed: all but functions without state that are only called. */
+  /** Objects whose identity matters: all except stateless functions that are only called. */
   readonly stateful = new Set<object>()
   readonly variables: (VariableSite & { node: number; capture: number })[] = []
 
@@ -28,9 +28,9 @@ function addHolder(
 }
 
 /**
- * Finds what closures that were captured at the same time have in common.
- * @returns The links of each; undefined for one without state.
- * @throws CLOSURE_REFUSED when it is uncertain whether two variables are one
+ * Finds the objects and variables that closures captured together share.
+ * @returns The links of each; undefined for a stateless closure.
+ * @throws CLOSURE_REFUSED if two variables may or may not be the same binding
  */
 export function linkClosures(traces: readonly CaptureTrace[]): (ClosureLinks | undefined)[] {
   const holders = new Map<object, object | undefined>()
@@ -46,7 +46,7 @@ export function linkClosures(traces: readonly CaptureTrace[]): (ClosureLinks | u
   return traces.map(({ ids, variables }) => {
     const links: ClosureLinks = { objects: [], variables: [] }
     for (const [value, node] of ids) {
-      // What has one holder is made with it, so the rows of a large table need no keys.
+      // An object with one referrer is rebuilt with it, so the rows of a large table need no keys.
       const holder = holders.get(value)
       if (isStateful.has(value) && (holder === undefined || !isStateful.has(holder)))
         links.objects.push([node, keyOf(value)])

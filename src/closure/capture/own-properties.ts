@@ -4,11 +4,13 @@ import { functionSource, type FunctionSource } from '../syntax/function-source.t
 import { isPlainData } from './plain-data.ts'
 import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../value-shape.ts'
 
-/** Which own properties of a value a copy needs, beside those that come with the making of the copy. */
+/** Selects the own properties to serialize: those that constructing the copy does not create. */
 
 type Key = string | symbol
 
-/** Nobody can name a hidden property under a private symbol without capturing the symbol, which is refused. */
+/**
+ * Skips non-enumerable properties under unique symbols. Reading one requires capturing the symbol, which is refused.
+ */
 export function ownKeys(value: object): Key[] {
   return Reflect.ownKeys(value).filter(
     key =>
@@ -23,7 +25,7 @@ export function namedKeys(value: object): Key[] {
   return ownKeys(value).filter(key => typeof key !== 'string' || !/^(0|[1-9]\d*|length)$/.test(key))
 }
 
-/** Of a date, a URL and their like, which have state of the engine in some of theirs. */
+/** For dates, URLs and the like. Skips the properties that hold internal state. */
 export function keysOfNative(value: object): Key[] {
   return namedKeys(value).filter(
     key => typeof key === 'string' && (key !== 'lastIndex' || !types.isRegExp(value)),
@@ -36,7 +38,7 @@ export function keysOfView(view: ArrayBufferView): Key[] {
 
 const OF_FUNCTIONS: readonly Key[] = ['length', 'name', 'prototype', 'arguments', 'caller']
 
-/** Of a function, or of its prototype: those that the function's text does not define as they are now. */
+/** The keys of a function or its prototype that were added or replaced after its definition. */
 export function addedKeys(holder: object, source: FunctionSource | undefined): Key[] {
   const isStatic = typeof holder === 'function'
   return ownKeys(holder).filter(key => {
@@ -55,7 +57,7 @@ export function addedKeys(holder: object, source: FunctionSource | undefined): K
   })
 }
 
-/** A member that the text of a class defines, and that the class has no more. */
+/** Finds a member of the class body that has since been deleted. */
 export function deletedMember(type: Function, { members }: FunctionSource): string | undefined {
   return members.find(
     ({ key, isStatic }) => key !== undefined && !Object.hasOwn(isStatic ? type : type.prototype, key),
@@ -69,8 +71,8 @@ const PURE_GLOBALS = new Set(
 )
 
 /**
- * Whether an accessor travels as its functions. It does when they use nothing but their object and captured data. Any
- * other getter is read once, where the action runs: it may use this machine's files, assign a variable or throw.
+ * Whether an accessor is serialized as functions, which requires that they use only `this` and captured data. Any other
+ * getter is read once on the requester, because it may use local files, assign a variable or throw.
  */
 export function isLiveAccessor(get: Function | undefined, set: Function | undefined): boolean {
   if ((get ?? set) === undefined || !usesOnlyData(get) || !usesOnlyData(set)) return false
@@ -103,7 +105,7 @@ function usesOnlyData(accessor: Function | undefined): boolean {
     }
     return obstacle === undefined && dynamicImports.length === 0 && uses.keys().every(isData)
   } catch {
-    // Its text is no strict JavaScript, or a variable has no value yet.
+    // The source is invalid in strict mode, or a variable is uninitialized.
     return false
   }
 }

@@ -9,8 +9,8 @@ import {
 } from '../value-shape.ts'
 
 /**
- * Whether structured cloning keeps all of a value: primitives, arrays, plain objects, maps, sets, dates, bytes, and
- * nothing with a class or function of the user's. No code of the user's runs; proxies are not touched.
+ * Whether structured cloning preserves a value: primitives, arrays, plain objects, maps, sets, dates and bytes, without
+ * user classes or functions. Runs no user code and triggers no proxy traps.
  */
 export function isPlainData(value: unknown): boolean {
   const pending: unknown[] = [value]
@@ -31,7 +31,7 @@ export function isPlainData(value: unknown): boolean {
       for (const key of keys) {
         const property = Object.getOwnPropertyDescriptor(item, key)
         if (property?.get !== undefined) return false
-        // The most common things first: rows of primitives are not put on the list.
+        // Fast path: primitives are not pushed.
         const held: unknown = property?.value
         if (isObject(held) || typeof held === 'symbol') pending.push(held)
       }
@@ -65,7 +65,7 @@ function hasUsualShape(value: object): boolean {
   return name === 'Object' && !isExotic(value)
 }
 
-/** Whether an object looks plain but has a state of its own inside. */
+/** Whether an object looks plain but has internal slots. */
 function isExotic(value: object): boolean {
   return (
     types.isNativeError(value) ||
@@ -77,10 +77,7 @@ function isExotic(value: object): boolean {
 
 const names = new WeakMap<object, string>()
 
-/**
- * Gives the engine's name of a prototype: "Array" for Array.prototype of any realm, '' for a prototype that is not
- * the engine's.
- */
+/** Returns "Array" for Array.prototype of any realm, and so on; '' for a prototype that is not built in. */
 function builtinName(proto: object): string {
   const known = names.get(proto)
   if (known !== undefined) return known

@@ -3,17 +3,18 @@ import { ShoalError } from '../../base/index.ts'
 import type { SourceLocation } from '../closure-graph.ts'
 import type { Obstacle } from '../syntax/free-variables.ts'
 
-/** Where the user handed the closure over: what every refusal of one capture says. */
+/** The call site, which every error of a capture reports. */
 export interface CaptureSite {
   /** The operator that was called ("filter"); undefined for a capture outside an RDD. */
   operator: string | undefined
-  /** Where the user's function stands. */
+  /** Where the user's function is defined. */
   location: SourceLocation | undefined
 }
 
 /**
- * "job.ts:12: filter(): cannot serialize captured variable "client.socket": it is a Socket; open it inside the function".
- * @param variable path from the function to what cannot travel; '' for the function itself.
+ * "job.ts:12: filter(): cannot serialize captured variable "client.socket": it is a Socket; open it inside the
+ * function".
+ * @param variable path from the function to the unserializable value; '' for the function itself.
  */
 export function refusal(
   site: CaptureSite,
@@ -34,7 +35,7 @@ export function refusal(
   )
 }
 
-/** The same refusal, with more said after its reason. */
+/** Returns the error with advice appended. */
 export function withAdvice(
   error: ShoalError<'CLOSURE_REFUSED'>,
   advice: string,

@@ -3,8 +3,8 @@ import { ScriptSyntax, type Declaration } from '../syntax/script-syntax.ts'
 import { textOf } from '../value-shape.ts'
 
 /**
- * Finds out which captured variables are one variable of the program. The inspector gives only copies of scopes, so a
- * variable is known by its declaration, and the runs of one scope are told apart by their values and their functions.
+ * Determines which captured variables are the same binding. The inspector returns only copies of scopes, so a variable
+ * is identified by its declaration, and the activations of a scope by their values and functions.
  */
 
 /** One function's use of a variable that it does not declare. */
@@ -18,7 +18,7 @@ export interface VariableSite {
   location: InspectedLocation | undefined
   /** The object through which the function was reached, if any. */
   holder: object | undefined
-  /** Rises with each function that is captured for the first time. */
+  /** The function's rank in the order of first capture. */
   order: number
   /** The function reads it as a member of `import * as`. */
   isMember: boolean
@@ -34,8 +34,8 @@ const UNCERTAIN =
   'hold the state in an object, as in const state = { count: 0 }'
 
 /**
- * Gives the variables that several functions use and one of them assigns, each as the list of its uses.
- * @throws CLOSURE_REFUSED where that is uncertain
+ * Returns the variables that several functions use and at least one assigns, each as a list of its uses.
+ * @throws CLOSURE_REFUSED if that is ambiguous
  */
 export function sharedVariables<Site extends VariableSite>(sites: readonly Site[]): Site[][] {
   const assigned = sites.filter(site => site.assigned)
@@ -78,7 +78,7 @@ function valueIn(variables: object, name: string): unknown {
   try {
     return Reflect.get(variables, name)
   } catch {
-    // It has no value yet.
+    // The variable is uninitialized.
     return undefined
   }
 }
@@ -97,7 +97,7 @@ function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly Va
     .map(run => run.map(({ use }) => use))
 }
 
-/** The call of the variable's own function that gave the program the function of this use, where a declaration shows it. */
+/** The factory call that returned this use's function, if a declaration shows it: `const next = counter()`. */
 function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | undefined {
   const named = all.find(({ value, isMember }) => value === use.fn && !isMember)
   if (named?.location === undefined) return undefined
@@ -110,7 +110,7 @@ function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | 
 
 type Declared = Declaration & { use: VariableSite; call: object | undefined }
 
-/** Divides the uses of one declaration by the run of its scope, such as the call of a factory, that made them. */
+/** Groups the uses of one declaration by the activation of its scope, such as a factory call, that created them. */
 function byRun<Use extends Declared>(uses: Use[]): Use[][] {
   if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
   const calls = Map.groupBy(uses, ({ call }) => call)
@@ -121,7 +121,7 @@ function byRun<Use extends Declared>(uses: Use[]): Use[][] {
   if (sites === 1) return functions
   const holders = Map.groupBy(uses, ({ use }) => use.holder)
   if (!holders.has(undefined) && !holders.values().some(hasTwins)) return [...holders.values()]
-  // Functions that stand in the calls of operators are captured in the order in which the runs made them.
+  // Inline arguments of operators are captured in the order in which they were created.
   const ordered = functions.sort(([left], [right]) => (left?.use.order ?? 0) - (right?.use.order ?? 0))
   const runs = Array.from({ length: functions.length / sites }, (_, run) =>
     ordered.slice(run * sites, (run + 1) * sites).flat(),
@@ -131,7 +131,7 @@ function byRun<Use extends Declared>(uses: Use[]): Use[][] {
   return isRegular && !runs.some(hasTwins) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
 }
 
-/** Whether there are two functions that no single run of the scope can have made. */
+/** Whether two of the functions must come from different activations of the scope. */
 function hasTwins(uses: readonly Declared[]): boolean {
   const once = uses.filter(({ isMadeOnce }) => isMadeOnce)
   return new Set(once.map(({ use }) => use.fn)).size > new Set(once.map(({ site }) => site)).size
@@ -162,7 +162,7 @@ function exporterOf<Site extends VariableSite>(site: Site, variables: readonly S
   const direct = exporting.find(
     ([first]) => withoutEnding(URL.parse(first?.location?.url ?? '')?.pathname) === withoutEnding(path),
   )
-  // Through a module that passes exports on, the variable may be any that has this name and value.
+  // Behind a re-export, it could be any variable with this name and value.
   return (
     direct ??
     site.refuse(

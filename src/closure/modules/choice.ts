@@ -16,28 +16,29 @@ import { forbiddenIn, withImports } from './top-level.ts'
 export interface FunctionToCapture {
   fn: Function
   options: CaptureOptions
-  /** A capture of this moment that was made without regard to the other functions. */
+  /** An up-to-date capture of this function alone, which may be reused. */
   captured?: TracedClosure | undefined
 }
 
-/** An object that cannot be copied may exceed the limits before that shows. The search for it goes this much further. */
+/** An unserializable object may exceed the size limits before it is recognized. A retry raises them by this factor. */
 const SEARCH_FACTOR = 16
 
 const ENTRY_ADVICE =
   'Workers never run an entry file or a cell: make the value with everywhere(() => …), or export it from another module'
 
-/** The texts of the functions that have used values from modules. They are code of jobs, wherever they stand. */
+/** The sources of functions that have used values from modules. They count as job code, wherever they are defined. */
 export const jobTexts = new Set<string>()
 
 /**
- * Captures functions that belong together, and chooses what they take from modules. What can be copied is copied. A top-level
- * constant that cannot comes from its module, and so do the functions, classes and objects that it refers to.
+ * Captures related functions, and decides for each value whether to copy or import it. Serializable values are copied.
+ * Workers import an unserializable top-level constant from its module, along with the functions, classes and objects
+ * that it refers to.
  */
 export class Choice {
   readonly reach = new Reach()
   /** The modules that workers must run, each with all that it imports. */
   readonly modules = new Set<OwnModule>()
-  /** The program's values of the variables that values from modules read. */
+  /** Snapshots of the variables that imported values read. */
   readonly copies = new Map<TopVariable, TracedClosure>()
   /** The values that packages and `everywhere` provide, because they cannot be copied. */
   readonly #names = new Map<unknown, ImportedName | PackageName>()
@@ -61,7 +62,7 @@ export class Choice {
     }
   }
 
-  /** @param copied The variable whose value this is, if it is to replace the worker's. */
+  /** @param copied The top-level variable that this value will overwrite on the worker. */
   #capture(value: unknown, options: CaptureOptions, copied?: TopVariable): TracedClosure {
     const attempt = (limits: CaptureOptions = {}): TracedClosure | Refused => {
       let isRoot = copied?.isConstant === true && !this.reach.taken.has(copied)
@@ -99,7 +100,7 @@ export class Choice {
     return found
   }
 
-  /** Large data stays refused, unless workers make it anyway. */
+  /** Oversized data is still refused, unless workers create it anyway. */
   #nameLarge({ way }: Refused, copied: TopVariable | undefined): boolean {
     for (const { value } of way) if (this.#name(value, madeName(value, true))) return true
     if (copied?.isConstant !== true || this.reach.taken.has(copied)) return false
@@ -107,7 +108,7 @@ export class Choice {
     return isObject(valueOf(copied)?.is)
   }
 
-  /** Names the innermost value on the way to a refusal that workers can have without a copy. */
+  /** Replaces the innermost importable value on the path to the error with a reference. */
   #nameCause(refused: Refused): boolean {
     for (const { value, byVariable } of refused.way) {
       const variable = constantOf(value)
@@ -116,7 +117,7 @@ export class Choice {
       const isOwn = variable !== undefined && (variable.code !== undefined || !variable.module.isEntry)
       if (isObject(value) && !isOwn && this.#name(value, importedName(value))) return true
       if (variable === undefined || this.reach.taken.has(variable)) continue
-      // Its module would bring the same variable, and lose what the program has assigned to it.
+      // Importing the function would bring the same variable, without the program's assignments.
       if (variable.code !== undefined && byVariable) return false
       if (variable.module.isEntry || importsUnloaded(variable)) continue
       this.#take(variable, refused)
@@ -156,7 +157,7 @@ export function noteJobTexts(closures: readonly TracedClosure[]): void {
   for (const { trace } of closures) for (const fn of trace.functions) jobTexts.add(textOf(fn))
 }
 
-/** A function that a package has made, as `memoize(f)` does, often holds one of the program. */
+/** A wrapper from a package, such as `memoize(f)`, often closes over a user function. */
 function functionsIn(value: unknown): Function[] {
   const [scope] = typeof value === 'function' ? inspectFunction(value).scopes : []
   try {
@@ -164,12 +165,12 @@ function functionsIn(value: unknown): Function[] {
       ? Object.values(scope.variables).filter(each => typeof each === 'function')
       : []
   } catch {
-    // A variable has no value yet.
+    // A variable is uninitialized.
     return []
   }
 }
 
-/** A function that imports a file of the program when it is called, which no worker has unless the program has loaded it. */
+/** Whether a function lazily imports a user file that the program has not loaded, and that workers therefore lack. */
 function importsUnloaded({ module, code, start, end }: TopVariable): boolean {
   const text = code === undefined ? '' : module.text.slice(start, end)
   return module.syntax.dependencies.some(

@@ -18,12 +18,12 @@ export interface Recipe {
   key: string
   place: string
   isOfCell: boolean
-  /** The function with the values that it had captured before it ran. */
+  /** The function, captured before it ran. */
   closure: TracedClosure
   choice: Choice
 }
 
-/** Those of this thread, in the order of their calls. */
+/** The calls made in this thread, in order. */
 export const recipes: Recipe[] = []
 const calls = new Map<string, number>()
 let recipesMade = 0
@@ -79,7 +79,7 @@ function originOfRecipe(make: Function): Pick<Recipe, 'key' | 'place' | 'isOfCel
   const { scopes, location } = inspectFunction(make)
   const module = location && moduleOfScript(location)
   const at = functionLocation(make)
-  // Which calls of another function a worker repeats is unknown.
+  // A call inside a function gets no key, because it is unknown whether workers repeat it.
   const isNested = module?.format === 'module' && scopes.some(({ type }) => type.startsWith('Closure'))
   return {
     key: module === undefined || isNested ? '' : everywhereKey(module.url, textOf(make), calls),

@@ -28,7 +28,7 @@ export interface JobModules {
   workers: WorkerModules
   packages: PackageNeed[]
   files: string[]
-  /** Those that copied variables refer to. */
+  /** The broadcasts and accumulators that copied variables refer to. */
   handles: SharedHandle[]
 }
 
@@ -36,7 +36,7 @@ export interface CapturedJob {
   closures: TracedClosure[]
   /** Undefined when workers have nothing to run first. */
   modules: JobModules | undefined
-  /** About the program's modules. Those about single functions are in the closures. */
+  /** Warnings about modules. Each closure carries those about its function. */
   warnings: string[]
 }
 
@@ -78,13 +78,13 @@ class ModulePlanner {
   readonly #choice: Choice
   readonly #closures: readonly TracedClosure[]
   readonly #options: CaptureOptions
-  /** The job's own, and those of the calls of `everywhere`. */
+  /** The job's group, and one for each `everywhere` call. */
   readonly #choices: Choice[]
-  /** Those of copied variables and of `everywhere`, which no operator has warned about. */
+  /** The closures of copied variables and `everywhere` calls, whose warnings no operator has reported. */
   readonly #others: TracedClosure[]
   /** Modules from which values are taken, with their imports. */
   readonly #needed: Set<OwnModule>
-  /** Modules that run for their settings. */
+  /** Modules that run because they configure packages. */
   readonly #configuring = new Set<OwnModule>()
   readonly #settings = new Reach()
   /** The folders of the packages that tasks use. */
@@ -149,7 +149,7 @@ class ModulePlanner {
     }
   }
 
-  /** Asks the inspector, which a job spares when workers run nothing before it. */
+  /** Lazy, so that a job without module steps does not pay for the inspector. */
   #learn(): void {
     if (this.#hasLearnt) return
     this.#hasLearnt = true
@@ -192,7 +192,7 @@ class ModulePlanner {
     }
   }
 
-  /** In the order in which the program has run them. A bare import of a package that is used counts, whoever has it. */
+  /** In the program's evaluation order. Includes side-effect imports of used packages, from any module. */
   #moduleSteps(): ModuleStep[] {
     const steps: ModuleStep[] = []
     const visited = new Set<OwnModule>()
@@ -222,7 +222,7 @@ class ModulePlanner {
   }
 
   #everywhereStep({ id, key, place, isOfCell, closure, choice }: Recipe): EverywhereStep {
-    // Nobody can take back a cell, so one that fails on workers must not fail all later jobs.
+    // A cell cannot be undone, so one that fails on workers must not fail all later jobs.
     const isNeeded =
       !isOfCell ||
       [...this.#closures, ...this.#choice.copies.values()].some(({ nodes }) =>
@@ -268,7 +268,7 @@ function packagesOf(module: OwnModule): PackageName[] {
   })
 }
 
-/** What a variable refers to comes before it. */
+/** Dependencies come before the variables that refer to them. */
 function copiesOf({ copies }: Choice): VariableCopy[] {
   return [...copies].reverse().map(([{ module, name, isConstant }, closure]) => ({
     url: module.url,
@@ -279,9 +279,9 @@ function copiesOf({ copies }: Choice): VariableCopy[] {
 }
 
 /**
- * Merges what the functions of several actions need: persisted RDDs keep those of their first.
- * @param all The newest last. Its values of variables win.
- * @returns `changed`: the variables of which the actions have different values
+ * Merges the modules of several actions. A persisted RDD retains those of the action that first computed it.
+ * @param all Oldest first. The newest value of a variable wins.
+ * @returns `changed`: the variables whose values differ between the actions
  */
 export function mergeModules(all: readonly JobModules[]): {
   workers: WorkerModules

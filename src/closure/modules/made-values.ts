@@ -8,7 +8,7 @@ export function noteMade(value: object, name: ImportedName, isPlain: boolean): v
   if (!made.has(value)) made.set(value, { name, isPlain })
 }
 
-/** Plain data is copied like any other, so that later changes arrive. */
+/** Plain data is copied by default, so that workers see later changes. */
 export function madeName(value: unknown, withPlain = false): ImportedName | undefined {
   const found = made.size === 0 ? undefined : made.get(value)
   return withPlain || found?.isPlain === false ? found?.name : undefined

@@ -9,28 +9,28 @@ import type { Mentioned, Reach } from './reach.ts'
 import { isInJob } from './settings.ts'
 import { effectsOf } from './top-level.ts'
 
-/** Where a value from a module may differ from the program's. */
+/** Warns where a value that workers import may differ from the program's. */
 
-/** What gives another answer in each process. */
+/** Expressions whose value differs between processes. */
 const UNREPEATABLE = /^(process\.(argv|pid)|Math\.random|Date\.now|util\.parseArgs|crypto\.random\w+)$/
 
 export interface Watched {
-  /** Of the values that the job takes from modules. */
+  /** What is reachable from the values that the job imports. */
   reaches: readonly Reach[]
-  /** Of the settings that workers run. */
+  /** What is reachable from the package settings that workers run. */
   settings: Reach
   running: ReadonlySet<OwnModule>
-  /** The functions that operators were given. To pass one there is no use of it. */
+  /** The functions passed to operators. Passing one does not count as a use. */
   roots: ReadonlySet<unknown>
 }
 
-/** Finds code that workers do not run, and that refers to a variable of which they have their own value. */
+/** Finds code that workers do not run, and that may change a variable that they initialize themselves. */
 export function unsentChanges(
   modules: readonly OwnModule[],
   { reaches, settings, running, roots }: Watched,
 ): string[] {
   const all = [...reaches, settings]
-  // Any use may change a value with hidden state. Of the others, only what looks like a change counts.
+  // Any use may change a value with hidden state. For other values, only visible mutations count.
   const hidden = new Set(reaches.flatMap(({ taken }) => [...taken].filter(({ code }) => code === undefined)))
   const watched = new Set(all.flatMap(({ variables }) => [...variables]))
   for (const { copied } of reaches) for (const variable of copied) watched.delete(variable)
@@ -72,7 +72,7 @@ export function unsentChanges(
   return [...warnings.values(), ...ofProperties]
 }
 
-/** Warns of reached code that makes a value or a setting of what differs between processes. */
+/** Warns about reachable top-level code whose result differs between processes. */
 export function unrepeatableWarnings({ mentions }: Reach): string[] {
   return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
     const origin = isEarly ? originOf(module, mention) : undefined
@@ -82,7 +82,7 @@ export function unrepeatableWarnings({ mentions }: Reach): string[] {
   })
 }
 
-/** Warns of reached code that changes a copy. */
+/** Warns about reachable code that mutates a copied variable. */
 export function copyWarnings({ mentions, copied }: Reach): string[] {
   return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
     const origin = originOf(module, mention)

@@ -58,7 +58,7 @@ function propertyOf({ module, mention }: Mentioned): Property | undefined {
     const key = name === 'globalThis' || name === 'global' ? members[0] : name
     return key === undefined || isStandardGlobal(key) ? undefined : { holder: 'globalThis', key }
   }
-  // A change inside an exported variable is one of that variable.
+  // A mutation inside an exported variable is reported for that variable.
   const isInside = origin?.kind === 'variable' && (origin.members.length > 0 || members.length === 0)
   if (isInside && mention.isChanged) return undefined
   const imported = module.syntax.imports.get(name)

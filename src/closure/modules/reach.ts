@@ -12,20 +12,20 @@ export interface Mentioned {
 }
 
 /**
- * The top-level variables that values which come from modules depend on. An *early* variable is read while a module loads,
- * so the worker's own value counts. A *late* one is read when a function is called, so it gets the program's value.
+ * The top-level variables reachable from imported values. An *early* variable is read while a module loads, so the
+ * worker's own value applies. A *late* one is read when a function is called, so it gets the program's value.
  */
 export class Reach {
   /** Constants that cannot be copied. */
   readonly taken = new Set<TopVariable>()
   readonly copied = new Set<TopVariable>()
-  /** Of all kinds. */
+  /** All reachable variables. */
   readonly variables = new Set<TopVariable>()
   /** The reached constants by their values. Closures name these, so that each exists once on a worker. */
   readonly byValue = new Map<unknown, TopVariable>()
-  /** What the reached code mentions, and whether that runs while its module loads. */
+  /** The references in reachable code, and whether each is evaluated at load time. */
   readonly mentions = new Map<Mention, Mentioned & { isEarly: boolean }>()
-  /** Rises whenever something is reached. */
+  /** Incremented on every change, to detect the fixed point. */
   version = 0
   readonly #early = new Set<Range>()
   readonly #late = new Set<TopVariable>()
@@ -39,7 +39,7 @@ export class Reach {
     this.version++
   }
 
-  /** A function of the job uses the variable. */
+  /** Marks a variable as used by job code. */
   use(variable: TopVariable): void {
     if (this.#late.has(variable)) return
     this.#late.add(variable)
@@ -88,7 +88,7 @@ export class Reach {
       this.byValue.set(value, variable)
   }
 
-  /** @param earlyDepth Mentions within so many functions run while the module loads. */
+  /** @param earlyDepth References up to this function depth are evaluated at load time. */
   #follow(module: OwnModule, range: Range, earlyDepth: number): void {
     for (const mention of module.syntax.mentionsIn(range)) {
       const isEarly = mention.depth <= earlyDepth
@@ -103,7 +103,7 @@ export class Reach {
   }
 }
 
-/** A path that was made of the module's own place is another one on a worker. */
+/** Whether a constant derives from the module's own path, which is different on a worker. */
 function isPlace(variable: TopVariable, seen = new Set<TopVariable>()): boolean {
   if (seen.has(variable) || !variable.isConstant) return false
   seen.add(variable)

@@ -5,7 +5,7 @@ import { jobTexts } from './choice.ts'
 import type { Mentioned } from './reach.ts'
 import { effectsOf } from './top-level.ts'
 
-/** A statement that may configure a package: `dayjs.extend(utc)`, or the call of an own function that has such a statement. */
+/** A statement that may configure a package: `dayjs.extend(utc)`, or a call of a user function that contains one. */
 export interface Setting {
   package: PackageName
   /** In the module that has the setting. */
@@ -18,7 +18,7 @@ const known = new WeakMap<OwnModule, Setting[]>()
 
 export function settingsOf(module: OwnModule): Setting[] {
   const settings = known.get(module) ?? findSettings(module)
-  // A name in a cell means another variable when a later cell declares it again.
+  // Cells are not cached, because a later cell may redeclare a name.
   if (module.format !== 'cell') known.set(module, settings)
   return settings.filter(({ mention, effect }) => !isInJob({ module, mention }) && !isInJob(effect))
 }
@@ -37,7 +37,7 @@ function findSettings(module: OwnModule): Setting[] {
     )
 }
 
-/** Whether it stands in a function that workers get. */
+/** Whether the reference is inside a function that is sent to workers. */
 export function isInJob({ module, mention }: Mentioned): boolean {
   return mention.functions.some(({ start, end }) =>
     jobTexts.has(module.text.slice(start, end).replace(/^static\s+/, '')),

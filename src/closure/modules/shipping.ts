@@ -6,7 +6,10 @@ import { needsOf, type PackageNeed } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 
-/** A module may name a data set that only the program reads. Larger files travel only when `runtimeEnv.files` names them. */
+/**
+ * A module may name a data set that only the program reads. Larger files are sent only if `runtimeEnv.files` lists
+ * them.
+ */
 const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 /** Files of environment variables hold secrets. */

@@ -4,9 +4,9 @@ import type { OwnModule, TopVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import type { Mentioned } from './reach.ts'
 
-/** What the top levels of modules do, as far as their syntax shows it. */
+/** Static analysis of the side effects of top-level code. */
 
-/** These modules, and all own modules that load with them. */
+/** These modules, and the user modules that they import statically, transitively. */
 export function withImports(...modules: OwnModule[]): Set<OwnModule> {
   const all = new Set(modules)
   for (const module of all) for (const next of module.imported()) all.add(next)
@@ -18,7 +18,7 @@ export interface Effect extends Mentioned {
   on: Origin
 }
 
-/** The effects of running a mention: its own, or those within the own function that it calls. */
+/** The effects of evaluating a reference, including those inside a user function that it calls. */
 export function effectsOf(
   module: OwnModule,
   mention: Mention,
@@ -39,8 +39,8 @@ export function effectsOf(
 }
 
 /**
- * The first thing that a top level certainly does and that workers would stop. They check while they load, too, which also
- * finds what packages and functions do.
+ * Describes the first unconditional forbidden effect at a module's top level. Workers also check at run time, which
+ * catches effects inside packages and functions.
  */
 export function forbiddenIn(module: OwnModule, { mayConnect }: { mayConnect: boolean }): string | undefined {
   for (const mention of module.syntax.mentions) {

@@ -13,7 +13,7 @@ import {
   type Manifest,
 } from './package-files.ts'
 
-/** How a value is found in a package on any peer. */
+/** A portable reference to a value that a package exports. */
 export interface PackageName {
   package: string
   /** The version of the package here. */
@@ -23,17 +23,17 @@ export interface PackageName {
   as: LoadedAs
   /** The names that lead from the module's exports to the value; none for `module.exports` itself. */
   path: string[]
-  /** Where the program has the module: the real folder of the package, and the file below it. Absent in 0.2.0. */
+  /** The package's real folder in the program, and the module's file within it. Absent in closures from 0.2.0. */
   place?: { root: string; file: string }
 }
 
 export type Index = Map<object, string[]>
 
-/** The search looks through so many names from an export to a value: `lib.fp.map` is three. */
+/** The maximum length of an export path: `lib.fp.map` is three. */
 const DEPTH_MAX = 3
-/** So many values of one module get a name: far beyond what any library exports by hand. */
+/** The maximum number of indexed values per module, far more than hand-written libraries export. */
 const INDEX_MAX = 20_000
-/** So many modules are loaded to look for a value, when none of those loaded already exports it. */
+/** The maximum number of modules to load when no loaded module exports the value. */
 const LOADS_MAX = 64
 
 const indexes = new Map<string, Index>()
@@ -41,7 +41,7 @@ const load = createRequire(import.meta.url)
 
 const found = new WeakMap<object, PackageName>()
 
-/** Gives the public name of a function of a package; undefined when the package does not export it. */
+/** Finds the export path of a package's function; undefined if it is not exported. */
 export function packageExport(
   value: object,
   file: string,
@@ -54,8 +54,8 @@ export function packageExport(
 }
 
 /**
- * The modules of a package that have a public name, each with its first one. Some packages have a thousand.
- * @param file One that may have a name through a pattern.
+ * Yields each entry point of a package with its first subpath. Some packages have a thousand.
+ * @param file A file that a subpath pattern may export.
  */
 function* entriesOf(
   root: string,
@@ -97,7 +97,7 @@ function search(value: object, file: string, name: string, root: string): Packag
   const manifest = readManifest(root)
   if (manifest === undefined) return undefined
   const entries = new Map(entriesOf(root, manifest, file))
-  // What the program has loaded first: to load a module runs it.
+  // Loaded modules first, because loading another runs its code.
   const loaded = [...entries.keys()].filter(isLoaded)
   const others = [...entries.keys()].filter(entry => !loaded.includes(entry)).slice(0, LOADS_MAX)
   for (const entry of [...loaded, ...others]) {
@@ -109,10 +109,7 @@ function search(value: object, file: string, name: string, root: string): Packag
   return undefined
 }
 
-/**
- * Loads a module as `require` does, and gives its exports. For a module that is loaded already they are the very
- * objects that `import` gives.
- */
+/** Requires a module. If it is already loaded, the exports are the same objects that `import` returns. */
 export function moduleExports(file: string): unknown {
   return load(file)
 }
@@ -126,18 +123,18 @@ function indexOf(file: string): Index {
   try {
     index = memberIndex(moduleExports(file))
   } catch {
-    // A module that waits at its top level cannot be had at once; one that fails has no exports.
+    // The module has a top-level await, or fails to load.
   }
   indexes.set(file, index)
   return index
 }
 
-/** The module as `require` has it, if it has it. That is so for all of CommonJS, however it was loaded. */
+/** The entry in `require.cache`. Every loaded CommonJS module has one, however it was loaded. */
 export function requiredModule(file: string): { exports: unknown } | undefined {
   return load.cache[file]
 }
 
-/** Finds the values inside of another, breadth first, so that the shortest name wins, and the first of equally short ones. */
+/** Maps nested values to their paths. The search is breadth first, so the first of the shortest paths wins. */
 export function memberIndex(exports: unknown): Index {
   const index: Index = new Map()
   let level: [value: unknown, path: string[]][] = [[exports, []]]

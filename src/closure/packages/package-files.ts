@@ -6,7 +6,7 @@ import { dirname, join, sep } from 'node:path'
 export interface Manifest {
   name: string
   version: string
-  /** By subpath; undefined when the package hides nothing. */
+  /** By subpath; undefined if package.json has no `exports`. */
   exports: Record<string, unknown> | undefined
 }
 
@@ -24,15 +24,12 @@ const CONDITIONS: Record<LoadedAs, ReadonlySet<string>> = {
   require: new Set(['node', 'require', 'module-sync', 'node-addons', 'default']),
 }
 
-/** `exports` may have so many lists of alternatives inside each other. */
+/** The maximum nesting of conditions and fallbacks in `exports`. */
 const TARGET_DEPTH_MAX = 16
 
 const NODE_MODULES = `${sep}node_modules${sep}`
 
-/**
- * Gives the packages that a file belongs to, the outermost first. Folders of package managers (`.pnpm`) are no
- * packages.
- */
+/** Returns the packages that contain a file, outermost first. Skips package manager folders such as `.pnpm`. */
 export function packagesOf(file: string): PackageFolder[] {
   const folders: PackageFolder[] = []
   for (let at = file.indexOf(NODE_MODULES); at >= 0; at = file.indexOf(NODE_MODULES, at + 1)) {
@@ -47,8 +44,8 @@ export function packagesOf(file: string): PackageFolder[] {
 }
 
 /**
- * Gives the name of the package in a specifier: "lodash" of "lodash/fp", "@scope/name" of "@scope/name/x"; undefined
- * for paths, URLs and `node:` modules.
+ * Extracts the package name: "lodash" from "lodash/fp", "@scope/name" from "@scope/name/x". Undefined for paths, URLs
+ * and `node:` modules.
  */
 export function packageName(specifier: string): string | undefined {
   return /^(?:@[\w.~-]+\/)?[\w~-][\w.~-]*(?=\/|$)/.exec(specifier)?.[0]
@@ -66,7 +63,7 @@ export function realPath(path: string): string {
 /** Reads the package.json of a folder; undefined when there is none that can be read. */
 export function readManifest(root: string): Manifest | undefined {
   const file = join(root, 'package.json')
-  // Searches mostly miss, and an exception costs more than this look.
+  // Most lookups miss, and an exception costs more than this check.
   if (!existsSync(file)) return undefined
   try {
     const { name, version, exports } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>
@@ -115,16 +112,13 @@ export function entryFile(
     : undefined
 }
 
-/** Gives the subpaths that the package names one by one, '.' first. */
+/** Returns the exported subpaths that are not patterns, '.' first. */
 export function entrySubpaths({ exports }: Manifest): string[] {
   const named = exports === undefined ? [] : Object.keys(exports).filter(key => !key.includes('*'))
   return ['.', ...named.filter(subpath => subpath !== '.')]
 }
 
-/**
- * Finds a subpath that stands for this very file, if there is one: through a pattern, or because the package hides
- * nothing.
- */
+/** Finds a subpath that resolves to this file, through a pattern or because the package has no `exports`. */
 export function subpathOf(root: string, manifest: Manifest, file: string, as: LoadedAs): string | undefined {
   const target = `.${file.slice(root.length).replaceAll(sep, '/')}`
   if (manifest.exports === undefined) return target
@@ -176,7 +170,7 @@ function resolved(target: unknown, as: LoadedAs, star: string, depth: number): s
   return undefined
 }
 
-/** Names a file of a package without `exports`: every file may be named, its ending left out. */
+/** Resolves a subpath of a package without `exports`: any file is allowed, and the extension is optional. */
 function legacyEntry(root: string, subpath: string): string | undefined {
   try {
     return createRequire(join(root, 'package.json')).resolve(subpath === '.' ? root : join(root, subpath))

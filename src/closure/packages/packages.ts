@@ -14,16 +14,18 @@ import {
 } from './package-files.ts'
 import { undeclaredAdvice, undeclaredPackage } from './undeclared-package.ts'
 
-/** A package that closures name. */
+/** A package that closures depend on. */
 export interface PackageNeed {
   name: string
   /** The version of the package where the closure was captured; undefined when the package is not there. */
   version?: string
-  /** The real path of its folder in the program. Such a package travels; one without must be installed on the peers. */
+  /**
+   * The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it installed.
+   */
   root?: string
 }
 
-/** A package that a peer lacks, or has in a version that will not do. */
+/** A package that a peer lacks, or has in an incompatible version. */
 export interface PackageLack {
   name: string
   wanted?: string
@@ -33,7 +35,7 @@ export interface PackageLack {
 
 export interface PackageCheck {
   missing: PackageLack[]
-  /** Texts about other versions that ought to do, without the peer's name. */
+  /** Warnings about different but compatible versions, without the peer's name. */
   warnings: string[]
 }
 
@@ -43,10 +45,10 @@ const capturedValues = new Map<string, unknown>()
 /** The modules that were preloaded, by file. */
 const namespaces = new Map<string, unknown>()
 
-/** The packages that a peer can name: those of the bundle, and those that Node would find from one directory. */
+/** Resolves packages on a peer: from the bundle, or as Node would from one directory. */
 export class Packages {
   readonly directory: string
-  /** Below it, the packages and files that travelled lie at the absolute paths that they have in the program. */
+  /** Shipped packages and files are stored under this root, at their absolute paths in the program. */
   readonly bundleRoot: string | undefined
   /** By the program's root. A thread loads a package once, so it reads the manifest once: some have 200 KB. */
   readonly #owned = new Map<string, Found>()
@@ -75,7 +77,7 @@ export class Packages {
     return { missing, warnings }
   }
 
-  /** Gives the value that a name stands for in this process. @throws PACKAGE_MISSING */
+  /** Resolves a reference in this process. @throws PACKAGE_MISSING */
   named(name: PackageName): unknown {
     if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
     const file = this.fileOf(name)
@@ -95,7 +97,7 @@ export class Packages {
     return (memberAt(exports, name.path) ?? this.#lacks(name)).value
   }
 
-  /** Imports the module of a name if `named` cannot have it at once, as when it awaits at its top level. */
+  /** Imports the module if `named` cannot load it synchronously, as with a top-level await. */
   async preload(name: PackageName): Promise<void> {
     try {
       this.named(name)
@@ -128,7 +130,7 @@ export class Packages {
   /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
   #locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
     const own = this.#own(place?.root)
-    // The peer's copy of an add-on stands in the bundle too, and may have another version.
+    // The bundle may hold the peer's own copy of an add-on, in another version.
     if (own?.manifest.version === version && place !== undefined)
       return { ...own, file: join(own.root, place.file) }
     const library = name === 'shoal' ? readManifest(LIBRARY_ROOT) : undefined
@@ -139,7 +141,7 @@ export class Packages {
     return { ...found, file: entryFile(found.root, found.manifest, subpath, as) }
   }
 
-  /** The program's very package: in the bundle, or in its place if this thread is the program. */
+  /** The program's own copy of a package: in the bundle, or at its original path if this thread is the program. */
   #own(programRoot: string | undefined): Found | undefined {
     if (programRoot === undefined) return undefined
     const known = this.#owned.get(programRoot)
@@ -155,9 +157,9 @@ export class Packages {
   }
 
   /**
-   * Does what `import(specifier)` of a closure asks for: loads a package, a module of Node, or an absolute path. A
-   * closure has no file that a path could be relative to.
-   * @param roots The program's folders of the packages that the text names.
+   * Implements `import(specifier)` in a closure, for packages, built-in modules and absolute paths. A closure has no
+   * file to resolve relative paths against.
+   * @param roots The program's folders of the packages that the source imports.
    */
   async import(specifier: string, roots?: ReadonlyMap<string, string>): Promise<unknown> {
     if (/^(node|data):/.test(specifier) || process.getBuiltinModule(specifier) !== undefined) {
@@ -199,7 +201,7 @@ function keyOf({ place, path }: PackageName): string {
   return JSON.stringify([place?.root, place?.file, path])
 }
 
-/** Notes a value that this thread captures, and gives its name as the program knows it: a worker leaves out its bundle. */
+/** Records a captured value, and returns its reference with the program's paths: a worker strips its bundle root. */
 export function capturedName(name: PackageName, value: unknown): PackageName {
   if (name.place === undefined) return name
   const { bundleRoot } = packagesHere()
@@ -219,7 +221,7 @@ export function needsOf({ package: name, version, place }: PackageName): Package
   return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
 }
 
-/** What `import(name)` needs in a directory. A workspace is no folder that travels, so it gets no root. */
+/** The dependency for `import(name)` from a directory. Workspaces are not shipped, so they get no root. */
 export function importNeed(name: string, directory: string): PackageNeed {
   const found = findPackage(name, directory)
   if (found === undefined) return { name }
@@ -230,7 +232,7 @@ export function importNeed(name: string, directory: string): PackageNeed {
   return { name, version, root }
 }
 
-/** One need for each folder, sorted so that equal plans are equal bytes. */
+/** Deduplicates by folder, and sorts so that equal plans have equal bytes. */
 export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
   const distinct = new Map<string, PackageNeed>()
   for (const need of needs) {
@@ -243,7 +245,7 @@ export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
 
 let here: Packages | undefined
 
-/** The packages of this thread, for the closures that it revives. */
+/** The resolver for closures that this thread deserializes. */
 export function packagesHere(): Packages {
   return (here ??= new Packages())
 }
@@ -253,10 +255,7 @@ export function usePackagesOf(directory: string, bundleRoot?: string): void {
   here = new Packages(directory, bundleRoot)
 }
 
-/**
- * Makes the error for a package that a peer lacks. @param peer The peer's name, for people; '' when the executor adds
- * it.
- */
+/** Creates the error for a missing package. @param peer Empty if the executor fills it in later. */
 export function packageMissing(
   { name, wanted, have }: PackageLack,
   directory: string,
@@ -283,10 +282,7 @@ export function packageMissing(
   )
 }
 
-/**
- * Whether a version will do for another one, as npm's caret has it: nothing left of the first digit that counts may
- * differ.
- */
+/** Whether two versions agree up to the first non-zero component, as in npm's caret ranges. */
 function isCompatible(wanted: string, have: string): boolean {
   const [a, b] = [wanted, have].map(version => /^(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number))
   if (a === undefined || b === undefined) return false

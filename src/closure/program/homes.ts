@@ -15,8 +15,8 @@ import {
 import { viteModules } from './vitest-modules.ts'
 
 /**
- * Where the program's values come from: a top-level variable of an own module, or the import of a package. The scope of any
- * function of a module shows that module's variables and imports, with their values.
+ * Maps runtime values to the top-level variables and package imports that hold them. The scope chain of any function
+ * exposes its module's variables and imports, with their values.
  */
 
 interface PackageImport {
@@ -27,12 +27,12 @@ interface PackageImport {
 const readers = new Map<TopVariable, () => unknown>()
 const constants = new Map<unknown, TopVariable>()
 const imports = new Map<object, PackageImport>()
-/** A function of each module that has been looked into. */
+/** One function of each indexed module, through which its scope can be read again. */
 const witnesses = new Map<OwnModule, Function>()
 const namespaces = new WeakSet<object>()
 const cellImports: { cell: OwnModule; specifier: string; namespace: object }[] = []
 
-/** Learns what these functions of the program can see. */
+/** Indexes the module scopes of these functions. */
 export function learnFrom(functions: Iterable<Function>): void {
   const learnt = new Set<OwnModule>()
   for (const { cell, specifier, namespace } of cellImports.splice(0)) {
@@ -51,7 +51,7 @@ export function learnFrom(functions: Iterable<Function>): void {
   }
 }
 
-/** Learns what the callers can see. A value that was passed as an argument has no function that shows it. */
+/** Indexes the scopes on the call stack. No captured function exposes a value that was passed as an argument. */
 export function learnFromCallers(): void {
   ownModules()
   for (const { url, exports } of viteModules()) {
@@ -62,13 +62,13 @@ export function learnFromCallers(): void {
     learnScopes(moduleOfScript(caller)!, caller.scopes, undefined)
 }
 
-/** Notes an import of the cell that is running. Its variables are globals, which no scope shows. */
+/** Records an import of the running cell. A cell's variables are globals, so no scope exposes them. */
 export function noteCellImport(specifier: string, namespace: object): void {
   const [cell] = cellsSoFar()
   if (cell !== undefined) cellImports.push({ cell, specifier, namespace })
 }
 
-/** @param witness Gives these scopes anew, with the values that variables have then. */
+/** @param witness Is inspected again to read the current values of mutable variables. */
 function learnScopes(
   module: OwnModule,
   scopes: readonly ClosureScope[],
@@ -85,7 +85,7 @@ function learnScopes(
   }
 }
 
-/** Undefined for a variable that V8 has not kept, or that has no value yet. */
+/** Undefined if the variable is optimized away or uninitialized. */
 function valueIn(
   module: OwnModule,
   scopes: readonly ClosureScope[],
@@ -138,7 +138,7 @@ function noteNamespace(module: OwnModule, namespace: unknown): void {
 }
 
 function notePackage(file: string, name: PackageName, value: unknown): void {
-  // Each loader shows CommonJS in a way of its own. Workers have it as `require` does.
+  // Loaders wrap CommonJS exports differently. Workers see what `require` returns.
   const required = requiredModule(file)
   if (required !== undefined) return addImport(required.exports, { ...name, path: [] })
   if (isObject(value) && name.path.length === 0 && !imports.has(value))
@@ -158,17 +158,17 @@ function exportOf(namespace: object, key: string): unknown {
   try {
     return Reflect.get(namespace, key)
   } catch {
-    // It has no value yet.
+    // The variable is uninitialized.
     return undefined
   }
 }
 
-/** The top-level constant that holds a value. One of an entry file counts only if there is no other. */
+/** The top-level constant that holds a value. Constants of entry files are the last choice. */
 export function constantOf(value: unknown): TopVariable | undefined {
   return constants.get(value)
 }
 
-/** The value that a variable has now; undefined when no function that shows it has been found. */
+/** The current value of a variable; undefined if no indexed scope exposes it. */
 export function valueOf(variable: TopVariable): { is: unknown } | undefined {
   const witness = witnesses.get(variable.module)
   if (!readers.has(variable) && witness !== undefined) learnFrom([witness])
@@ -177,8 +177,8 @@ export function valueOf(variable: TopVariable): { is: unknown } | undefined {
 }
 
 /**
- * Names a value by an import that brought it.
- * @param root Of the package that has made the value. Only its imports are searched in depth.
+ * Finds a value among the program's package imports.
+ * @param root Restricts the search for nested members to this package.
  */
 export function importedName(value: object, root?: string): PackageName | undefined {
   const direct = imports.get(value)?.name

@@ -2,10 +2,10 @@ import { subscribe } from 'node:diagnostics_channel'
 import { scriptFile } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
 
-/** An import that had begun before the watch reports no end. It is given this long. */
+/** Imports that began before the watch emit no end event. They are assumed to finish within this time. */
 const UNWATCHED_MS = 1_000
 
-/** Knows whether the program may have loaded modules. To ask V8 for its scripts takes tens of milliseconds. */
+/** Tracks whether the program may have loaded new modules, because listing V8's scripts takes tens of milliseconds. */
 export class LoadWatch {
   readonly #sinceMs = performance.now()
   readonly #importing = new Set<unknown>()
@@ -24,7 +24,7 @@ export class LoadWatch {
     })
   }
 
-  /** Whether it may have since the last call. */
+  /** Whether modules may have been loaded since the last call. */
   take(): boolean {
     const settles = !this.#isSettled && performance.now() - this.#sinceMs > UNWATCHED_MS
     const hasLoaded = this.#hasLoaded || this.#importing.size > 0 || settles
@@ -34,7 +34,7 @@ export class LoadWatch {
   }
 }
 
-/** Shoal loads parts of itself late. @param key Of the importer in the event. */
+/** Shoal's own lazy imports do not count. @param key The event's field that names the importer. */
 function isOfLibrary(event: unknown, key: string): boolean {
   const importer: unknown = Reflect.get(Object(event), key)
   return typeof importer === 'string' && libraryModule(scriptFile(importer))?.startsWith('cli/') === false

@@ -1,15 +1,15 @@
 import type { Imported, Local } from '../syntax/module-syntax.ts'
 import { cellsSoFar, type OwnModule, type Target, type TopVariable } from './own-modules.ts'
 
-/** What a name stands for, after all imports, re-exports and aliases. `members` lead on from there. */
+/** What a name resolves to, through all imports, re-exports and aliases. `members` is the remaining property path. */
 export type Origin = { members: string[] } & (
   | { kind: 'variable'; variable: TopVariable }
   | { kind: 'global'; name: string }
-  /** Of an own module, its namespace. */
+  /** For a user module, its namespace object. */
   | Target
 )
 
-/** Imports that lead in a circle end after so many steps. */
+/** Bounds the resolution of circular imports. */
 const STEPS_MAX = 64
 
 export function originOf(module: OwnModule, { name, members }: Local, steps = 0): Origin | undefined {
@@ -43,7 +43,7 @@ function importOrigin(
   return target && exportOrigin(target, [...path, ...rest], steps)
 }
 
-/** @param members From the exports of the module. */
+/** @param members A property path that starts at the module's exports. */
 export function exportOrigin(target: Target, members: string[], steps = 0): Origin | undefined {
   const [name, ...rest] = members
   if (target.kind !== 'own' || name === undefined) return { ...target, members }
@@ -57,7 +57,7 @@ export function exportOrigin(target: Target, members: string[], steps = 0): Orig
   }
   if (name === 'default')
     return module.format === 'commonjs' ? exportOrigin(target, rest, steps + 1) : undefined
-  // Stars branch, so each takes many steps. The exports of a package are unknown: it comes last.
+  // `export *` branches, so each counts as several steps. A package's exports are unknown, so it comes last.
   const found = module.syntax.stars.flatMap(
     specifier => importOrigin(module, { specifier, path: [] }, members, steps + 8) ?? [],
   )

@@ -12,9 +12,11 @@ import type { ModuleFormat } from '../worker-modules.ts'
 import { LoadWatch } from './load-watch.ts'
 import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
 
-/** The program's own modules: those outside of `node_modules`, learnt after they were loaded. Nothing runs twice. */
+/**
+ * The program's own modules: those outside `node_modules`. They are discovered after loading, and never run again here.
+ */
 
-/** What a specifier stands for. */
+/** What a specifier resolves to. */
 export type Target =
   | { kind: 'own'; module: OwnModule }
   | { kind: 'package'; file: string; name: PackageName }
@@ -38,7 +40,7 @@ let watch: LoadWatch | undefined
 
 export class OwnModule {
   readonly url: string
-  /** Of a cell, its name. */
+  /** For a cell, its name. */
   readonly file: string
   readonly format: ModuleFormat | 'cell'
   readonly #read: () => string
@@ -68,7 +70,7 @@ export class OwnModule {
     return this.syntax.dependencies.some(({ specifier }) => TEST_RUNNERS.test(specifier))
   }
 
-  /** The own modules that it loads while it is being loaded, or with `isLazy` also those that its functions load. */
+  /** The user modules that it imports at load time; with `isLazy`, also those that its functions import. */
   imported(isLazy = false): OwnModule[] {
     return this.syntax.dependencies.flatMap(({ specifier, isStatic }) => {
       const target = isStatic || isLazy ? this.target(specifier) : undefined
@@ -113,7 +115,7 @@ export class OwnModule {
   }
 }
 
-/** Asks the resolvers of this process, tsx's among them, what a specifier means in another module. */
+/** Resolves a specifier relative to another module, through this process's loader hooks, including tsx's. */
 function resolveFrom(specifier: string, parentURL: string): string {
   let isAsked = false
   const hooks = registerHooks({
@@ -151,7 +153,7 @@ function isOwn(url: string): boolean {
   )
 }
 
-/** All that are loaded now, and the cells. Each text is read once. */
+/** All loaded user modules, and the cells. Each source is read once. */
 export function ownModules(): OwnModule[] {
   for (const { url, read } of viteModules()) if (read !== undefined && isOwn(url)) add(url, 'vite', read)
   if ((watch ??= new LoadWatch()).take()) readScripts()
@@ -167,7 +169,7 @@ function readScripts(): void {
   const scripts = scriptSources(({ scriptId, url, isModule }) => {
     if (byScript.has(scriptId)) return false
     byScript.set(scriptId, modules.get(url))
-    // Functions that local tasks have revived carry the URLs of their modules, too.
+    // Functions deserialized by local tasks also carry the URL of their module.
     return !modules.has(url) && isOwn(url) && (isModule || requiredModule(fileURLToPath(url)) !== undefined)
   })
   for (const { scriptId, url, isModule, source } of scripts.sort(
@@ -177,7 +179,7 @@ function readScripts(): void {
       scriptId,
       add(url, isModule ? 'module' : 'commonjs', () => source),
     )
-  // V8 drops the script of a CommonJS module of which no function is left.
+  // V8 collects the script of a CommonJS module once none of its functions is alive.
   for (const file of Object.keys(require.cache)) {
     if (!/\.c?js$/.test(file) || file.includes('node_modules')) continue
     const { href } = pathToFileURL(file)
@@ -193,7 +195,7 @@ function textOfFile(file: string): string {
   }
 }
 
-/** The own module that a script is, if it is one. */
+/** Undefined unless the script is a user module. */
 export function moduleOfScript({ scriptId }: Pick<InspectedLocation, 'scriptId'>): OwnModule | undefined {
   if (!byScript.has(scriptId)) ownModules()
   if (!byScript.has(scriptId)) readScripts()
@@ -206,7 +208,7 @@ export function isOwnScript(scriptId: string): boolean {
 
 function markMain(): void {
   try {
-    // It may have been named without its ending, or by its folder.
+    // The argument may lack the extension, or name a folder.
     if (process.argv[1] !== undefined) markEntry(require.resolve(resolve(process.argv[1])))
   } catch {
     // The program came from standard input or from an argument.
@@ -218,7 +220,7 @@ export function markEntry(file: string): void {
   entries.add(realPath(file))
 }
 
-/** Notes the code of a cell or of a line in the REPL. @param read Gives it as JavaScript, when it is needed. */
+/** Registers a notebook cell or a REPL line. @param read Lazily returns its JavaScript source. */
 export function noteCell(name: string, read: () => string): void {
   cells.push(new OwnModule(pathToFileURL(resolve('repl')).href, 'cell', read, name))
 }

@@ -4,8 +4,9 @@ import { resolveInVite } from './vitest-modules.ts'
 const VITE_IMPORT = /__vite_ssr_dynamic_import__\((?:(["'])(.*?)\1)?/g
 
 /**
- * Turns what Vite has made of `import('package')` in the text of a function back into that.
- * @param folders Gets the folder of each such package by its name, which may not be the alias that the program has used.
+ * Reverts Vite's rewriting of `import('package')` in a function's source.
+ * @param folders Receives the folder of each such package under its real name, which may differ from the program's
+ * alias.
  */
 export function withNativeImports(text: string, folders: Map<string, string>): string {
   if (!text.includes('__vite_ssr_dynamic_import__')) return text

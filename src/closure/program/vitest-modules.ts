@@ -23,7 +23,7 @@ interface WorkerState {
 
 export interface ViteModule {
   url: string
-  /** Gives it as Vite has rewritten it; undefined for a module that Vite has left to Node. */
+  /** Returns the transformed source. Undefined for an externalized module. */
   read: (() => string) | undefined
   exports: unknown
 }
@@ -36,7 +36,7 @@ export function vitestFile(): string | undefined {
   return state()?.filepath
 }
 
-/** Those of files, in the order in which they were first asked for. Mocks and virtual modules are left out. */
+/** File-backed modules in request order, without mocks and virtual modules. */
 export function viteModules(): ViteModule[] {
   return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap(({ id, meta, exports }) => {
     const url = urlOf(id)

@@ -4,7 +4,7 @@ import { functionSource } from '../syntax/function-source.ts'
 import { packagesHere } from '../packages/packages.ts'
 import { isObject } from '../value-shape.ts'
 
-/** Assigns a `let` of a function that was built before the value of that variable. */
+/** Sets a captured variable whose value was not ready when the function was built. */
 export type Assign = (value: unknown) => void
 
 /** Holds a variable that several functions share. */
@@ -12,7 +12,7 @@ export interface Cell {
   $: unknown
 }
 
-/** Gives the text of a function in which these variables are cells: `total` becomes `total.$`. */
+/** Rewrites a function's source to box these variables: `total` becomes `total.$`. */
 export function withCells(source: string, names: readonly string[]): string {
   const { uses } = functionSource(source).free
   const mentions = names.flatMap(
@@ -30,9 +30,9 @@ interface Built {
 }
 
 /**
- * Builds a function. Each has a script of its own, so that no other's type feedback slows it, and stands at the place
- * where its author wrote it, so that stacks show that place. A captured variable becomes a `const`, which the
- * optimiser folds; it becomes a `let` only where the text assigns it, or where its value is not there yet.
+ * Compiles a function. Each gets its own script, so that it shares no type feedback, and its original position, for
+ * stack traces. A captured variable becomes a `const`, which the optimizer folds, or a `let` if it is assigned or its
+ * value is not ready.
  */
 export function buildFunction(
   node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },
@@ -81,8 +81,8 @@ export function buildFunction(
 }
 
 /**
- * Replaces `import(…)`, which resolves nothing in a script without a file, by a call of a function that does. The
- * name of that function is as long as the word, which leaves every other place of the text where it was.
+ * Replaces `import(…)`, which does not work in a script without a file, with a helper call. The helper's name is as
+ * long as the keyword, so source positions are preserved.
  */
 function withImporter({ source, form, captures }: FunctionNode): { source: string; importer?: string } {
   if (!/\bimport\b/.test(source)) return { source }
@@ -101,7 +101,7 @@ function withImporter({ source, form, captures }: FunctionNode): { source: strin
 
 const IMPORTERS = ['$impor', ...Array.from({ length: 100 }, (_, i) => `$imp${String(i).padStart(2, '0')}`)]
 
-/** Gives the text around the source, up to the list that the script returns: `[function, setter, setter…`. */
+/** Returns the code before and after the source, which opens the result `[function, setter, setter…`. */
 function wrapping(node: FunctionNode, self: string): [string, string] {
   if (self !== '') return [`const ${self}=(`, `);return[${self}`]
   if (node.form === 'method') return ['return[{', '}']
@@ -115,7 +115,7 @@ function isSelf({ value }: Capture, id: number): boolean {
   return value.kind === 'node' && value.id === id
 }
 
-/** Gives the one method, getter or setter of an object literal. */
+/** Returns the only method, getter or setter of an object literal. */
 function methodOf(holder: unknown): unknown {
   const [key] = isObject(holder) ? Reflect.ownKeys(holder) : []
   if (key === undefined) return undefined
@@ -123,7 +123,7 @@ function methodOf(holder: unknown): unknown {
   return value ?? accessors.get ?? accessors.set
 }
 
-/** Finds a name that stands nowhere in the text, so that neither hides the other. */
+/** Finds a name that does not occur in the source, to avoid shadowing. */
 function freshName(wanted: string, node: FunctionNode): string {
   let name = wanted
   while (node.source.includes(name) || node.captures.some(capture => capture.name === name)) name += '$'

@@ -1,12 +1,12 @@
-/**
- * Reads numbers and fields in a line without calling V8's runtime, which `Number` and `split` do for every text. The results are
- * theirs, bit for bit.
- */
+/** Fast paths for `Number` and `split` that avoid their calls into V8's runtime. The results are bit-identical. */
 
 const MINUS = 0x2d
 const POINT = 0x2e
 const ZERO = 0x30
-/** Up to so many digits (a point counts as one) are an exact integer, and so is each of these powers. Their quotient is rounded once, as `Number` rounds. */
+/**
+ * Clinger's fast path: up to this many digits (counting the point) and these powers of ten are exact doubles, so their
+ * quotient is correctly rounded.
+ */
 const DIGITS_MAX = 15
 const POWERS = Float64Array.from({ length: DIGITS_MAX + 1 }, (_, exponent) => Number(`1e${exponent}`))
 
@@ -44,7 +44,7 @@ export function splitNumbers(text: string, gap: string): number[] {
   const numbers: number[] = []
   for (let at = 0; at <= length; at++) {
     const start = at
-    // The processor cannot guess signs, so no branch depends on them.
+    // Branchless, because signs are unpredictable.
     const minus = ((line[at]! ^ MINUS) - 1) >>> 31
     const first = (at += minus)
     let digits = 0
@@ -62,7 +62,7 @@ export function splitNumbers(text: string, gap: string): number[] {
   return numbers
 }
 
-/** `text.split(gap)` @param gap One unit. */
+/** `text.split(gap)` @param gap One UTF-16 code unit. */
 export function splitFields(text: string, gap: string): string[] {
   const fields: string[] = []
   let start = 0

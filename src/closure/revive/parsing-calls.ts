@@ -11,24 +11,24 @@ const SPLIT = /^([a-zA-Z_]\w*)\.split\((['"](?:[ ,;:|/]|\\t)['"])\)(\.map\(Numbe
 const SLICE = /^Number\(([a-zA-Z_]\w*)\.slice\(/
 /** Any other use of the name may declare or assign it. */
 const OTHER_NUMBER = /(?<!\.map\()\bNumber\b(?![(.])|function\W+Number\b/
-/** The name of a helper must fit where the call stood. */
+/** A helper's name must fit into the call that it replaces. */
 const HELPERS_MAX = 100
 
-/** A call and what takes its place. */
+/** The rewrite of one call. */
 interface Replacement {
   /** Follows the helper's name. */
   head: string
-  /** Name and head replace so many characters of the call. */
+  /** The number of characters that the name and `head` overwrite. */
   length: number
-  /** The text of the helper, which knows `quick` as `$`. For what is no string it does what the user wrote. */
+  /** The helper's source, in which `$` is `quick`. For non-strings it falls back to the original call. */
   helper: string
   quick: Function
 }
 
 /**
- * Replaces the calls with which programs take lines apart by quicker ones with the same results. All other text stays in its line
- * and column. Functions inside the text stay as they are, because a program may ask them for their text.
- * @returns The new text, and the helpers that it names.
+ * Rewrites common line-parsing calls to equivalent fast paths, preserving source positions. Nested functions are left
+ * alone, because the program may call their `toString`.
+ * @returns The new source, and the helpers that it refers to.
  */
 export function withQuickParsing(
   { source, form, captures }: FunctionNode,

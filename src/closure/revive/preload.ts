@@ -1,7 +1,9 @@
 import { decodeClosure } from '../closure-codec.ts'
 import { packagesHere } from '../packages/packages.ts'
 
-/** Loads the packages that closures name. Reviving cannot wait for one that awaits at its top level. */
+/**
+ * Loads the packages of closures in advance. Deserialization is synchronous, so it cannot wait for a top-level await.
+ */
 export async function preloadPackages(closures: readonly Uint8Array[]): Promise<void> {
   for (const closure of closures)
     for (const node of decodeClosure(closure).nodes)

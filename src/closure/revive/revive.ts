@@ -21,10 +21,10 @@ import type { SharedPort } from '../shared-handle.ts'
 import { isObject, symbolOf } from '../value-shape.ts'
 
 /**
- * Builds the captured function anew from bytes of encodeClosure. It is strict, and has its own copies of all values.
- * Classes are defined, so their `extends` and computed keys are evaluated; no other code of the user's runs.
+ * Rebuilds a function from the output of `encodeClosure`, in strict mode and with its own copies of all values.
+ * Defining classes evaluates `extends` and computed keys; no other user code runs.
  * @throws PACKAGE_MISSING
- * @throws BAD_MESSAGE for bytes that encodeClosure did not write, or that name what this peer does not have
+ * @throws BAD_MESSAGE for malformed input, or a reference that this peer cannot resolve
  */
 export function reviveClosure(bytes: Uint8Array, context: ReviveContext = {}): Function {
   const built = reviveValue(bytes, context)
@@ -33,17 +33,19 @@ export function reviveClosure(bytes: Uint8Array, context: ReviveContext = {}): F
 }
 
 export interface ReviveContext {
-  /** Gives the functions their shared variables. @default there are none */
+  /** Resolves broadcasts and accumulators. @default there are none */
   shared?: SharedPort
-  /** What the closure has in common with others. @default what its own functions have in common */
+  /** The state shared with other closures. @default only that shared among its own functions */
   links?: ClosureLinks | undefined
-  /** Has what those others have made, and gets what this one makes. @default nothing is shared */
+  /** The shared values built so far. This closure adds its own. @default nothing is shared */
   state?: CapturedState
-  /** Set where only the engine gets the function, so that its text may be changed for speed: a name unique in the thread. */
+  /**
+   * A name unique in the thread. Set only if user code never sees the function, so that its source may be optimized.
+   */
   step?: string
 }
 
-/** Builds the value that captureValue took anew. @throws BAD_MESSAGE */
+/** Rebuilds a value that `captureValue` captured. @throws BAD_MESSAGE */
 export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unknown {
   const { root, nodes, links } = decodeClosure(bytes)
   try {
@@ -59,19 +61,16 @@ class Reviver {
   readonly #root: Value
   readonly #context: ReviveContext
   /**
-   * What stands so far, by node id. An object stands here from its birth, filled or not; a function when it is built.
+   * Values by node id. An object is added when it is allocated, before it is filled; a function once it is compiled.
    */
   readonly #built = new Map<number, unknown>()
   readonly #inProgress = new Set<number>()
-  /**
-   * The functions that were needed while they were being built: by a class that extends them, a bound form of them…
-   */
+  /** Functions that were needed during their own construction, for example by a subclass or a bound copy. */
   readonly #forced = new Set<number>()
   /** The variables that wait for a value, by the node that is missing. */
   readonly #waiting = new Map<number, Assign[]>()
   /**
-   * The contents still to be put into objects, mostly when all functions stand. They stand in a list, because
-   * recursion over deep data could overflow the stack.
+   * Deferred steps that fill objects, mostly after all functions exist. Recursion could overflow on deeply nested data.
    */
   readonly #fills: (() => void)[] = []
 
@@ -90,19 +89,19 @@ class Reviver {
     const made = this.#makeCells(links, state)
     const value = this.#value(this.#root)
     this.#fill()
-    // Whatever is built now may in turn wait: a map shows what is added while it is walked.
+    // Building may add entries, which the Map iterator also visits.
     for (const [id, assigns] of this.#waiting) {
       const late = this.#node(id)
       for (const assign of assigns) assign(late)
     }
     this.#fill()
-    // Only now, so that no other function gets what is half built.
+    // Published last, so that other closures never see half-built values.
     for (const [id, key] of links.objects) if (this.#built.has(id)) made.set(key, this.#built.get(id))
     for (const [key, each] of made) state.set(key, each)
     return value
   }
 
-  /** Gives the cells of the closure's shared variables, by key. */
+  /** Returns the cells of the closure's shared variables, by key. */
   #makeCells({ variables }: ClosureLinks, state: CapturedState): CapturedState {
     const made: CapturedState = new Map()
     for (const [id, index, key] of variables) {
@@ -165,7 +164,7 @@ class Reviver {
       case 'shared': {
         if (this.#context.shared === undefined) throw new TypeError('a shared variable outside of a task')
         const of = this.#value(node.of)
-        // Its parts must be whole: an accumulator adds with functions of theirs.
+        // The metadata must be complete, because an accumulator calls functions in it.
         this.#fill()
         return this.#keep(id, this.#context.shared.handle(node.what, node.id, of))
       }
@@ -223,8 +222,8 @@ class Reviver {
   }
 
   /**
-   * Builds an array. Code of its own makes and fills each kind: V8 gives an array the most general form that this
-   * code has seen, and loops of the user's over an array that might have holes, or boxed numbers, take twice as long.
+   * Each kind of array has its own allocation site. V8 uses the most general elements kind seen at a site, and user
+   * loops over holey or boxed arrays take twice as long.
    */
   #array(id: number, node: Extract<Node, { kind: 'array' }>): unknown[] {
     const { items } = node
@@ -295,7 +294,7 @@ class Reviver {
     // A computed key may be a member of a captured object, which must be whole before the class is defined.
     if (node.captures.some(({ early, value }) => early && this.#kind(value) === 'object')) this.#fill()
     this.#inProgress.delete(id)
-    // Something among the captures may have forced the function, which then stands already.
+    // A captured value may have forced this function to be built already.
     if (this.#built.has(id)) return this.#built.get(id)
     const { made, assigns } = buildFunction(this.#rewritten(id, node), id, values)
     this.#keep(id, made, () => this.#fillFunction(made, node))
@@ -314,9 +313,8 @@ class Reviver {
   }
 
   /**
-   * Whether a captured variable can get its value later. Cycles of functions are cut here: the function that closes
-   * the cycle becomes a `let` that is assigned later. A function that is forced, because something needs it in the
-   * midst of its own building, lets all wait that is not there.
+   * Whether a captured variable can be set later. This breaks cycles: the function that closes one becomes a `let` that
+   * is assigned afterwards. A forced function defers all functions and prototypes that are not built yet.
    */
   #canWait(id: number, { value, early }: Capture, forced: boolean): boolean {
     if (value.kind !== 'node') return false
@@ -353,7 +351,7 @@ class Reviver {
   }
 }
 
-/** Gives the numbers of an array of numbers; undefined when anything else is among them. */
+/** Undefined unless all items are numbers. */
 function numbersOf(items: readonly Value[]): number[] | undefined {
   if (items.length === 0) return undefined
   const numbers: number[] = []

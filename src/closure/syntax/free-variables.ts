@@ -10,11 +10,11 @@ export interface VariableUse {
   /** The variable is used other than by `.member`. */
   whole: boolean
   assigned: boolean
-  /** The variable stands only under typeof, where a name that does not exist is no error. */
+  /** The variable occurs only under `typeof`, so it need not exist. */
   typeofOnly: boolean
   /** The variable is read while the class is being defined, not only when something is called. */
   early: boolean
-  /** The variable stands only as the function of a call, so any copy of that function does as well. */
+  /** The variable occurs only as a callee, so the function's identity does not matter. */
   onlyCalled: boolean
   /** Where the name ends in the text. A shorthand, as in `{ total }`, is also a key. */
   mentions: { end: number; isShorthand: boolean }[]
@@ -25,7 +25,7 @@ export interface VariableUse {
 export interface FreeVariables {
   /** The variables in the order of their first use. */
   uses: Map<string, VariableUse>
-  /** What the text does that cannot be shipped: `this` of the enclosing function, eval… The first one wins. */
+  /** The first construct that prevents serialization, such as an outer `this` or `eval`. */
   obstacle: Obstacle | undefined
   dynamicImports: DynamicImport[]
   /** The function uses its own name other than to call itself. */
@@ -189,7 +189,7 @@ class Walker {
     return use
   }
 
-  /** Undefined for a variable that the text declares, and for an identifier that is no variable. */
+  /** Undefined unless the identifier is a free variable. */
   #use(identifier: Identifier, context: Context): VariableUse | undefined {
     if (!this.#free.has(identifier)) return undefined
     const { name } = identifier

@@ -14,22 +14,18 @@ import {
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
 
-/** What the text of a function says about the function. Equal texts give equal answers, so the answers are kept. */
+/** The analysis of a function's source. It depends only on the text, so it is cached. */
 export interface FunctionSource {
-  /**
-   * The text as written. In a class the static state that is shipped as values is blanked out; line ends are kept.
-   */
+  /** The source. In a class, static state that is serialized as values is blanked out, preserving line breaks. */
   text: string
   form: 'expression' | 'method'
   type: 'arrow' | 'function' | 'generator' | 'class' | 'method'
   /** The text itself names the function. */
   named: boolean
   free: FreeVariables
-  /**
-   * The variable that stands after `extends`. Its value is the prototype of the class, whatever was written there.
-   */
+  /** The name after `extends`. Its value is read from the class's prototype, whatever the expression was. */
   superclass: string | undefined
-  /** The offset in the text of the place that V8 calls the function's location. */
+  /** The offset of V8's [[FunctionLocation]] in the source. */
   anchor: number
   /** Instances have state that cannot be read or written from outside. */
   privateInstances: boolean
@@ -43,7 +39,7 @@ export interface ClassMember {
   isStatic: boolean
   /** Undefined when it is computed. */
   key: string | undefined
-  /** It ends with what `toString` gives for its function. */
+  /** Ends with the member function's `toString()`. */
   text: string
 }
 
@@ -57,7 +53,7 @@ const options: Options = {
 
 const parsed = new Map<string, FunctionSource>()
 
-/** Analyses a text. @throws SyntaxError of acorn when the text is no strict function, class or method */
+/** @throws SyntaxError unless the text is a function, class or method that is valid in strict mode */
 export function functionSource(text: string): FunctionSource {
   const known = parsed.get(text)
   if (known !== undefined) return known
@@ -67,7 +63,7 @@ export function functionSource(text: string): FunctionSource {
   return source
 }
 
-/** Gives the syntax tree of a function or method; undefined for a class. @throws SyntaxError of acorn */
+/** Parses a function or method; undefined for a class. @throws SyntaxError */
 export function functionNode(text: string): ArrowFunctionExpression | FunctionExpression | undefined {
   const expression = parseExpression(text)
   if (expression?.type === 'ClassExpression') return undefined
@@ -142,7 +138,7 @@ function analyseMethod(text: string): FunctionSource {
   const property = parseMethod(text)
   let shipped = text
   if (property.computed) {
-    // The key was an expression of the place where the method stood; any name will do for the function alone.
+    // The computed key belongs to the enclosing scope. A standalone method can have any name.
     const start = text.indexOf('[')
     const keyEnd = property.key.end - METHOD_PREFIX.length
     const end = text.indexOf(']', keyEnd) + 1
@@ -199,7 +195,7 @@ function analyseClass(text: string, node: ClassExpression): FunctionSource {
       superclass +
       blank(text.slice(start + superclass.length, end)) +
       shipped.slice(end)
-    // Seldom seen by the functions of the class, so the engine keeps no variable to read it from.
+    // Methods rarely refer to the superclass by name, so V8 usually retains no variable for it.
     node.superClass = null
   }
   const own = members.find(member => member.type === 'MethodDefinition' && member.kind === 'constructor')
@@ -229,9 +225,7 @@ function classMember(text: string, member: Class['body']['body'][number]): Class
   return member.kind === 'constructor' ? [] : [{ isStatic, key, text: text.slice(member.start, member.end) }]
 }
 
-/**
- * Gives the name of the base class as written. For an expression it gives a name as short that the text does not use.
- */
+/** Returns the name of the superclass, or a short unused name if it is an expression. */
 function superclassName(text: string, { superClass }: Class): string | undefined {
   if (superClass?.type === 'Identifier') return superClass.name
   if (!superClass || superClass.type === 'Literal') return undefined

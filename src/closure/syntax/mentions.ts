@@ -8,7 +8,7 @@ export interface Range {
   end: number
 }
 
-/** One place where a text uses a top-level variable or a global, with the properties that it reads by name. */
+/** One reference to a top-level variable or a global, with the property path that follows it. */
 export interface Mention {
   /** `import.meta` counts as a name. */
   name: string
@@ -38,7 +38,7 @@ type Context = Pick<Mention, 'statement' | 'functions' | 'depth' | 'isConditiona
 const CONDITIONAL =
   /^(If|Switch|Try|For|ForIn|ForOf|While|DoWhile)Statement$|^(Conditional|Logical)Expression$/
 
-/** Lists the mentions of a program, in the order of its text. It must have been parsed with `ranges: true`. */
+/** Lists a program's references in source order. It must have been parsed with `ranges: true`. */
 export function mentionsIn(program: Program): Mention[] {
   const references = new Map<AnyNode, Reference>()
   for (const scope of scopesOf({ ...program, sourceType: 'module' }).scopes) {
@@ -107,7 +107,7 @@ export function keyOf(key: AnyNode, isComputed: boolean): string | undefined {
 
 type Use = Pick<Mention, 'members' | 'isCalled' | 'isArgument' | 'calls' | 'effect'>
 
-/** @returns `keys`: the properties that a declaration takes from the value. */
+/** @returns `keys`: the properties that a declaration destructures. */
 function useOf(identifier: AnyNode, parents: readonly AnyNode[]): Use & { keys: string[] | undefined } {
   const members: string[] = []
   let node = identifier
@@ -163,7 +163,7 @@ function effectOf(
   return { calls, effect: isUnused ? 'statement' : 'result' }
 }
 
-/** How the parent goes on with a value; undefined when it uses the value in another way. */
+/** How the parent continues a call or assignment chain; undefined if it consumes the value. */
 function stepOf(node: AnyNode, parent: AnyNode): 'through' | 'call' | 'assignment' | undefined {
   // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- all other kinds use the value
   switch (parent.type) {

@@ -21,7 +21,7 @@ export interface VariableSyntax extends Range {
   isConstant: boolean
   /** Its value is written out as a function or a class. */
   code: 'function' | 'class' | undefined
-  /** It is another name for this. */
+  /** Set if the initializer is just another name, as in `const a = b.c`. */
   alias: Local | undefined
 }
 
@@ -37,12 +37,12 @@ export interface Dependency {
 type Statement = Program['body'][number]
 
 const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
-/** Helpers of compilers that pass their first argument on. */
+/** Compiler helpers that wrap their first argument. */
 const WRAPPERS = /^(__name|__toESM|__importDefault|__importStar)$/
 
 /**
- * What a module imports, declares, exports and mentions. It reads ES modules, CommonJS, and what tsx and Vite make of them.
- * It keeps no syntax tree.
+ * The imports, declarations, exports and references of a module: ES, CommonJS, or the output of tsx or Vite. The syntax
+ * tree is not retained.
  */
 export class ModuleSyntax {
   readonly imports = new Map<string, Imported>()
@@ -53,7 +53,7 @@ export class ModuleSyntax {
   readonly dependencies: Dependency[] = []
   /** The files that it names relative to its own folder. */
   readonly files: string[] = []
-  /** Exports are no mentions. */
+  /** Excludes references in exports. */
   readonly mentions: Mention[]
   /** The names that functions use. V8 keeps only these in the scope of a module that is wrapped in a function. */
   readonly captured: ReadonlySet<string>
@@ -88,7 +88,7 @@ export class ModuleSyntax {
     return this.mentions.slice(this.#countBefore(start), this.#countBefore(end))
   }
 
-  /** A bundle has thousands of functions, and each is looked into many times. */
+  /** Binary search, because a bundled file has thousands of functions, each queried many times. */
   #countBefore(offset: number): number {
     let [low, high] = [0, this.mentions.length]
     while (low < high) {
@@ -245,7 +245,7 @@ function topLevelOf(text: string): Program {
       if (fn?.type !== 'ArrowFunctionExpression' || fn.body.type !== 'BlockStatement') return program
       return { ...program, body: fn.body.body, end: fn.body.end - 1 }
     } catch {
-      // It may be sloppy.
+      // It may be valid only in sloppy mode.
     }
   }
   return { type: 'Program', sourceType: 'module', body: [], start: 0, end: text.length }

@@ -15,7 +15,7 @@ const MUTATING = new Set(
   'push pop shift unshift splice sort reverse fill copyWithin set add delete clear'.split(' '),
 )
 
-/** Gives what this one node changes, by variable. */
+/** Returns the mutations of this node, without those of its children. */
 export function mutationsBy(node: AnyNode): [variable: Identifier, mutation: Mutation][] {
   if (node.type === 'AssignmentExpression') return ofProperty(node.left)
   if (node.type === 'UpdateExpression' || (node.type === 'UnaryExpression' && node.operator === 'delete'))
@@ -55,7 +55,7 @@ export function changesCopy(
   let target = value
   for (const key of path) {
     if (!isObject(target) || !isCopied(target)) return false
-    // Any entry stands for the one that is computed; of none, nothing is known.
+    // The first entry represents a computed key. An empty container is assumed to be mutated.
     const entries =
       key === undefined ? entriesOf(target) : [Object.getOwnPropertyDescriptor(target, key)?.value]
     const [entry] = entries

@@ -9,11 +9,11 @@ export interface Declaration {
   scope: AnyNode
   /** The scope may run several times, each time with a variable of its own. */
   repeats: boolean
-  /** The function's own place in the script. */
+  /** The function's own node. */
   site: AnyNode
-  /** Each run of the scope makes at most one function at that place. */
+  /** Each activation of the scope creates this function at most once. */
   isMadeOnce: boolean
-  /** The function stands directly among the arguments of a call. */
+  /** The function is written inline as an argument of a call. */
   isArgument: boolean
   /** The call whose result the variable is, or is a part of: `const { next } = counter()`. */
   madeBy: CallExpression | undefined
@@ -21,12 +21,12 @@ export interface Declaration {
 
 const REPEATING = /Function|Class|^(For|While|DoWhile)/
 const LINE_END = /\r\n|[\n\r\u2028\u2029]/g
-/** So many parsed scripts are cached. */
+/** The capacity of the cache of parsed scripts. */
 const SCRIPTS_MAX = 16
 
 const parsed = new Map<string, ScriptSyntax | undefined>()
 
-/** The syntax tree of a whole script of the user's, which says what the inspector's copies of scopes do not. */
+/** The syntax tree of a user script. It identifies declarations, which the inspector's copies of scopes cannot. */
 export class ScriptSyntax {
   readonly #program: Program
   readonly #scopes: Scopes
@@ -40,7 +40,7 @@ export class ScriptSyntax {
     this.#startLine = startLine
   }
 
-  /** Undefined when the script is gone, or is nothing that the parser knows. */
+  /** Undefined if the script was collected or cannot be parsed. */
   static of(scriptId: string): ScriptSyntax | undefined {
     if (parsed.has(scriptId)) return parsed.get(scriptId)
     const script = inspectScript(scriptId)
@@ -55,7 +55,7 @@ export class ScriptSyntax {
     return syntax
   }
 
-  /** @param length Of the function's text. */
+  /** @param length The length of the function's source. */
   declaration(name: string, { line, column }: InspectedLocation, length: number): Declaration {
     const offset = (this.#lineStarts[line - this.#startLine] ?? 0) + column
     const around: AnyNode[] = []

@@ -1,6 +1,6 @@
 import type { AnyNode, Function as FunctionLike } from 'acorn'
 
-/** The expression of a function that does nothing but to return it. */
+/** The returned expression, if it is the function's whole body. */
 export function resultOf({ body }: FunctionLike): AnyNode | undefined {
   if (body.type !== 'BlockStatement') return body
   const [only, ...others] = body.body

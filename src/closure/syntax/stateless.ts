@@ -1,20 +1,17 @@
 import { decodeClosure } from '../closure-codec.ts'
 import type { FunctionNode, Node } from '../closure-graph.ts'
 
-/** A larger closure has data with it, and decoding it to see that would take long. */
+/** A larger closure almost certainly holds data, and would be slow to decode. */
 const STATELESS_BYTES_MAX = 16 * 1024
 
-/**
- * Gives a captured function if one copy of it is as good as another: it has captured only constants, and functions of
- * the same kind.
- */
+/** Returns the root function if its copies are interchangeable: it captures only constants and stateless functions. */
 export function statelessFunction(closure: Uint8Array): FunctionNode | undefined {
   if (closure.length > STATELESS_BYTES_MAX) return undefined
   try {
     const { root, nodes } = decodeClosure(closure)
     return root.kind === 'node' && nodes.every(isStateless) ? nodes[root.id] : undefined
   } catch {
-    // Whoever rebuilds the function says what is wrong with it.
+    // Deserialization will report the error.
     return undefined
   }
 }

@@ -4,19 +4,19 @@ import { functionNode } from './function-source.ts'
 import { callOf, memberName, namesOf, resultOf, simpleArrow } from './simple-syntax.ts'
 import { statelessFunction } from './stateless.ts'
 
-/** What a function does that only cuts a text into words, such as `line => line.toLowerCase().match(/\w+/g) ?? []`. */
+/** Describes a function that only splits text into words, such as `line => line.toLowerCase().match(/\w+/g) ?? []`. */
 export interface Tokeniser {
-  /** The source of a function that gives the text to cut: `(line)=>(line.toLowerCase())`. */
+  /** The source of a function that returns the text to split: `(line)=>(line.toLowerCase())`. */
   textSource: string
   /** The source of a function that does the rest: `text=>(text.match(/\w+/g) ?? [])`. */
   wordsSource: string
-  /** What the first function does to each unit of an ASCII element. Undefined when it does more than to change their case. */
+  /** The first function's effect on each character of ASCII input. Undefined if it does more than change case. */
   change: ((unit: string) => string) | undefined
   /** Whether a UTF-16 unit belongs to words. Undefined when that depends on its neighbour. */
   isLetter(unit: string): boolean | undefined
-  /** Whether there is an empty word before a gap that begins the text, and behind one that ends it. */
+  /** Whether a leading or trailing separator yields an empty word. */
   keepsEmptyEnds: boolean
-  /** Whether there is an empty word between two units of a gap. */
+  /** Whether adjacent separators yield an empty word. */
   keepsEmptyInside: boolean
 }
 
@@ -37,7 +37,7 @@ const TEXT_METHODS: ReadonlySet<string> = new Set(
   ),
 )
 
-/** Recognises a tokeniser by its text. Undefined for all other functions, and in doubt. */
+/** Recognizes a tokenizer by its source. Undefined unless the match is certain. */
 export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
   const node = statelessFunction(closure)
   if (node === undefined || !mayCut(node)) return undefined
@@ -131,7 +131,7 @@ function patternOf(node: AnyNode): Pattern | undefined {
   }
 }
 
-/** Whether an expression only takes members of these variables, and calls methods of texts with literals. */
+/** Whether an expression only reads members of these variables and calls string methods with literal arguments. */
 function onlyReads(node: AnyNode, names: readonly string[]): boolean {
   if (node.type === 'Identifier') return names.includes(node.name)
   if (node.type === 'MemberExpression') {

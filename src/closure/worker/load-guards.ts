@@ -7,21 +7,21 @@ import { setImmediate } from 'node:timers/promises'
 import { raceAbort, ShoalError } from '../../base/index.ts'
 import { FILE_WRITERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-deeds.ts'
 
-/** Catches accidents while top levels run. It is no sandbox: add-ons, and work that is not awaited, pass. */
+/** Catches accidental side effects of top-level code. It is not a sandbox: add-ons and unawaited work get through. */
 
 export interface Loading {
-  /** Values are taken from it, so it may connect. Otherwise it runs for its settings. */
+  /** The job imports values from the module, so it may open connections. Otherwise it only configures packages. */
   isNeeded: boolean
-  /** The module that is being loaded, for a deed of which no frame says more. */
+  /** The module's name, for errors when no stack frame has a better location. */
   name: string
-  /** Gives the place of a stack frame that is in an own module. */
+  /** Formats the location of a stack frame in a user module. */
   placeOf(frame: string): string | undefined
 }
 
 /** Packages may call through many layers. */
 const FRAMES_MAX = 100
 
-/** A module may wait for what only the program gets, such as input. Its settings are not worth more of a job's time. */
+/** Bounds a module that only configures packages. It may wait for something that workers never get, such as input. */
 const SETTINGS_TIMEOUT_MS = 60_000
 
 const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'])
@@ -38,7 +38,7 @@ export function forbid(deed: Deed): void {
   Error.stackTraceLimit = stackTraceLimit
   let place: string | undefined
   for (const frame of stack.split('\n')) {
-    // What a package does when it is loaded is its own affair.
+    // Side effects of a package's own loading are allowed.
     if (frame.includes('node:internal/modules/')) return
     place = load.placeOf(frame)
     if (place !== undefined) break
@@ -47,7 +47,7 @@ export function forbid(deed: Deed): void {
   throw new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason)
 }
 
-/** Runs a top level. One that only has settings also fails with what it leaves unhandled, and when it takes too long. */
+/** Loads a module under guards. One that only configures packages also fails on unhandled errors and on a timeout. */
 export async function guarded(load: Loading, act: () => Promise<unknown>): Promise<void> {
   const state = { ...load, isOver: false }
   const undo: (() => void)[] = []
@@ -85,7 +85,7 @@ export async function guarded(load: Loading, act: () => Promise<unknown>): Promi
   guard(net.Server.prototype, ['listen'], 'starts a server')
   guard(net.Socket.prototype, ['connect'], 'sends a request')
   guard(globalThis, ['fetch'], 'sends a request')
-  // Such files never travel. The variables come with `runtimeEnv.envVars`.
+  // Env files are never shipped. Variables come from `runtimeEnv.envVars`.
   wrap(process, 'loadEnvFile', (_, original) => (state.isOver ? original() : undefined))
   const failures: unknown[] = []
   if (!load.isNeeded)
@@ -97,7 +97,7 @@ export async function guarded(load: Loading, act: () => Promise<unknown>): Promi
     const loaded = loading.run(state, act)
     await (load.isNeeded ? loaded : raceAbort(loaded, AbortSignal.timeout(SETTINGS_TIMEOUT_MS)))
   } finally {
-    // Node reports unhandled rejections only then.
+    // Lets Node report unhandled rejections first.
     await setImmediate()
     state.isOver = true
     for (const each of undo) each()

@@ -10,7 +10,7 @@ import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modu
 import { forbid } from './load-guards.ts'
 import { ViteRunner } from './vite-runner.ts'
 
-/** The scheme of the module that stands for `'shoal'` in one own module. */
+/** The URL scheme of the virtual module that replaces `'shoal'` for each importer. */
 const LIBRARY = 'shoal-library:'
 const LIBRARY_PARTS = 'shoal.library'
 
@@ -19,7 +19,7 @@ type Everywhere = (url: string, make: () => unknown) => unknown
 
 /** Makes the program's modules importable in this worker, at their paths below the root of the bundle. */
 export class ModuleLoader {
-  /** By their URLs here. */
+  /** By their URLs in this worker. */
   readonly #modules = new Map<string, ShippedModule>()
   readonly #vite = new ViteRunner(
     (url, specifier) => this.#urlOf(url, specifier),
@@ -42,7 +42,7 @@ export class ModuleLoader {
     for (const module of modules) this.#modules.set(here(module.url), module)
   }
 
-  /** Runs a module unless it has run. @param url In the program. */
+  /** Runs a module at most once. @param url Its URL in the program. */
   async import(url: string): Promise<void> {
     const mirrored = here(url)
     const format = this.#modules.get(mirrored)?.format

@@ -23,7 +23,7 @@ import { refreshVariable } from './refresh-variable.ts'
 /** Runs a program's modules and calls of `everywhere` in this worker, each once. The worker belongs to that program. */
 
 const done = new Set<string>()
-/** Steps that were not needed and have failed, with the warning for that. */
+/** Optional steps that have failed, with their warnings. */
 const failed = new Map<string, string | undefined>()
 /** The results of `everywhere` by key, whether a step or a module has called it. */
 const results = new Map<string, unknown>()
@@ -65,7 +65,7 @@ export async function runModules({ modules, steps, copies, classes }: WorkerModu
   return warnings
 }
 
-/** @returns Those whose variables had another value. */
+/** @returns The copies that changed a variable. */
 export function refreshCopies(copies: readonly VariableCopy[], context: ReviveContext): VariableCopy[] {
   return copies.filter(({ url, name, isConstant, closure }) =>
     refreshVariable(topLevels.get(url) ?? {}, name, isConstant, reviveValue(closure, context)),

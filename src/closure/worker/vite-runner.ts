@@ -19,7 +19,7 @@ export class ViteRunner {
     this.#find = find
   }
 
-  /** @param importers Those that wait for it. In a cycle, a module gets the exports that are there so far. */
+  /** @param importers The import chain. In a cycle, the importer gets the partial exports. */
   async import(url: string, importers: readonly string[] = []): Promise<unknown> {
     const shipped = this.#find(url)
     if (shipped?.format !== 'vite') return withInterop(url, await import(url))

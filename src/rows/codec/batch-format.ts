@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 
 /**
- * The row codec: a partition's rows as a sequence of self-contained columnar batches, each a whole number of 8 bytes.
+ * The row codec: a partition's rows as a sequence of self-contained columnar batches, each a multiple of 8 bytes.
  *
  *     batch  = magic u16 | version u8 | 0 u8 | batch bytes u32 | rows u32 | 0 u32 | column
  *     column = kind u8, then by kind (numbers little-endian, aligned to their width from the batch's start)
@@ -14,16 +14,16 @@ import { ShoalError } from '../../base/errors.ts'
  *       object            names u16, then per name length u16 and UTF-16 units, then the columns
  *       any               values of mixed types (tagged-format.ts)
  *
- * What survives: everything structured clone keeps (Date, Map, Set, BigInt, typed arrays, RegExp, Error, undefined, null,
- * -0, NaN, holes, cycles, lone surrogates, names like `__proto__`). Instances of classes arrive as plain objects. Two
- * references to one object arrive as two objects, unless they lie on one cycle. Extra properties arrive (extra-properties.ts);
- * those under symbols and the stacks of errors do not.
+ * It preserves all that structured clone does (Date, Map, Set, BigInt, typed arrays, RegExp, Error, undefined, null, -0, NaN,
+ * holes, cycles, lone surrogates, keys like `__proto__`). Instances of unregistered classes decode as plain objects. Two
+ * references to one object decode as two objects, unless they are on one cycle. Extra properties are preserved
+ * (extra-properties.ts); symbol keys and error stacks are not.
  *
- * Equal rows are equal bytes, however each of them came to be: outputs of two attempts at one task are compared so.
+ * The encoding is canonical: equal rows have equal bytes, which is how the outputs of two task attempts are compared.
  */
 export const MAGIC = 0x5253
 export const VERSION = 2
-/** Of a batch that has extra properties or objects without a prototype; all others stay readable for 0.2.0. */
+/** For batches with extra properties or null-prototype objects. Clients of 0.2.0 can read all others. */
 export const EXTENDED_VERSION = 3
 export const HEADER_BYTES = 16
 
@@ -42,24 +42,23 @@ export const COLUMN = {
 
 export const TEXT = { latin1: 0, utf8: 1, utf16: 2 } as const
 
-/** A batch has at most so many rows. The decoder refuses more, so a short message cannot claim billions of rows. */
+/** The decoder enforces this too, so that a short message cannot claim billions of rows. */
 export const BATCH_ROWS_MAX = 8192
-/** The encoder closes a batch when its rows take so many bytes, by estimate. */
+/** The estimated size at which the encoder closes a batch. */
 export const BATCH_TARGET_BYTES = 1 << 20
 /** A batch with huge rows may be larger than the target, up to this: positions stay 31-bit. */
 export const BATCH_BYTES_MAX = 1 << 30
-/** A list column has at most so many values. Arrays with more in one batch go through `any`. */
+/** A list column with more values falls back to `any`. */
 export const LIST_VALUES_MAX = 1 << 20
-/** Columns lie in each other up to so many levels. Deeper (or cyclic) rows go through `any` as a whole. */
+/** The maximum nesting of columns. Deeper or cyclic rows fall back to `any` as a whole. */
 export const COLUMN_DEPTH_MAX = 6
-/** Arrays with at most so many elements become a tuple of columns. */
+/** The longest arrays that are stored as a tuple of columns. */
 export const TUPLE_ARITY_MAX = 16
-/** Objects with at most so many names become columns. */
+/** The most properties with which objects are stored as columns. */
 export const OBJECT_NAMES_MAX = 64
 
 export const align = (position: number, width: number): number => (position + width - 1) & ~(width - 1)
 
-/** Makes the error for a malformed batch. */
 export function malformed(reason: string): ShoalError<'BAD_MESSAGE'> {
   return new ShoalError('BAD_MESSAGE', { type: 'rows', reason }, `rows do not decode: ${reason}`)
 }

@@ -1,17 +1,17 @@
 import { align, malformed } from './batch-format.ts'
 
-/** The scale of the last of eight groups of 7 bits. Nothing that is counted here is larger. */
+/** Limits a varint to eight bytes, which covers 2^53. */
 const COUNT_SCALE_MAX = 0x80 ** 7
 
 /** Reads one batch, and checks every length against the batch's end. Positions are relative to the batch's start. */
 export class BatchReader {
   readonly #bytes: Buffer
-  /** Whether the batch lies in memory that threads share. */
+  /** Whether the batch is in a SharedArrayBuffer. */
   readonly isShared: boolean
   #position: number
   readonly #end: number
 
-  /** @param bytes The batch alone, starting at a multiple of 8 of its buffer. */
+  /** @param bytes Exactly one batch, 8-byte aligned. */
   constructor(bytes: Uint8Array, position: number) {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.isShared = bytes.buffer instanceof SharedArrayBuffer
@@ -77,7 +77,7 @@ export class BatchReader {
     return this.#bytes.toString('ucs2', at, at + sizeBytes)
   }
 
-  /** Reads what ByteWriter.count has written. */
+  /** Reads an unsigned LEB128 varint. */
   count(): number {
     let value = 0
     for (let scale = 1; scale <= COUNT_SCALE_MAX; scale *= 0x80) {
@@ -88,7 +88,7 @@ export class BatchReader {
     throw malformed('a number without end')
   }
 
-  /** Reads how many things of at least a byte each follow. */
+  /** Reads an item count. Each item takes at least one byte, which bounds it. */
   countOfRest(): number {
     const value = this.count()
     if (value > this.remainingBytes) throw malformed(`${value} values in ${this.remainingBytes} bytes`)
@@ -99,14 +99,14 @@ export class BatchReader {
     return this.#bytes.readDoubleLE(this.#take(8, 1))
   }
 
-  /** Reads what ByteWriter.countedText has written. */
+  /** Reads a length-prefixed string. */
   countedText(): string {
     const size = this.count()
     const sizeBytes = Math.floor(size / 2)
     return size % 2 === 0 ? this.utf8(sizeBytes) : this.utf16(sizeBytes)
   }
 
-  /** Copies bytes, so that nothing that is built from them can reach into the batch. */
+  /** Copies bytes, so that decoded values do not alias the batch. */
   copy(sizeBytes: number): Buffer {
     const at = this.#take(sizeBytes, 1)
     return Buffer.from(this.#bytes.subarray(at, at + sizeBytes))

@@ -1,22 +1,16 @@
 import { ShoalError } from '../../base/errors.ts'
 import { align, BATCH_BYTES_MAX } from './batch-format.ts'
 
-/**
- * The writer keeps at most so much space between batches: one huge batch must not hold its buffer for the life of the
- * thread.
- */
+/** `reset` drops a larger buffer, so that one huge batch does not pin it for the life of the thread. */
 const KEPT_BYTES_MAX = 16 << 20
 
 /** V8 keeps a typed array of up to this size on its heap, which is many times faster than an ArrayBuffer. */
 const HEAP_BYTES_MAX = 64
 
-/** The engine writes longer texts. The length of a short one fits one byte. */
+/** Longer strings are written natively. The length prefix of a short one fits in one byte. */
 const SHORT_TEXT_UNITS = 24
 
-/**
- * Writes bytes and numbers into a buffer that grows. Positions are aligned relative to its start, and zeros fill the
- * gaps.
- */
+/** A growable little-endian buffer. Alignment is relative to its start, and padding is zeroed. */
 export class ByteWriter {
   readonly #limitBytes: number
   #buffer: Buffer
@@ -93,12 +87,12 @@ export class ByteWriter {
     this.#view.setFloat64(at, value, true)
   }
 
-  /** Goes back to an earlier length, so that something else can be written there. */
+  /** Truncates to an earlier length. */
   rewind(length: number): void {
     this.#length = length
   }
 
-  /** Writes a whole number from 0 to 2^53, in groups of 7 bits (LEB128). */
+  /** Writes an integer from 0 to 2^53 as an unsigned LEB128 varint. */
   count(value: number): void {
     let rest = value
     while (rest >= 0x80) {
@@ -113,14 +107,14 @@ export class ByteWriter {
     this.#buffer.writeDoubleLE(value, at)
   }
 
-  /** Writes a text with its length before it. The same text always gives the same bytes (tagged-format.ts). */
+  /** Writes a length-prefixed string in its canonical encoding (tagged-format.ts). */
   countedText(text: string): void {
     if (text.length > SHORT_TEXT_UNITS || !this.#shortAscii(text)) this.#anyText(text)
   }
 
   /**
-   * Writes a short text unit by unit, which is faster than a call into the engine. False when the text is not all
-   * ASCII: then nothing is written.
+   * A loop is faster than a native call for short strings. Returns false, and writes nothing, unless the string is
+   * ASCII.
    */
   #shortAscii(text: string): boolean {
     const start = this.#length

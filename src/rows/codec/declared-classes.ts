@@ -1,15 +1,11 @@
 /**
- * The classes of this thread whose instances stay instances when rows travel. Where jobs are called these are the
- * user's own; where tasks run, those that were built from what travelled. The id says what a class is, so one id
- * means the same class in all jobs.
+ * This thread's registered classes, whose instances keep their prototype through serialization: the user's own on the
+ * requester, and deserialized copies on workers. Ids are content hashes, so an id means the same class in all jobs.
  */
 const ids = new WeakMap<object, string>()
 const prototypes = new Map<string, object>()
 
-/**
- * Declares a class from now on. Instances of a class that had the same id before are still written, but no longer
- * made.
- */
+/** Registers a class. Instances of an earlier class with this id can still be encoded, but decode as the new one. */
 export function declareClass(id: string, type: Function): void {
   const prototype: unknown = type.prototype
   if (typeof prototype !== 'object' || prototype === null)
@@ -22,23 +18,17 @@ export function isDeclared(id: string): boolean {
   return prototypes.has(id)
 }
 
-/** Gives the id of the class whose prototype this is; undefined when the class is not declared. */
+/** The id of the registered class with this prototype, if any. */
 export function declaredId(prototype: object): string | undefined {
   return prototypes.size === 0 ? undefined : ids.get(prototype)
 }
 
-/**
- * Gives the prototype of a declared class; undefined where nobody has declared it: its instances are plain objects
- * there.
- */
+/** Undefined if the class is not registered in this thread, where its instances then decode as plain objects. */
 export function declaredPrototype(id: string): object | undefined {
   return prototypes.get(id)
 }
 
-/**
- * Gives the id of the declared class that made a value; undefined when that class is only derived from a declared
- * one.
- */
+/** The id of a value's registered class. A subclass of a registered class does not count. */
 export function classOf(value: object): string | undefined {
   if (prototypes.size === 0) return undefined
   const prototype = Object.getPrototypeOf(value) as object | null

@@ -11,16 +11,17 @@ import {
 import { readTagged } from './tagged/decode-tagged.ts'
 import { objectBuilder, tupleBuilder } from './row-builder.ts'
 
-/** A decoded column: its values, and a letter for what holds them. */
+/**
+ * A decoded column. `kind` is its storage: Int32Array, Float64Array or plain array, in upper case for shared memory.
+ */
 export interface Column {
   values: ArrayLike<unknown>
   kind: 'i' | 'f' | 'a' | 'I' | 'F'
 }
 
 /**
- * Reads one column of `count` values. Numbers stay in typed arrays that look into the batch; all other values are
- * made anew.
- * @throws BAD_MESSAGE for bytes that no encoder writes
+ * Reads one column of `count` values. Numbers are typed-array views of the batch; other values are copied.
+ * @throws BAD_MESSAGE for malformed input
  */
 export function readColumn(reader: BatchReader, count: number, depth: number, ofLists = false): Column {
   const kind = reader.byte()
@@ -51,9 +52,8 @@ export function readColumn(reader: BatchReader, count: number, depth: number, of
 }
 
 /**
- * Reads numbers as a typed array. Code that reads typed arrays in shared memory (of kept partitions) and others in
- * turn runs at a fifth of its speed. So functions are generated for one kind alone, and those that read both get a
- * copy of what is shared.
+ * Code that reads both shared typed arrays (of cached partitions) and unshared ones runs five times slower. So
+ * generated functions are specialized for one kind, and code that sees both gets a copy of shared data.
  */
 function numbers(
   reader: BatchReader,
@@ -65,7 +65,7 @@ function numbers(
   return ofLists ? { values: values.slice(), kind } : { values, kind: kind === 'i' ? 'I' : 'F' }
 }
 
-/** Reads the columns of a tuple without putting them together. The byte with the kind has been read before. */
+/** Reads a tuple's columns without assembling rows. The kind byte has already been read. */
 export function readTupleColumns(reader: BatchReader, count: number, depth: number): Column[] {
   const arity = reader.byte()
   if (arity === 0 || arity > TUPLE_ARITY_MAX) throw malformed(`a tuple of ${arity} columns`)
@@ -113,14 +113,14 @@ function readLists(reader: BatchReader, count: number, depth: number): unknown[]
   return rows
 }
 
-/** Batches of up to so many numbers reuse the arrays below: growing a new one costs more than the rest of decoding. */
+/** Batches up to this size reuse the arrays below: growing a new one costs more than the rest of decoding. */
 const SCRATCH_NUMBERS_MAX = 1 << 18
 const scratchIntegers: number[] = []
 const scratchFloats: number[] = []
 
 /**
- * Gives an array that begins with the values, valid until the next call. Each kind has its own array and loop, so that numbers stay
- * unboxed, in slices of the array too.
+ * Returns an array that starts with the values, valid until the next call. Each kind has its own array and loop, so
+ * that numbers stay unboxed, also in slices.
  */
 function plainArray(values: ArrayLike<unknown>): unknown[] {
   if (values instanceof Int32Array) {

@@ -22,18 +22,18 @@ import { refusedRow } from './refused-row.ts'
 import { writeTexts } from './text-pairs.ts'
 
 /**
- * Writes batches. One pass decides the kind of a column from its first value; the first value that does not fit sends
- * the column to `any`, and where its values could refer to other parts of the row, the whole batch.
+ * Encodes batches. A column's kind is chosen from its first value. On a mismatch the column falls back to `any`, or the
+ * whole batch does if the values could refer to other parts of their row.
  */
 
 /** The thread uses one writer for every batch, because encoding is synchronous. */
 const writer = new ByteWriter(1 << 20)
 let scratch = new Float64Array(0)
 let isExtended = false
-/** Up to so many numbers are written one by one: a typed array costs more than they do. */
+/** Shorter columns are written value by value, which is cheaper than creating a typed array. */
 const FEW_NUMBERS = 16
 
-/** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the value that cannot travel */
+/** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the unserializable value */
 export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array {
   writer.reset()
   begin(0, count)
@@ -45,7 +45,7 @@ export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array
   return writer.copy()
 }
 
-/** Encodes one batch of [key, value] rows whose halves are already apart. */
+/** Encodes one batch of [key, value] rows from separate columns. */
 export function encodePairBatch(keys: ColumnValues, values: ColumnValues, count: number): Uint8Array {
   writer.reset()
   writePairBatch(keys, values, count)
@@ -111,7 +111,7 @@ function end(start: number): void {
   if (isExtended) writer.byteAt(start + 2, EXTENDED_VERSION)
 }
 
-/** Writes a column. False when the values do not fit a column of their own: what was written then is void. */
+/** Returns false if the values do not fit a column. The caller must then discard the partial output. */
 function writeColumn(values: readonly unknown[], count: number, depth: number): boolean {
   const first = values[0]
   if (typeof first === 'string') return writeStrings(values, count) || writeClosed(values, count, depth)
@@ -169,7 +169,7 @@ function writeFewNumbers(values: readonly unknown[], count: number): boolean {
   return true
 }
 
-/** Gives room for numbers that are about to be written. */
+/** Returns scratch space for `count` numbers. */
 function floatsFor(count: number): Float64Array {
   if (count > scratch.length) scratch = new Float64Array(2 * count)
   return scratch.subarray(0, count)
@@ -188,7 +188,7 @@ function writeFloats(floats: Float64Array): void {
   }
   writer.byte(COLUMN.float64)
   const column = writer.float64Array(count)
-  // There are many NaN, and which one an operation gives depends on who compiled it.
+  // Canonicalizes NaN, whose bit pattern depends on the code that produced it.
   for (let i = 0; i < count; i++) column[i] = Number.isNaN(floats[i]) ? Number.NaN : floats[i]!
 }
 
@@ -279,10 +279,7 @@ function writeTuples(
   return true
 }
 
-/**
- * Writes the columns of tuples that have only numbers. Rows of other kinds must not come to its loop: after those, V8 would box every
- * number of every row.
- */
+/** Writes all-numeric tuples. The loop must stay monomorphic: after other arrays, V8 would box every number. */
 function writeVectors(rows: readonly (readonly unknown[])[], count: number, arity: number): boolean {
   if (!rows[0]!.every(value => typeof value === 'number')) return false
   const floats = floatsFor(count * arity)
@@ -351,8 +348,7 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
 }
 
 /**
- * Whether an object is a record with the same own names in the same order. It walks instead of listing them: the engine caches the
- * enumeration for each shape.
+ * Whether an object is a record with exactly these keys, in order. It uses for-in, which V8 caches per hidden class.
  */
 function isRecordOf(value: object, names: readonly string[]): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype)
@@ -362,7 +358,7 @@ function isRecordOf(value: object, names: readonly string[]): boolean {
   return next === names.length
 }
 
-/** Does the same for instances of classes, where walking would meet what they inherit. */
+/** For class instances, where for-in would include inherited keys. */
 function hasOwnNames(value: object, names: readonly string[]): boolean {
   const own = Object.keys(value)
   return own.length === names.length && own.every((name, i) => name === names[i])

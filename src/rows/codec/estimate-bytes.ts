@@ -1,14 +1,14 @@
-/** The estimate looks into so many levels. What lies deeper counts as DEEP_BYTES. */
+/** Objects nested deeper count as DEEP_BYTES. */
 const DEPTH_MAX = 4
 const DEEP_BYTES = 64
-/** The estimate looks at so many elements of a container, and takes the others to be alike. */
+/** The number of elements sampled per container. The rest is extrapolated. */
 const SAMPLE_MAX = 16
 const SLOT_BYTES = 8
 const OBJECT_BYTES = 32
 
 /**
- * Estimates how many bytes of memory a value takes. The estimate is deterministic, cheap, and right within a factor
- * of two for ordinary rows. It decides when batches are closed, and when a task has had enough memory.
+ * Estimates the heap size of a value: deterministic, cheap, and within a factor of two for ordinary rows. It drives
+ * batch sizes and the memory accounting of tasks.
  */
 export function estimateBytes(value: unknown, depth = 0): number {
   if (typeof value === 'string') return 16 + value.length

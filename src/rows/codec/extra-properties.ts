@@ -1,10 +1,10 @@
 import { isDeepStrictEqual, types } from 'node:util'
 
-/** The properties of a value in a row beside its content: the `groups` of a match, the `code` of an error. */
+/** Properties that a value has in addition to its content: the `groups` of a match, the `code` of an error. */
 
 let isOlder = false
 
-/** Tasks of a plan of version 1 write for peers and clients of 0.2.0, which know no extra properties. */
+/** Tasks of a version 1 plan write for clients of 0.2.0, which cannot decode extra properties. */
 export function writeForOlderReaders(is: boolean): void {
   isOlder = is
 }
@@ -27,7 +27,7 @@ export function hasNamedProperties(array: readonly unknown[]): boolean {
   return last !== undefined && !isIndex(last)
 }
 
-/** Whether a record has properties that are not among its so many enumerable ones. */
+/** Whether a record has non-enumerable properties, given the number of its enumerable ones. */
 export function hasHiddenProperties(record: object, enumerable: number): boolean {
   return !isOlder && Object.getOwnPropertyNames(record).length !== enumerable
 }

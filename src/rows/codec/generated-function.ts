@@ -4,9 +4,9 @@ import { compileFunction } from 'node:vm'
 export const GENERATED_FILE = 'shoal-generated:'
 
 /**
- * Compiles a function from text that the engine wrote. V8 shares type feedback between equal texts, so the name
- * becomes a part of the text: it says whose the copy is.
- * @param name What the function is, for stacks and profiles, too.
+ * Compiles generated code. V8 shares type feedback between identical sources, so the name is appended to keep copies
+ * apart.
+ * @param name Also appears in stack traces and profiles.
  */
 export function generateFunction(
   parameters: readonly string[],

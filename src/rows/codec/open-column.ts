@@ -2,7 +2,7 @@ import { TextColumnBuilder, textsOf, type TextColumn } from './text-column.ts'
 
 /** Fewer values stay in a plain array: typed arrays cost more than the few rows of a bucket in a wide shuffle. */
 const ROWS_MIN = 16
-/** The engine copies longer texts faster than a loop does. */
+/** Longer strings are copied faster natively than in a loop. */
 const SHORT_TEXT_UNITS = 24
 const NO_NUMBERS = new Float64Array(0)
 
@@ -19,19 +19,19 @@ export class OpenColumn {
   #texts: TextColumnBuilder | undefined
   #values: unknown[] = []
 
-  /** @param row Follows the row before, or is 0 after `clear`. */
+  /** @param row Consecutive, starting at 0 after `clear`. */
   set(row: number, value: unknown): void {
     if (typeof value === 'number' && row < this.#numbers.length) this.#numbers[row] = value
     else if (this.#kind === 'any' || (this.#kind === 'none' && row < ROWS_MIN)) this.#values[row] = value
     else if (typeof value !== 'string' || !this.#takesText(row, value)) this.#adapt(row, value)
   }
 
-  /** Shows the first rows, until `clear`. */
+  /** A view of the first rows, valid until `clear`. */
   values(count: number): ColumnValues {
     return this.#kind === 'numbers' ? this.#numbers.subarray(0, count) : (this.#texts ?? this.#values)
   }
 
-  /** Lets go of the values, and keeps the room. */
+  /** Releases the values, and retains the capacity. */
   clear(count: number): void {
     this.#texts?.clear()
     if (this.#kind === 'none') this.#values = []

@@ -3,12 +3,12 @@ import { serialize } from 'node:v8'
 import { declaredId } from './declared-classes.ts'
 import { noteUndeclared } from './undeclared-classes.ts'
 
-/** The prototypes of classes whose instances are known to travel as records. */
+/** Caches the prototypes whose instances are serialized as records. */
 const classes = new WeakSet<object>()
 
 /**
- * Whether a value travels as its own named properties alone. Plain objects do, and so do instances of classes that
- * are not declared: they arrive as plain objects. What structured clone refuses (promises, handles, …) is no record.
+ * Whether a value is serialized as just its own properties. That holds for plain objects and for instances of
+ * unregistered classes, which decode as plain objects, but not for what structured clone rejects (promises, handles).
  */
 export function isRecord(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
@@ -39,7 +39,7 @@ function isNative(value: object): boolean {
   )
 }
 
-/** Asks v8 whether an instance has more to it than its properties, once for each class. */
+/** Probes with v8.serialize for internal state, once per class. */
 function travels(value: object): boolean {
   try {
     serialize(value)

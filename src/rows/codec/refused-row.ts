@@ -4,14 +4,11 @@ import { writeTagged } from './tagged/encode-tagged.ts'
 import { extraNames } from './extra-properties.ts'
 import { isRecord } from './record-value.ts'
 
-/** The search for the value to blame looks into so many containers in each other. */
+/** The maximum depth of the search for the offending value. */
 const SEARCH_DEPTH_MAX = 16
 const PROBE_BYTES = 256
 
-/**
- * Makes the error that names the first value among `rows` that cannot be encoded, with its path and what to do
- * instead.
- */
+/** Creates the error for the first unserializable value in `rows`, with its path and a remedy. */
 export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError<'VALUE_REFUSED'> {
   const row = rows.findIndex(value => !travels(value))
   const found = row < 0 ? { path: '', value: undefined } : descend(rows[row], '', SEARCH_DEPTH_MAX)

@@ -1,21 +1,18 @@
 import { generateFunction } from './generated-function.ts'
 
 /**
- * Generates functions that put columns together to rows, with an object or array literal for each shape: so each
- * shape has one hidden class, and type feedback that other shapes do not spoil.
+ * Generates functions that assemble rows from columns. Each shape gets its own literal, and so one hidden class and
+ * monomorphic type feedback.
  */
 
-/** Makes rows of columns, which hold `count` values each. */
+/** Builds `count` rows from columns. */
 export type RowBuilder = (columns: readonly ArrayLike<unknown>[], count: number) => unknown[]
 
-/** A thread remembers so many shapes. At the bound it forgets all: a shape is rebuilt in microseconds. */
+/** The cache is cleared at this size. A builder takes only microseconds to regenerate. */
 const SHAPES_MAX = 512
 const builders = new Map<string, RowBuilder>()
 
-/**
- * Gives the builder for tuples. @param kinds The kinds of the columns: columns of other types get a builder of their
- * own.
- */
+/** @param kinds One letter per column. Each combination gets its own builder. */
 export function tupleBuilder(kinds: string): RowBuilder {
   const shape = `tuple ${kinds}`
   return remembered(shape, () => generate(kinds.length, values => `[${values.join(',')}]`, shape))
@@ -47,8 +44,8 @@ function generate(arity: number, row: (values: string[]) => string, shape: strin
 }
 
 /**
- * Writes the name of a property. For `__proto__` that is a computed name, which makes it an ordinary property.
- * Optimised code calls the runtime for each computed name, so all others are plain.
+ * `__proto__` needs a computed key to be an ordinary property. Other keys are literal, because computed ones call into
+ * the runtime.
  */
 function propertyName(name: string): string {
   return name === '__proto__' ? `[${literal(name)}]` : literal(name)

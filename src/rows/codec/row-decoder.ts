@@ -11,7 +11,7 @@ import {
 } from './batch-format.ts'
 import { buildTuples, readColumn, readTupleColumns } from './decode-column.ts'
 
-/** The halves of a batch of [key, value] rows. */
+/** The key and value columns of a batch of pairs. */
 export interface PairColumns {
   count: number
   keys: ArrayLike<unknown>
@@ -21,7 +21,7 @@ export interface PairColumns {
 /** Decodes all rows of a partition. @throws BAD_MESSAGE for malformed bytes, and never anything else */
 export function decodeRows<T = unknown>(bytes: Uint8Array): T[] {
   const total = countRows(bytes)
-  // Larger arrays made at once would be dictionaries.
+  // V8 puts larger preallocated arrays into dictionary mode.
   const rows = total <= ROWS_AT_ONCE_MAX ? new Array<T>(total) : []
   let next = 0
   for (const batch of decodeBatches(bytes)) {
@@ -33,10 +33,7 @@ export function decodeRows<T = unknown>(bytes: Uint8Array): T[] {
 
 const ROWS_AT_ONCE_MAX = 1 << 24
 
-/**
- * Decodes rows batch by batch, as they are asked for. A batch of numbers may be a typed array, which is to be read
- * only.
- */
+/** Decodes lazily, batch by batch. A batch of numbers may be a typed array, which must not be modified. */
 export function* decodeBatches(bytes: Uint8Array): Generator<ArrayLike<unknown>, void, undefined> {
   for (const batch of batchesOf(bytes)) yield readColumn(batch.reader, batch.rows, 0).values
 }
@@ -57,7 +54,7 @@ export function* decodePairBatches(bytes: Uint8Array): Generator<PairColumns, vo
   }
 }
 
-/** Counts the rows in the bytes from the heads of the batches alone. */
+/** Counts rows from the batch headers alone. */
 export function countRows(bytes: Uint8Array): number {
   let rows = 0
   for (const batch of batchesOf(bytes)) rows += batch.rows
@@ -65,8 +62,8 @@ export function countRows(bytes: Uint8Array): number {
 }
 
 /**
- * Tells readers of streams how many of the bytes are whole batches, and how many the batch behind them takes, as far
- * as that is seen yet. Bytes that are no batch count as whole: decoding them says what is wrong.
+ * For stream readers: the length of the complete batches, and the size of the next one as far as it is known. Malformed
+ * bytes count as complete, so that decoding reports the error.
  */
 export function wholeBatchBytes(bytes: Uint8Array): { whole: number; nextBytes: number } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -85,7 +82,7 @@ export function wholeBatchBytes(bytes: Uint8Array): { whole: number; nextBytes: 
 export function* batchesOf(
   bytes: Uint8Array,
 ): Generator<{ reader: BatchReader; rows: number; bytes: Uint8Array }> {
-  // Not slice(): that of a Buffer is a view.
+  // Buffer's slice() would return a view, not a copy.
   const aligned = bytes.byteOffset % 8 === 0 ? bytes : new Uint8Array(bytes)
   const view = new DataView(aligned.buffer, aligned.byteOffset, aligned.byteLength)
   for (let start = 0; start < aligned.length;) {

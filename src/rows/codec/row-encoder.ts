@@ -5,14 +5,12 @@ import { OpenColumn } from './open-column.ts'
 import { encodeTextPairs } from './text-pairs.ts'
 import { TextSlices } from './text-slices.ts'
 
-/** The encoder measures one row in so many, to know when a batch is large enough. */
+/** The interval, in rows, at which sizes are sampled. */
 const SAMPLE_EVERY = 32
 
 /** Gathers rows into batches of at most 8192 rows or about 1 MiB, and encodes each full batch. */
 export class RowEncoder {
-  /**
-   * The open batch is the first `#count` of these. The encoder keeps the array, or it would grow anew for each batch.
-   */
+  /** The first `#count` elements are the open batch. The array is reused, to avoid growing one for each batch. */
   readonly #open: unknown[] = []
   #count = 0
   #estimate = 0
@@ -52,7 +50,7 @@ export class RowEncoder {
     }
   }
 
-  /** Encodes the open batch, and lets go of its rows. */
+  /** Encodes the open batch, and releases its rows. */
   flush(): void {
     if (this.#count === 0) return
     const batch = encodeBatch(this.#open, this.#count)
@@ -62,7 +60,7 @@ export class RowEncoder {
     this.#estimate = 0
   }
 
-  /** Hands over the encoded batches. The open one stays. */
+  /** Removes and returns the encoded batches, without flushing. */
   take(): Uint8Array {
     const bytes = joined(this.#chunks, this.#encodedBytes)
     this.#chunks = []
@@ -70,7 +68,7 @@ export class RowEncoder {
     return bytes
   }
 
-  /** Hands over all rows, encoded. The encoder is empty afterwards. */
+  /** Returns all rows encoded, and resets the encoder. */
   finish(): Uint8Array {
     this.flush()
     const bytes = joined(this.#chunks, this.#encodedBytes)
@@ -99,8 +97,8 @@ function batchEnd(rows: readonly unknown[], start: number): number {
 }
 
 /**
- * Open batches of text that finished encoders have grown to about their full size. Growing new ones in each task would leave twice
- * that size to the collector. It may collect these, too.
+ * A weakly held pool of full-sized text buffers from finished encoders. Growing new ones in each task would create
+ * twice their size in garbage.
  */
 let grownTexts: WeakRef<TextSlices[]> | undefined
 const GROWN_MAX = 16
@@ -112,7 +110,7 @@ function offerTexts(texts: TextSlices): void {
   else if (grown.length < GROWN_MAX) grown.push(texts)
 }
 
-/** Does the same as RowEncoder for [key, value] rows that never existed as arrays. */
+/** A RowEncoder for pairs that avoids allocating [key, value] arrays. */
 export class PairEncoder {
   readonly #keys = new OpenColumn()
   readonly #values = new OpenColumn()
@@ -124,10 +122,7 @@ export class PairEncoder {
   #takenRows = 0
   /** The open batch when all its pairs are texts. Only one kind of batch is open at a time. */
   #texts: TextSlices | undefined
-  /**
-   * Whether a pair has come that was no text. From then on all pairs are values: alternating kinds would make batches
-   * of single rows.
-   */
+  /** Set by the first non-text pair, which disables the text path: alternating would produce single-row batches. */
   #isMixed = false
 
   /** How many pairs were ever appended. */
@@ -145,9 +140,9 @@ export class PairEncoder {
   }
 
   /**
-   * Appends a pair of ASCII strings as bytes, so that the strings can go at once.
-   * @param bytes They have the value in [start, end), if there are any.
-   * @returns False when this pair, or an earlier one, is no such pair: then nothing is appended.
+   * Appends a pair of ASCII strings as bytes, so that the strings can be collected at once.
+   * @param bytes Unless empty, holds the value in [start, end).
+   * @returns False, with nothing appended, if this pair or an earlier one does not qualify.
    */
   appendText(key: unknown, value: unknown, bytes: DataView, start: number, end: number): boolean {
     if (this.#isMixed || typeof key !== 'string' || typeof value !== 'string') return false
@@ -196,7 +191,7 @@ export class PairEncoder {
     this.#encodedRows += rows
   }
 
-  /** Hands over all pairs, encoded. The encoder is empty afterwards. */
+  /** Returns all pairs encoded, and empties the encoder. */
   finish(): Uint8Array[] {
     this.flush()
     if (this.#texts !== undefined) offerTexts(this.#texts)
@@ -204,7 +199,7 @@ export class PairEncoder {
     return this.take().chunks
   }
 
-  /** Hands over the batches that are encoded so far. The open batch stays. */
+  /** Removes and returns the encoded batches, without flushing. */
   take(): { chunks: Uint8Array[]; rows: number } {
     const taken = { chunks: this.#chunks, rows: this.#encodedRows }
     this.#chunks = []
@@ -259,7 +254,7 @@ export function encodeSmallBuckets(
   return bytes && { bytes, offsets }
 }
 
-/** Encodes the rows of one partition. No rows give no bytes. @throws VALUE_REFUSED for a value that cannot travel */
+/** Encodes a partition; an empty one has zero bytes. @throws VALUE_REFUSED for an unserializable value */
 export function encodeRows(rows: Iterable<unknown>): Uint8Array {
   const encoder = new RowEncoder()
   if (Array.isArray(rows)) encoder.appendAll(rows)

@@ -1,4 +1,4 @@
-/** A column of ASCII texts, one after the other. Text i ends at `ends[i]`, and begins where the one before ends. */
+/** Concatenated ASCII strings. String i spans from `ends[i - 1]` to `ends[i]`. */
 export interface TextColumn {
   bytes: Uint8Array
   /** A view of the same bytes. */
@@ -12,16 +12,14 @@ const ROWS_MIN = 16
 /** A batch has at most 2^13 rows. */
 export const ROW_BITS = 13
 export const ROW_MASK = (1 << ROW_BITS) - 1
-/** Rows that are gathered at once stay in the processor's first cache. */
+/** Small enough that the rows of one gather stay in the L1 cache. */
 export const GATHER_ROWS = 128
 const gatherStarts = new Int32Array(GATHER_ROWS)
 const gatherEnds = new Int32Array(GATHER_ROWS)
 /** Never read. It keeps the compiler from dropping the reads that fill the cache. */
 const touched = new Uint8Array(GATHER_ROWS)
 
-/**
- * A column that grows row by row. It is used again and again: its parts are valid until the next row after `clear`.
- */
+/** A reusable, growable column. Its arrays are valid until the first row is added after `clear`. */
 export class TextColumnBuilder implements TextColumn {
   bytes = new Uint8Array(BYTES_MIN)
   view = new DataView(this.bytes.buffer)
@@ -34,7 +32,7 @@ export class TextColumnBuilder implements TextColumn {
     this.length = this.ends[row] = copyAscii(from, start, end, this.view, this.length)
   }
 
-  /** Adds texts that lie scattered in other columns, as rows from `row` on. For `names` see `prefetchTexts`. */
+  /** Appends scattered strings of other columns, starting at `row`. For `names` see `prefetchTexts`. */
   gather(row: number, columns: readonly TextColumn[], names: Uint32Array, newline: boolean): void {
     const count = names.length
     this.#fit(row + count - 1, prefetchTexts(columns, names) + count)
@@ -69,7 +67,7 @@ export class TextColumnBuilder implements TextColumn {
     return true
   }
 
-  /** Adds a newline behind the text of the last row. */
+  /** Appends a newline to the last row. */
   newline(row: number): void {
     this.bytes[this.length++] = NEWLINE
     this.ends[row] = this.length
@@ -79,7 +77,7 @@ export class TextColumnBuilder implements TextColumn {
     this.length = 0
   }
 
-  /** Makes room for a text and a newline. */
+  /** Ensures capacity for a string and a newline. */
   #fit(row: number, sizeBytes: number): void {
     if (row >= this.ends.length) {
       const ends = new Uint32Array(2 * row)
@@ -97,9 +95,9 @@ export class TextColumnBuilder implements TextColumn {
 const NEWLINE = 0x0a
 
 /**
- * Finds scattered texts and brings them into the processor's cache. In loops this short it waits for many reads at once.
- * @param names At most `GATHER_ROWS`. Each is the index of a column times 2^`ROW_BITS`, plus a row of it.
- * @returns the bytes of all texts
+ * Locates and prefetches scattered strings. Short loops let the processor overlap their cache misses.
+ * @param names At most `GATHER_ROWS` row references, each `column << ROW_BITS | row`.
+ * @returns their total size in bytes
  */
 export function prefetchTexts(columns: readonly TextColumn[], names: Uint32Array): number {
   const count = names.length
@@ -121,9 +119,9 @@ export function prefetchTexts(columns: readonly TextColumn[], names: Uint32Array
 }
 
 /**
- * Copies eight bytes at a time, as numbers, since a call into the engine costs more than a line of text. ASCII is never NaN, whose
- * bits might change.
- * @returns where the copy ends
+ * Copies eight bytes at a time as doubles, because a native call costs more than copying a line. ASCII never forms a
+ * NaN, whose bits could change.
+ * @returns the end of the copy
  */
 function copyAscii(from: DataView, start: number, end: number, to: DataView, at: number): number {
   const shift = at - start
@@ -148,7 +146,7 @@ function copyAscii(from: DataView, start: number, end: number, to: DataView, at:
   return end + shift
 }
 
-/** Makes strings of the first texts of a column. */
+/** Decodes the first `count` strings of a column. */
 export function textsOf({ bytes, ends }: TextColumn, count: number): string[] {
   const size = count === 0 ? 0 : ends[count - 1]!
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, size).toString('latin1')

@@ -5,8 +5,8 @@ import { batchesOf } from './row-decoder.ts'
 import type { TextColumn } from './text-column.ts'
 
 /**
- * Pairs of ASCII strings as the bytes that they are encoded in. What sorts and copies text needs no strings: byte
- * order is the order of such strings.
+ * Pairs of ASCII strings in encoded form. They can be sorted and copied without decoding, because byte order equals
+ * string order.
  */
 export interface TextPairs {
   count: number
@@ -16,7 +16,7 @@ export interface TextPairs {
   sizeBytes: number
 }
 
-/** Reads batches. Those of pairs of ASCII strings become views, the others stay as they are. @throws BAD_MESSAGE */
+/** Yields batches of ASCII pairs as views, and other batches undecoded. @throws BAD_MESSAGE */
 export function* textPairBatches(
   bytes: Uint8Array,
 ): Generator<{ texts: TextPairs } | { batch: Uint8Array }, void, undefined> {
@@ -49,7 +49,7 @@ function readTexts(reader: BatchReader, count: number): TextColumn | undefined {
 /** The thread uses one writer for every batch, because encoding is synchronous. */
 const writer = new ByteWriter(1 << 20)
 
-/** Encodes one batch of at most 8192 rows: the same bytes as of the strings. */
+/** Encodes one batch of at most 8192 rows, byte-identical to encoding the strings. */
 export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array {
   writer.reset()
   writer.uint16(MAGIC)
@@ -73,7 +73,7 @@ export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array 
   return writer.copy()
 }
 
-/** Where the size of a batch stands in its head. */
+/** The offset of the size field in a batch header. */
 const SIZE_AT = 4
 
 /** Values of this size go straight into their batch. */
@@ -83,7 +83,7 @@ export function writeTexts(writer: ByteWriter, column: TextColumn, count: number
   writer.bytes(writeLengths(writer, column, count))
 }
 
-/** Writes a column up to its text, and returns that. */
+/** Writes a column's header and lengths, and returns the text that must follow. */
 function writeLengths(writer: ByteWriter, { bytes, ends }: TextColumn, count: number): Uint8Array {
   let longest = 0
   for (let i = 0, start = 0; i < count; i++) {

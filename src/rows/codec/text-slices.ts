@@ -1,10 +1,7 @@
 import { TextColumnBuilder, type TextColumn } from './text-column.ts'
 import type { TextPairs } from './text-pairs.ts'
 
-/**
- * Copies rows of text pairs together, one by one. It is used again and again: what it shows is valid until it is
- * cleared.
- */
+/** A reusable buffer of text pairs. The views that it returns are valid until `clear`. */
 export class TextSlices {
   readonly #newline: boolean
   count = 0
@@ -41,9 +38,8 @@ export class TextSlices {
   }
 
   /**
-   * Appends a pair.
-   * @param bytes They have the value in [start, end), if there are any.
-   * @returns False when key or value is not ASCII: then nothing is appended.
+   * @param bytes Unless empty, holds the value in [start, end).
+   * @returns False, with nothing appended, if the key or value is not ASCII.
    */
   appendText(key: string, value: string, bytes: DataView, start: number, end: number): boolean {
     const values = this.#values

@@ -1,7 +1,7 @@
 import { align, COLUMN, HEADER_BYTES, MAGIC, TEXT, VERSION } from './batch-format.ts'
 import { decodePairBatches, type PairColumns } from './row-decoder.ts'
 
-/** A batch with at most so many pairs costs less to copy than to pass on by itself. */
+/** Batches up to this size are cheaper to copy than to process separately. */
 const TINY_ROWS_MAX = 32
 
 /**
@@ -12,7 +12,7 @@ export function* decodeJoinedPairs(
   bytes: Uint8Array,
   rowsMax: number,
 ): Generator<PairColumns, void, undefined> {
-  // Not slice(): that of a Buffer is a view.
+  // Buffer's slice() would return a view, not a copy.
   const reader = new TinyPairReader(bytes.byteOffset % 8 === 0 ? bytes : new Uint8Array(bytes))
   while (!reader.isDone) {
     const large = reader.gather(rowsMax)
@@ -59,7 +59,7 @@ class TinyPairReader {
 
   #readAny(): PairColumns {
     const start = this.#start
-    // Only whole batches decode, so it has a head.
+    // If the batch decodes, its header is complete.
     const [batch] = decodePairBatches(this.#bytes.subarray(start))
     this.#start += this.#view.getUint32(start + 4, true)
     return batch!

@@ -1,20 +1,20 @@
-/** The classes whose instances this thread has encoded as plain objects, so that somebody can warn of it. */
+/** The classes whose instances this thread has encoded as plain objects, for a later warning. */
 const met = new Set<object>()
-/** A class that is made for each row must not fill the memory. */
+/** Bounds memory if a program creates a class per row. */
 const MET_MAX = 16
 
 export function noteUndeclared(prototype: object): void {
   if (met.size < MET_MAX) met.add(prototype)
 }
 
-/** Gives the names of those that were met since the last call. */
+/** Returns and clears the names of the recorded classes. */
 export function takeUndeclared(): string[] {
   const types: unknown[] = Array.from(
     met,
     prototype => Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value,
   )
   met.clear()
-  // Object and the errors of the language arrive as what they are, also from another realm.
+  // Object and built-in errors keep their type, even from another realm.
   return types.flatMap(type =>
     typeof type === 'function' && !Function.prototype.toString.call(type).endsWith('[native code] }')
       ? [type.name]

@@ -1,14 +1,11 @@
 import { HEADER_BYTES } from './batch-format.ts'
 import { wholeBatchBytes } from './row-decoder.ts'
 
-/**
- * Cuts encoded rows in any chunking into pieces that are whole batches, so that a reader needs no more memory than its
- * largest batch.
- */
+/** Re-chunks a byte stream at batch boundaries, so that a reader needs memory only for its largest batch. */
 export class BatchCutter {
   #waiting: Uint8Array[] = []
   #bytes = 0
-  /** What the open batch is known to need before it can be whole. */
+  /** A lower bound on the size of the incomplete batch. */
   #neededBytes = 1
 
   /** @returns the batches that the chunk completes: a part of the chunk, or in a buffer that nothing else refers to */
@@ -18,7 +15,7 @@ export class BatchCutter {
     if (this.#bytes < this.#neededBytes) return undefined
     const all = this.#waiting.length === 1 ? chunk : this.#joined()
     const { whole, nextBytes } = wholeBatchBytes(all)
-    // The first batch ends in this chunk, so the rest lies in it.
+    // The first batch ends in this chunk, so the remainder is a suffix of it.
     const rest = whole === 0 ? all : chunk.subarray(chunk.byteLength - (all.byteLength - whole))
     this.#waiting = rest.byteLength === 0 ? [] : [rest]
     this.#bytes = rest.byteLength
@@ -26,12 +23,12 @@ export class BatchCutter {
     return whole > 0 ? all.subarray(0, whole) : undefined
   }
 
-  /** Bytes that end inside a batch end with a piece that does not decode. */
+  /** Returns the remainder of a truncated stream, which will fail to decode. */
   end(): Uint8Array | undefined {
     return this.#bytes > 0 ? this.#joined() : undefined
   }
 
-  /** Not in Node's pool, as the result of `Buffer.concat` may be. */
+  /** Avoids `Buffer.concat`, which may allocate from Node's shared pool. */
   #joined(): Uint8Array {
     const all = Buffer.allocUnsafeSlow(this.#bytes)
     let at = 0
@@ -55,7 +52,7 @@ export async function* wholeBatches(
   if (rest !== undefined) yield rest
 }
 
-/** Whether the sizes in the heads of the batches add up to [start, end). */
+/** Whether the sizes in the batch headers add up to exactly [start, end). */
 export function areWholeBatches(view: DataView, start: number, end: number): boolean {
   let at = start
   while (end - at >= HEADER_BYTES) {

@@ -1,13 +1,13 @@
 import { ShoalError } from '../../base/errors.ts'
 
-/** What a function gives that is not done when it returns. */
+/** Accepts any thenable. */
 export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function'
 }
 
 /**
- * The error for a function that waits where its result is needed at once: a promise is true, whatever it comes to, and
- * has no order and no sum.
+ * The error for an async function passed to a synchronous operator. A promise is always truthy, and cannot be ordered
+ * or added.
  */
 export function notAwaited(operator: string): ShoalError<'VALUE_REFUSED'> {
   return new ShoalError(

@@ -1,9 +1,8 @@
 import { wideHash } from './wide-hash.ts'
 
 /**
- * How many different values there are, about, in 2^precision bytes: HyperLogLog with 64-bit hashes as in HyperLogLog++
- * (Heule and others, 2013), and in place of its tables of measured biases the estimator of Ertl (2017), which is
- * unbiased from none to the end of the range. Sketches of parts merge into that of the whole.
+ * A mergeable HyperLogLog sketch of 2^precision bytes. It uses 64-bit hashes like HyperLogLog++ (Heule et al., 2013),
+ * but replaces the empirical bias tables with Ertl's estimator (2017), which is unbiased over the whole range.
  */
 export type DistinctSketch = Uint8Array
 
@@ -20,7 +19,7 @@ export function addToSketch(sketch: DistinctSketch, precision: number, value: un
   if (sketch[place]! < rank) sketch[place] = rank
 }
 
-/** Into the left one. */
+/** Modifies and returns `left`. */
 export function mergeSketches(left: DistinctSketch, right: DistinctSketch): DistinctSketch {
   for (let i = 0; i < left.length; i++) if (left[i]! < right[i]!) left[i] = right[i]!
   return left

@@ -13,7 +13,7 @@ const PRIME = 16777619
 const float = new Float64Array(1)
 const words = new Int32Array(float.buffer)
 
-/** Raw 32-bit hash of any key; throws VALUE_REFUSED for what has no content. */
+/** The raw 32-bit hash of a key. @throws VALUE_REFUSED if it cannot be compared by content */
 export function hashKey(key: unknown): number {
   if (typeof key === 'string') return hashString(key)
   if (typeof key === 'number') return hashNumber(key)
@@ -26,15 +26,15 @@ export function hashString(text: string): number {
   return hash
 }
 
-/** The hash of the empty text, for those who hash a text while they read it. */
+/** The initial state for hashing a string incrementally. */
 export const EMPTY_HASH = OFFSET
 
-/** Gives the hash of a text that is one unit longer. */
+/** Adds one UTF-16 code unit to a hash. */
 export function hashUnit(hash: number, unit: number): number {
   return Math.imul(hash ^ unit, PRIME)
 }
 
-/** By value: whole numbers in the int32 range the fast way, all others by their Float64 bits. */
+/** int32 values take a fast path. Others are hashed by their Float64 bits. */
 export function hashNumber(value: number): number {
   const whole = value | 0
   if (whole === value) return Math.imul(whole ^ 0x5bd1e995, 0x9e3779b1)
@@ -113,14 +113,14 @@ export function bucketOf(hash: number, partitions: number): number {
 }
 
 /**
- * PySpark's portable_hash: the same number for equal keys on every peer. A partition function that returns that of a part
- * of the key brings together what has this part in common.
+ * Like PySpark's portable_hash: equal keys have the same hash on every peer. A partition function can hash part of a
+ * key to co-locate the rows that share that part.
  */
 export function portableHash(key: unknown): number {
   return bucketOf(hashKey(key), 2 ** 32)
 }
 
-/** The place of a raw hash in a table; take its low bits. */
+/** Mixes a raw hash for a hash table, which indexes by the low bits. */
 export function tableMix(hash: number): number {
   const mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d)
   return mixed ^ (mixed >>> 12)

@@ -1,10 +1,10 @@
 import { noNumber } from './number-of.ts'
 import { compareValues } from './ordering.ts'
 
-/** What a histogram is drawn over: numbers and bigints together, else values of one type. */
+/** A bucket boundary. Numbers and bigints may be mixed; other types may not. */
 export type Bound = number | bigint | string | Date
 
-/** Smallest and largest of what counts. */
+/** The minimum and maximum, ignoring null and NaN. */
 export interface Extremes {
   count: number
   least?: Bound
@@ -23,7 +23,7 @@ export function extremesOf(values: Iterable<unknown>): Extremes {
   return extremes
 }
 
-/** @throws TypeError for values that have no order with each other */
+/** @throws TypeError for incomparable types */
 export function mergeExtremes(left: Extremes, right: Extremes): Extremes {
   if (left.count === 0) return right
   if (right.count === 0) return left

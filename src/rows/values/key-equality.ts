@@ -1,8 +1,8 @@
 import { asNumber, checkKeyDepth, KIND, kindOf, sortedNames, viewBytes } from './value-kind.ts'
 
 /**
- * Are two keys one key? By content: arrays, plain objects (whatever the order of their names), dates, typed arrays of
- * one type, maps and sets (in insertion order). `NaN` equals itself, `-0` is `0`, `1n` is `1`, `1` is not `"1"`.
+ * Compares keys by content: arrays, plain objects (in any key order), dates, typed arrays of one type, maps and sets
+ * (in insertion order). `NaN` equals itself, `-0` is `0`, `1n` is `1`, `1` is not `"1"`.
  */
 export function keyEquals(left: unknown, right: unknown): boolean {
   if (left === right) return true

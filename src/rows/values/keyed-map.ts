@@ -3,9 +3,9 @@ import { keyEquals } from './key-equality.ts'
 import { asNumber } from './value-kind.ts'
 
 /**
- * A map whose keys are compared by content (key-equality.ts), in order of first insertion. Primitives take the way of
- * Map, which has the same equality but for bigints; containers go by their content hash. A key that came as number and as
- * bigint is a number.
+ * An insertion-ordered map whose keys are compared by content (key-equality.ts). Primitives use a native Map, with
+ * bigints normalized; containers use their content hash. A key seen as both a number and a bigint is stored as the
+ * number.
  */
 export class KeyedMap<K, V> {
   readonly #entries: [K, V][] = []
@@ -23,7 +23,7 @@ export class KeyedMap<K, V> {
     else this.#insert(key, value)
   }
 
-  /** Puts `change` of the value, or of `initial` where there is none: one look-up. */
+  /** Stores `change(current)`, or `change(initial)` for a new key, with one lookup. */
   update(key: K, initial: V, change: (value: V) => V): void {
     const index = this.#find(key)
     if (index < 0) this.#insert(key, change(initial))
@@ -37,7 +37,7 @@ export class KeyedMap<K, V> {
     return this.#entries
   }
 
-  /** An ordinary Map with the first key of each content. */
+  /** A native Map that uses the first of each set of equal keys. */
   toMap(): Map<K, V> {
     return new Map(this.#entries)
   }

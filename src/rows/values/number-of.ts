@@ -1,4 +1,7 @@
-/** Sums, means and histograms take numbers and bigints, and booleans as 1 and 0. All else is refused: JavaScript would join texts, and take null for 0. */
+/**
+ * Sums, means and histograms accept numbers, bigints, and booleans as 1 and 0. Other values are rejected, because
+ * JavaScript would concatenate strings and treat null as 0.
+ */
 
 /** @param operator Named in errors. @throws TypeError */
 export function numberOf(value: unknown, operator: string): number {
@@ -14,7 +17,7 @@ export function numberOf(value: unknown, operator: string): number {
   }
 }
 
-/** @param what Has the value, for the error. */
+/** @param what Describes the value in the error. */
 export function exactNumber(value: bigint, operator: string, what: string): number {
   const number = Number(value)
   if (Number.isSafeInteger(number)) return number

@@ -1,9 +1,9 @@
 import { exactNumber, noNumber } from './number-of.ts'
 
-/** A sum on its way: a number as long as only numbers were added; bigints are added up exactly beside them. */
+/** A partial sum. Bigints are summed separately and exactly. */
 export type NumberSum = number | { numbers: number; whole: bigint }
 
-/** Adds what is no number to a sum, or anything to one with bigints in it. @throws TypeError for what cannot be added */
+/** The slow path, for values or sums that are not plain numbers. @throws TypeError for a non-numeric value */
 export function addToSum(sum: NumberSum, value: unknown): NumberSum {
   const { numbers, whole } = typeof sum === 'number' ? { numbers: sum, whole: 0n } : sum
   switch (typeof value) {
@@ -22,7 +22,7 @@ export function mergeSums(left: NumberSum, right: NumberSum): NumberSum {
   return addToSum(addToSum(left, right.numbers), right.whole)
 }
 
-/** @throws TypeError where the bigints come to more than numbers hold */
+/** @throws TypeError if the bigints sum to more than a safe integer */
 export function sumAsNumber(sum: NumberSum): number {
   return typeof sum === 'number' ? sum : sum.numbers + exactNumber(sum.whole, 'sum', 'the sum')
 }

@@ -53,7 +53,7 @@ function compareContent(left: unknown, right: unknown, depth: number): number {
   }
 }
 
-/** Numbers and bigints share one line; JavaScript compares them exactly. */
+/** Numbers and bigints are ordered together; JavaScript compares them exactly. */
 function compareKinds(left: unknown, kind: number, right: unknown, other: number): number {
   const numeric =
     (kind === KIND.number && other === KIND.bigint) || (kind === KIND.bigint && other === KIND.number)

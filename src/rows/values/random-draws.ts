@@ -1,17 +1,17 @@
 import { below, type Random } from '../../base/random.ts'
 import { hashNumber, tableMix } from './hashing.ts'
 
-/** Random numbers for samples: each place has its own sequence, so that samples do not depend on who draws them. */
+/** Random draws for sampling. Each partition or key has its own sequence, so results do not depend on scheduling. */
 
-/** A seed of a place (a partition, a key) in something with a seed of its own. */
+/** Derives the seed of a partition or key from a parent seed. */
 export function mixedSeed(seed: number, place: number): number {
   return tableMix(Math.imul(tableMix(hashNumber(seed)) ^ Math.imul(place + 1, 0x9e3779b1), 0x85ebca6b))
 }
 
-/** Above it, e^-mean is taken in pieces: it would lose its digits, then become 0. */
+/** Larger means are split, because e^-mean would lose precision and then underflow. */
 const POISSON_PIECE = 32
 
-/** How often an element occurs that is expected `mean` times (Knuth's product of uniforms). */
+/** Draws from a Poisson distribution with Knuth's product of uniforms. */
 export function poissonDraw(random: Random, mean: number): number {
   let count = 0
   for (let rest = mean; rest > 0; rest -= POISSON_PIECE) {
@@ -21,7 +21,10 @@ export function poissonDraw(random: Random, mean: number): number {
   return count
 }
 
-/** `count` of the places in [0, total), uniformly, and how often each: at most once without replacement (Floyd's way). */
+/**
+ * Draws `count` uniform indexes from [0, total), with their multiplicities. Without replacement it uses Floyd's
+ * algorithm.
+ */
 export function drawPositions(
   random: Random,
   count: number,

@@ -2,8 +2,8 @@
 const SLICED_LENGTH_MIN = 13
 
 /**
- * Copies a string into memory of its own. A slice keeps the text alive that it was cut from: one slice kept of each
- * block of 64 KiB would retain a whole file. Whatever outlives its block goes through here once.
+ * Copies a string. A V8 sliced string keeps its parent alive, so one slice per 64 KiB block would retain a whole file.
+ * Call this once for any string that outlives its block.
  */
 export function retainedString(text: string): string {
   return text.length < SLICED_LENGTH_MIN ? text : (' ' + text).slice(1)

@@ -1,19 +1,19 @@
-/** What stats() found out about the numbers of a dataset. */
+/** The result of stats(). */
 export interface Stats {
   count: number
   sum: number
   mean: number
   min: number
   max: number
-  /** Of the population; NaN of nothing, like the other three. */
+  /** The population variance. NaN for an empty dataset, as are the next three. */
   variance: number
   stdev: number
-  /** Of a sample, divided by count − 1; NaN below two numbers. */
+  /** Divides by count − 1. NaN for fewer than two values. */
   sampleVariance: number
   sampleStdev: number
 }
 
-/** What travels from a partition; `m2` is the sum of squared deviations from the mean. */
+/** The partial result of a partition. `m2` is the sum of squared deviations from the mean. */
 export type StatSummary = readonly [
   count: number,
   sum: number,
@@ -47,7 +47,7 @@ export class StatCounter {
     const total = this.#count + count
     const delta = mean - this.#mean
     this.#m2 += m2 + (delta * delta * this.#count * count) / total
-    // Exact where one side is all there is; else weighted, which neither overflows nor cancels.
+    // Exact if this side is empty. The weighted form avoids overflow and cancellation.
     this.#mean = this.#count === 0 ? mean : this.#mean + (delta * count) / total
     this.#count = total
     this.#sum += sum
@@ -59,14 +59,14 @@ export class StatCounter {
     return [this.#count, this.#sum, this.#mean, this.#m2, this.#min, this.#max]
   }
 
-  /** Of nothing: mean and sum 0, min ∞, max −∞, the rest NaN, as in PySpark. */
+  /** Without values: mean and sum 0, min ∞, max −∞, the rest NaN, as in PySpark. */
   stats(): Stats {
     const variance = this.#count === 0 ? Number.NaN : this.#m2 / this.#count
     const sampleVariance = this.#count <= 1 ? Number.NaN : this.#m2 / (this.#count - 1)
     return {
       count: this.#count,
       sum: this.#sum,
-      // As anybody would check it, and exact for whole numbers; the running mean where the sum overflows.
+      // sum / count is what users expect, and exact for integers. The running mean covers overflow.
       mean: Number.isFinite(this.#sum) && this.#count > 0 ? this.#sum / this.#count : this.#mean,
       min: this.#min,
       max: this.#max,

@@ -1,10 +1,7 @@
 import { types } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 
-/**
- * What a value is, when it is hashed, compared or ordered as a key. The numbers are the ranks of the default order:
- * values of different kinds sort by them, `null` and `undefined` last.
- */
+/** The kinds of keys. Their numbers define the default order between kinds, with `null` and `undefined` last. */
 export const KIND = {
   boolean: 1,
   number: 2,
@@ -20,12 +17,12 @@ export const KIND = {
   undefined: 12,
 } as const
 
-/** Containers in containers of one key; a cyclic key ends here instead of overflowing the stack. */
+/** Bounds nesting, so that a cyclic key cannot overflow the stack. */
 export const KEY_DEPTH_MAX = 64
 
 /**
- * Kind of a key. Instances of classes count as the plain objects that they arrive as on another peer.
- * Throws VALUE_REFUSED for what has no content: functions, symbols, promises, regular expressions.
+ * Class instances count as plain objects, which is how they deserialize.
+ * @throws VALUE_REFUSED for functions, symbols, promises and regular expressions
  */
 export function kindOf(value: unknown): number {
   if (typeof value === 'object') return value === null ? KIND.null : kindOfObject(value)
@@ -70,7 +67,7 @@ export function checkKeyDepth(depth: number): void {
   if (depth > KEY_DEPTH_MAX) throw refusedKey(`a value nested deeper than ${KEY_DEPTH_MAX} (or cyclic)`)
 }
 
-/** The number of the same value, where there is one: whole numbers come from some files as bigints, from others as numbers. */
+/** Converts a bigint to a number if that is exact. Some file formats yield integers as bigints, others as numbers. */
 export function asNumber(value: bigint): number | bigint {
   const number = Number(value)
   return Number.isSafeInteger(number) || BigInt(number) === value ? number : value

@@ -2,8 +2,8 @@ import { hashKey, tableMix } from './hashing.ts'
 import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
 /**
- * 64 bits of a value's content, for counting distinct values: in 32 alone, a hundred million different values would
- * look like a percent fewer. The upper half is the key hash, the lower another function of the same content.
+ * A 64-bit content hash for distinct counts. With 32 bits, collisions would undercount a hundred million values by one
+ * percent. The high half is the key hash, the low half a second hash function.
  */
 export function wideHash(value: unknown): { high: number; low: number } {
   return { high: finished(hashKey(value)), low: finished(secondHash(value, 0)) }
@@ -62,7 +62,7 @@ function hashText(seed: number, text: string): number {
 }
 
 function hashNumber(seed: number, value: number): number {
-  // Adding 0 makes -0 equal to 0; one NaN for all.
+  // Canonicalizes -0 and NaN.
   float[0] = value === value ? value + 0 : Number.NaN
   return combine(combine(seed, words[0]!), words[1]!)
 }
@@ -72,7 +72,7 @@ function combine(hash: number, part: number): number {
   return mixed ^ (mixed >>> 15)
 }
 
-/** Every bit of the hash changes about half of these (murmur3's finalizer). */
+/** MurmurHash3's avalanche finalizer. */
 function finished(hash: number): number {
   let mixed = hash ^ (hash >>> 16)
   mixed = Math.imul(mixed, 0x85ebca6b)

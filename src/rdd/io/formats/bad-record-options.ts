@@ -16,5 +16,5 @@ export function isDropping({ mode }: BadRecordOptions): boolean {
   return mode?.toLowerCase() === 'dropmalformed'
 }
 
-/** Ends the error about a malformed record. */
+/** Appended to errors about malformed records. */
 export const DROP_ADVICE = `{ mode: 'dropMalformed' } drops and counts such records`

@@ -17,7 +17,7 @@ export function skipCorrupt({ path, drops }: FileInput, error: unknown): void {
   drops.skipCorrupt(reason)
 }
 
-/** What `read` gives before it meets damage. @param checkCancelled Throws when the task should stop. */
+/** Yields the output of `read` up to the first corruption. @param checkCancelled Throws when the task should stop. */
 export async function* untilCorrupt<T>(
   input: FileInput,
   read: (input: FileInput) => AsyncIterable<T>,
@@ -38,8 +38,8 @@ export async function* untilCorrupt<T>(
 }
 
 /**
- * Decompresses a compressed file once, only to check it. A flipped bit may show no earlier than in the checksum at the
- * end, and until then the decoder gives wrong text.
+ * Decompresses a file once, only to verify it. A flipped bit may not be detected before the trailing checksum, and
+ * until then the decoder emits wrong text.
  */
 export async function damageOf(
   input: FileInput,
@@ -57,12 +57,12 @@ export async function damageOf(
   }
 }
 
-/** The text before a truncation is kept. Other damage may have garbled any part of the text. */
+/** The text before a truncation is usable. Other damage may have garbled any part of it. */
 export function isTruncation({ cause }: CorruptFile): boolean {
   return cause instanceof Error && /unexpected end of file|ends within a frame/.test(cause.message)
 }
 
-/** The text of a truncated file, without the line in which it breaks off. */
+/** The text of a truncated file, without its incomplete last line. */
 export async function* wholeLines(
   text: AsyncIterable<Uint8Array>,
   input: FileInput,

@@ -1,4 +1,4 @@
-/** Doubles are printed with up to 17 digits, so that many say nothing that a double would lose. */
+/** Doubles print with up to 17 significant digits, so that length does not indicate a loss. */
 const DOUBLE_DIGITS = 17
 /** From here on, 16 or 17 digits may be an amount with its cents. */
 const LARGE = 1e12
@@ -17,7 +17,7 @@ export function isRounded(text: string, value: number): boolean {
   return !printed.some(each => significantDigits(each) === digits)
 }
 
-/** From the first that is not 0 up to an exponent. It is quick, because files of doubles need it for each value. */
+/** Counts the mantissa's digits from the first non-zero one. This is a hot path for files of doubles. */
 function digitCount(text: string): number {
   let count = 0
   for (let at = 0; at < text.length; at++) {

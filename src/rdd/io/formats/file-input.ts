@@ -6,7 +6,7 @@ import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
 
-/** What a reader of a file format gets: one range of one version of a file. */
+/** The input of a format reader: one range of one version of a file. */
 export interface FileInput {
   path: string
   /** The size of the whole file. */
@@ -19,17 +19,17 @@ export interface FileInput {
   gather(start: number, end: number): Promise<Uint8Array<ArrayBuffer>>
   /** Charges the task for what the reader has in memory now. @throws TASK_MEMORY */
   hold(bytes: number): void
-  /** So many lines of the file are not in the encoding in which they were read. */
+  /** Reports lines that are invalid in the encoding. */
   noticeMalformed(lines: number): void
   /** Warns the program, once for each topic. */
   warn(topic: string, text: string): void
-  /** Counts what is left out, where the source tolerates faults. */
+  /** Counts dropped records and files, if the source tolerates errors. */
   drops?: PieceDrops | undefined
-  /** `bytes` gives what could be decompressed of a truncated file, so it breaks off anywhere. */
+  /** `bytes` yields the decompressible prefix of a truncated file, which may end mid-record. */
   isTruncated?: boolean
 }
 
-/** What the reading of a file uses of its task. */
+/** The parts of a task that a file reader needs. */
 export interface ReadingTask {
   input: Pick<TaskInput, 'holders'>
   ports: Pick<TaskPorts, 'readBlock'>

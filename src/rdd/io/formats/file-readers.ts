@@ -14,10 +14,10 @@ import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** Builtins that read files of some format: functions over a range of a file (file-input.ts), see `files` in plan.ts. */
 export const FILE_READERS: Record<string, BuiltinMaker> = {
-  /** Gives [path, text] of the whole file, without its compression. */
+  /** Yields [path, text] for the whole file, decompressed. */
   readWholeText: (): FileReader =>
     async function* (input) {
-      // A part of the text would pass for all of it.
+      // Partial text would be mistaken for the whole file.
       if (input.isTruncated === true) return
       const text = new TextDecoder()
       let whole = ''
@@ -27,7 +27,7 @@ export const FILE_READERS: Record<string, BuiltinMaker> = {
       }
       yield [[input.path, whole + text.decode()]]
     },
-  /** Gives [path, bytes] of the whole file, as it is stored. */
+  /** Yields [path, bytes] for the whole file, as stored. */
   readWholeBytes: (): FileReader =>
     async function* (input) {
       yield [[input.path, await input.gather(input.start, input.end)]]
@@ -75,7 +75,7 @@ async function* objects(input: FileInput): AsyncGenerator<readonly unknown[], vo
     while (held.length - at >= HEADER_BYTES) {
       const length = lengthOf(held.subarray(at), path)
       if (held.length - at < length) break
-      // A copy, for columns of numbers are views that must stand at multiples of eight.
+      // Copied, because numeric columns are views that need 8-byte alignment.
       yield* rowsOf(new Uint8Array(held.subarray(at, at + length)), path)
       at += length
     }

@@ -93,7 +93,7 @@ async function* inText(
     yield Buffer.from(text)
     text = ''
   }
-  // Also of no rows: that may have a head.
+  // An empty partition may still need a header.
   text += textOf([])
   if (text !== '') yield Buffer.from(text)
 }

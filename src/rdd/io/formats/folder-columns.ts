@@ -11,8 +11,8 @@ const SQL_MISSING = 'NULL'
 const ESCAPED = /[\0-\x1f"#%'*/:=?\\\x7f{[\]^]/g
 
 /**
- * The columns that the folders of a file name, as Spark, Arrow and DuckDB write datasets: `/sales/year=2025/part-0.csv` has
- * a column `year`. All its rows have the same values, which are texts, or null.
+ * Parses Hive-style partition columns, as Spark, Arrow and DuckDB write them: `/sales/year=2025/part-0.csv` has a
+ * column `year`. Values are strings or null.
  * @param isSql `NULL` is null too.
  */
 export function folderColumns(path: string, isSql = false): Record<string, string | null> {

@@ -1,4 +1,4 @@
-/** What spreadsheets evaluate, and what they do not. The patterns hold in JavaScript and in DuckDB. */
+/** Patterns for escaping spreadsheet formulas (CSV injection). They are valid in JavaScript and in DuckDB. */
 export const FORMULA_START = /^[=+\-@\t\r]/
 export const NEGATIVE_NUMBER = /^-\d+(?:[.,]\d+)?(?:[eE][+-]?\d+)?$/
 

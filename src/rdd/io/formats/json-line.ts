@@ -3,10 +3,10 @@ import { isRounded } from './exact-number.ts'
 
 /** Finds numbers that a double may not hold: 16 digits with 12 before the point, or more than any double is printed with. */
 const LONG_DIGITS = /[^\d.](?:\d{12}[\d.]{4}|[\d.]{19})/
-/** What Python and others write for numbers that JSON has none for; texts before, so that what is in them is passed over. */
+/** Matches NaN and Infinity as Python writes them. Strings are matched too, to skip their content. */
 const TEXT_OR_NO_NUMBER = /"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g
 
-/** Numbers that stand for what JSON cannot say. */
+/** Placeholder literals for the values that JSON lacks. */
 const STANDS_FOR: Readonly<Record<string, number>> = {
   '0e-4096': NaN,
   '1e4096': Infinity,
@@ -15,24 +15,30 @@ const STANDS_FOR: Readonly<Record<string, number>> = {
 
 /** A name that is one escaped character, such as `"\n"`. */
 const ESCAPED_NAME = /"\\(?:u[\da-f]{4}|[^u])"\s*:/i
-/** Texts, so that what is in them is passed over, and whether one is a name. */
+/** Matches a string, with its colon if it is a key. */
 const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
-/** Stands behind such names while they are parsed. */
+/** A temporary suffix for such keys during parsing. */
 const LONGER = '\ue000\ue001'
 
 export interface JsonOptions {
-  /** Numbers with a fraction or an exponent: 'string' gives each with all its digits. @default numbers, with a warning of those that lose digits */
+  /**
+   * For numbers with a fraction or an exponent: 'string' preserves all digits. @default numbers, with a warning if
+   * digits are lost
+   */
   decimals?: 'number' | 'string'
-  /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.jsonl`. @default false */
+  /** Adds partition columns from folder names: `year` in `/sales/year=2025/a.jsonl`. @default false */
   folderColumns?: boolean
 }
 
 type Reviver = (key: string, value: unknown, context?: { source?: string }) => unknown
 
-/** The first number that has lost digits since `takeJsonWarning` was called. A function over lines does not know its file. */
+/**
+ * The first rounded number since `takeJsonWarning`. The caller reports it, because the line parser does not know the
+ * file.
+ */
 let rounded: { key: string; source: string } | undefined
 
-/** Makes the function that `jsonLines` runs over lines: empty ones are no elements. */
+/** Returns the line parser of `jsonLines`, which skips empty lines. */
 export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => unknown[] {
   const revive = decimals === undefined ? noticing : decimals === 'string' ? decimalsAsText : exact
   return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
@@ -74,7 +80,7 @@ export function takeJsonWarning(): readonly [string, string] | undefined {
   ]
 }
 
-/** A line as it is in the file, for whoever knows where it came from. */
+/** Carries the raw line, so that the caller can locate it in the file. */
 export class JsonLineError extends SyntaxError {
   readonly line: string
   /** The message without the line. */
@@ -97,8 +103,8 @@ function formatAdvice(line: string): string {
 }
 
 /**
- * The value of a line of JSON. Whole numbers that no number holds are bigints, and NaN and Infinity are read as Python
- * writes them. @throws JsonLineError
+ * Parses a line of JSON. Unsafe integers become bigints, and Python's NaN and Infinity are accepted. @throws
+ * JsonLineError
  */
 export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
   const hasEscapedName = line.includes('"\\') && ESCAPED_NAME.test(line)
@@ -126,8 +132,8 @@ function parsed(text: string, line: string, revive: Reviver): unknown {
 }
 
 /**
- * Once an object had the name `\`, JSON.parse of V8 13.6 (Node 24) takes any other name of one escaped character in its place
- * for that one. Longer names are safe.
+ * Works around a bug in V8 13.6 (Node 24): after an object with the key `\`, JSON.parse reads any single escaped
+ * character in that position as the same key. Longer keys are safe.
  */
 function withLongerNames(line: string): string {
   return line.replaceAll(TEXT, text => {
@@ -153,7 +159,7 @@ function withoutNames(match: string): string {
   return stand
 }
 
-/** As the text has it, where the number that JSON.parse makes of it is another. */
+/** A reviver that restores unsafe integers and placeholders from the source text. */
 function exact(_key: string, value: unknown, context?: { source?: string }): unknown {
   const source = context?.source
   if (typeof value !== 'number' || source === undefined) return value

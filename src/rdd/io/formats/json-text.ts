@@ -1,36 +1,36 @@
 import { types } from 'node:util'
 
-/** Values in values; a cyclic one ends here instead of overflowing the stack. */
+/** Bounds nesting, so that a cycle cannot overflow the stack. */
 const DEPTH_MAX = 1_000
 
 /**
- * A value as JSON that reads back. Beside what `JSON.stringify` writes: bigints with all their digits, NaN and Infinity as Python
- * writes them, a Map as an object, a Set and typed arrays as arrays, bytes as base64.
- * @param operator Named in errors, as is where the value stands in its row.
- * @throws TypeError for what has no JSON, and would be `{}` or null: promises, invalid dates, maps whose keys are objects.
+ * Extends `JSON.stringify` with exact bigints, Python's NaN and Infinity, maps as objects, sets and typed arrays as
+ * arrays, and bytes as base64.
+ * @param operator For error messages, as is `path`.
+ * @throws TypeError for values that would become `{}` or null: promises, invalid dates, maps with object keys.
  */
 export function jsonText(value: unknown, operator: string, path: readonly (string | number)[] = []): string {
   const text = isPlain(value, 0) ? JSON.stringify(value) : written(value, { operator, path: [...path] })
-  // A line that is not there would be an element less.
+  // Omitting the line would lose an element.
   if (text === undefined) throw noJson(`${typeof value},`, { operator, path: [...path] })
   return text
 }
 
 /**
- * A number beyond 2^53 as readers tell it from the bigint that has the same digits: with an exponent. (`String` gives one from
- * 1e21 on.)
+ * Writes numbers beyond 2^53 with an exponent, so that readers do not parse them as bigints. `String` does so only from
+ * 1e21.
  */
 export function numberText(value: number): string {
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? value.toExponential() : String(value)
 }
 
-/** Where a value stands, for errors. */
+/** The location of a value, for errors. */
 interface Place {
   operator: string
   path: (string | number)[]
 }
 
-/** Nothing in it needs more than `JSON.stringify`, which is several times faster. */
+/** Whether `JSON.stringify` suffices, which is several times faster. */
 function isPlain(value: unknown, depth: number): boolean {
   switch (typeof value) {
     case 'string':

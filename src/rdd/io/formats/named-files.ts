@@ -21,10 +21,10 @@ import { isRecord } from './rows-seen.ts'
 /** A row without its partition columns, and its folder: `year=2025/month=1`. */
 type Keyed = readonly [folder: string, row: unknown]
 
-/** The key of the summary of packed rows, which sorts before all folders. */
+/** The key of the schema summary, which sorts before all folders. */
 const SUMMARY = ''
 
-/** The sort behind `keyByFolder` measures its memory after so many rows. */
+/** The chunk size of `keyByFolder`. The following sort checks its memory once per chunk. */
 const KEYED_ROWS = 256
 
 /** Writes pairs of name and bytes. */
@@ -88,8 +88,8 @@ export function namedPart(writer: StreamFunction, ending: string, isPacked: bool
 
 /**
  * Keys rows by their folder, in a form that a sort can spill.
- * @param columns Those that rows are known to have.
- * @param nested Those that are lists or structs of Parquet.
+ * @param columns The known columns of the rows.
+ * @param nested The columns that are Parquet lists or structs.
  */
 export function keyByFolder(
   format: RowFormat | 'json',
@@ -225,7 +225,7 @@ export function inFolders(writer: StreamFunction, ending: string): StreamFunctio
   }
 }
 
-/** Neighbouring rows of one folder, a chunk at most. */
+/** Groups consecutive rows of one folder, within each chunk. */
 async function* runsOf(
   chunks: AsyncIterable<Iterable<Keyed>>,
 ): AsyncGenerator<{ folder: string; rows: unknown[] }, undefined> {
@@ -259,8 +259,8 @@ export function namedTableFiles(partitionBy: readonly string[], ending: string):
 }
 
 /**
- * As `namedTableFiles`, below `prefix`, and followed by their manifest. That is a file, not the task's result, because the files
- * of one attempt may be kept together with the result of another.
+ * Like `namedTableFiles`, under `prefix`, followed by a manifest. The manifest is a file rather than the task's result,
+ * because the committed files and the accepted result may come from different attempts.
  */
 export function deltaFiles(partitionBy: readonly string[], prefix: string): StreamFunction {
   return async function* (chunks, partition) {

@@ -7,8 +7,8 @@ import { hintAtTypedArrays, parquetValue } from './parquet/parquet-column.ts'
 import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
 
 /**
- * Rows that wait until the columns of all partitions are known. A packed partition is batches of encoded rows, followed by one
- * `RowsSeen` that describes them all, so finding the columns decodes no row.
+ * Rows buffered until the columns of all partitions are known. A *packed* partition is a sequence of encoded batches
+ * followed by their `RowSchema`, so inference decodes no rows.
  */
 export type Packed = Uint8Array | RowsSeen
 
@@ -96,7 +96,7 @@ export function plainRow(
   return format === 'csv' ? csvRow(row) : parquetRow(row, nested, operator)
 }
 
-/** Folders show dates otherwise than files do, and refuse objects. */
+/** Folder names format dates differently from files, and reject objects. */
 function withFolderValues(row: unknown, partitionBy: readonly string[]): unknown {
   if (!isRecord(row)) return row
   const copy = { ...row }
@@ -109,7 +109,7 @@ function csvRow(row: unknown): unknown {
   return Array.isArray(row) ? Array.from(row, csvValue) : csvValue(row, 0)
 }
 
-/** The writer refuses a row that is no record, whatever it was. */
+/** The writer rejects any non-record, so null can represent them all. */
 function parquetRow(row: unknown, nested: readonly string[], operator: string | undefined): unknown {
   if (!isRecord(row)) return null
   if (nested.length === 0) return withValues(row, (value, column) => parquetValue(value, column, operator))

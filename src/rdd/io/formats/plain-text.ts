@@ -1,6 +1,6 @@
 /**
- * The line of an element in a text file: `String(element)`.
- * @throws TypeError for an object that has no text of its own: `[object Object]` would be all that is left of it.
+ * Formats an element for a text file: `String(element)`.
+ * @throws TypeError for an object that would become `[object Object]`
  */
 export function lineText(element: unknown): string {
   const text = String(element)
@@ -11,7 +11,7 @@ export function lineText(element: unknown): string {
   )
 }
 
-/** Neither its class nor its prototype says how it is written. */
+/** Whether the value, or an element of it, has only the default `toString`. */
 function hasNoText(value: unknown): boolean {
   if (Array.isArray(value)) return value.some(hasNoText)
   const text = String(value)

@@ -1,20 +1,20 @@
 import type { StreamFunction } from '../../task/stream-step.ts'
 
-/** What the values of a column are; `whole` numbers go into a column of bigints, too. */
+/** The inferred type of a column. `whole` means safe integers, which also fit a bigint column. */
 export type ColumnKind = 'whole' | 'number' | 'bigint' | 'boolean' | 'string' | 'date' | 'bytes' | 'object'
 
-/** What rows that are to be saved look like. It travels from the tasks that looked to the program that saves. */
+/** The inferred schema of rows to be saved. Tasks send it to the requester. */
 export interface RowsSeen {
-  /** Of rows that are objects, in the order in which they were met. Null: no value yet. */
+  /** The columns of object rows, in order of first appearance. Null: no value seen yet. */
   columns: [name: string, kind: ColumnKind | null][]
-  /** Values of the longest row that is none of these: of an array, or 1. −1 where there is none. */
+  /** The length of the longest array row, counting a scalar as 1; −1 if there are no such rows. */
   longest: number
 }
 
-/** Gathers what rows look like, so that all part files have the same columns. */
+/** Infers a schema from rows, so that all part files have the same columns. */
 export class RowsLook {
   readonly #columns = new Map<string, ColumnKind | null>()
-  /** By place in a row, what was added last. Most rows repeat it, which spares a lookup. */
+  /** The latest column at each position. Most rows repeat it, which saves a lookup. */
   readonly #last: RowsSeen['columns'] = []
   #longest = -1
 
@@ -62,7 +62,8 @@ export function lookAt(rows: readonly unknown[]): RowsSeen {
 }
 
 /**
- * Looks at the first rows of a partition. @param open Columns of which no value was seen: it looks on until each has one.
+ * Infers a schema from the first rows of a partition. @param open Columns still without a type: it reads on until each
+ * has a value.
  */
 export function lookAtRows(rows: number, open: readonly string[]): StreamFunction {
   return async function* (chunks) {
@@ -79,7 +80,7 @@ export function lookAtRows(rows: number, open: readonly string[]): StreamFunctio
   }
 }
 
-/** A row whose values have names: an object, but none whose content is not in its properties. */
+/** Whether a row is a plain object or a class instance, as opposed to an array, Map, Date and so on. */
 export function isRecord(row: unknown): row is Record<string, unknown> {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return false
   if (Object.getPrototypeOf(row) === Object.prototype) return true
@@ -92,7 +93,7 @@ export function shallowCopy(row: unknown): unknown {
   return isRecord(row) && Object.getPrototypeOf(row) === Object.prototype ? { ...row } : row
 }
 
-/** Where two do not go together the first one stays: the value that does not fit is refused when it is written. */
+/** On a conflict the first type wins, and the writer rejects the value that does not fit. */
 function common(known: ColumnKind, kind: ColumnKind): ColumnKind {
   if (known === 'whole' && (kind === 'number' || kind === 'bigint')) return kind
   return known

@@ -1,6 +1,9 @@
 import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet/parquet-values.ts'
 
-/** Gives the rows of a Delta table's files the table's columns. Older files lack columns, and none has the partition columns. */
+/**
+ * Projects the rows of a Delta table's files onto the table's schema. Older files lack columns, and none stores the
+ * partition columns.
+ */
 
 /** A primitive type by its name in Delta Lake, a list, a map or a struct. */
 export type ValueShape = string | { items: ValueShape } | { values: ValueShape } | { fields: TableColumn[] }
@@ -8,7 +11,7 @@ export type ValueShape = string | { items: ValueShape } | { values: ValueShape }
 export interface TableColumn {
   name: string
   shape: ValueShape
-  /** Of a partition column: its index among the values of a file. */
+  /** For a partition column, its index in a file's partition values. */
   partition?: number
 }
 
@@ -21,7 +24,7 @@ export interface TableRows {
 type Row = Record<string, unknown>
 
 export interface FileRows {
-  /** Those to read of the file. */
+  /** The columns to read from the file. */
   columns: string[]
   rowOf: (stored: Row) => Row
 }

@@ -1,8 +1,11 @@
-/** A UTF-16 unit takes at most so many bytes of UTF-8. */
+/** The maximum UTF-8 size of one UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3
 const BYTES_MAX = 8 * 2 ** 20
 
-/** Encodes texts into memory that is used again. A new buffer for each would cost more than the encoding, in page faults and collections. */
+/**
+ * Encodes strings into a reused buffer. Allocating for each would cost more in page faults and garbage collection than
+ * the encoding.
+ */
 export class TextBuffer {
   #buffer: Buffer | undefined
   #usedBytes = 0

@@ -2,45 +2,48 @@
 export const REMOTE = {
   /** A larger object is read by several tasks, in ranges of about this size: that of a block of the mesh. */
   blockBytes: 32 * 2 ** 20,
-  /** A smaller text is read whole by one task, which saves the request that looks for its compression. */
+  /** A smaller text object is read whole by one task, which saves the request that detects compression. */
   splitBytesMin: 8 * 2 ** 20,
-  /** The program reads so much of an object's beginning, and at a range's end to find the end of a line… */
+  /** The size of the reads that detect an object's format, and the line break at the end of a range. */
   probeBytes: 8 * 1024,
-  /** …and joins two ranges when it finds none within so many bytes. */
+  /** Two ranges are merged if no line break occurs within this distance. */
   lineBytesMax: 2 ** 20,
   /** Readers get bytes in chunks of this size, however they arrive. */
   chunkBytes: 256 * 1024,
-  /** Small requests at a time. Each waits tens of milliseconds for its answer. */
+  /** Concurrent small requests. Each has tens of milliseconds of latency. */
   requestsAtOnce: 32,
   /** Entries in one page of a listing: the most that S3 sends. */
   listedPerPage: 1_000,
-  /** Objects of one source. Each takes some hundred bytes of the plan. */
+  /** The maximum number of objects per source. Each adds a few hundred bytes to the plan. */
   objectsMax: 500_000,
-  /** Attempts at a request, or at a body without progress. Their pauses add up to about half a minute… */
+  /** Attempts per request, or per body without progress. The backoff totals about half a minute. */
   triesMax: 10,
-  /** …but a host that is unknown or refuses connections is mostly a wrong setting. */
+  /** Attempts for an unknown host or a refused connection, which usually mean a wrong setting. */
   unreachableTriesMax: 4,
-  /** The first pause. It doubles with each attempt… */
+  /** The initial backoff, which doubles with each attempt. */
   retryMs: 100,
-  /** …up to this, which also bounds a server's `Retry-After`. */
+  /** The maximum backoff, which also caps a server's `Retry-After`. */
   retryMaxMs: 10_000,
-  /** A server that sends nothing for so long is asked again. */
+  /** The idle timeout, after which a request is retried. */
   silenceMs: 60_000,
   /** For uploading a part, or completing an upload. */
   writeTimeoutMs: 600_000,
   redirectsMax: 10,
-  /** A download that cannot be read by ranges is stored in the session, in files of this size… */
+  /** A download without range support is stored in the session, in files of this size. */
   copyPieceBytes: 16 * 2 ** 20,
-  /** …up to this much, as local files are. */
+  /** The maximum size of such a download, as for local files. */
   copyBytesMax: 64 * 2 ** 30,
-  /** Of the first thousand parts of an upload, and added for each further thousand. S3 takes 10,000 parts: 429 GiB. */
+  /**
+   * The size of an upload's first thousand parts, and the increment for each further thousand. S3 allows 10,000 parts:
+   * 429 GiB.
+   */
   partBytes: 8 * 2 ** 20,
   /** Bytes that one task uploads at a time. */
   uploadingBytesMax: 24 * 2 ** 20,
-  /** A failed save waits so long before it looks for unfinished uploads, because its tasks stop a moment after it. */
+  /** The delay before a failed save lists unfinished uploads, which lets its tasks stop first. */
   abortAfterMs: 1_000,
-  /** It gives up on them after so long. */
+  /** The timeout for aborting those uploads. */
   abortTimeoutMs: 30_000,
-  /** A process that has found no credentials does not look again for so long: looking may take seconds. */
+  /** How long a failed credentials lookup is cached. A lookup may take seconds. */
   anonymousMs: 60_000,
 } as const

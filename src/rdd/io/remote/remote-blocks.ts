@@ -8,12 +8,15 @@ import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
 import { webRanges } from './web-source.ts'
 
-/** To the engine an object is one block, whose id names its version. So every cache tells versions apart. */
+/** The engine sees an object as one block whose id includes the version, so caches never mix versions. */
 
 /** How often a task that waits for a server checks whether it should stop. */
 const CANCEL_POLL_MS = 100
 
-/** @param url Where it differs from the path: two queries may give two files with one version. */
+/**
+ * @param url Hashed into the id if it differs from the path: two query strings may return different files with equal
+ * versions.
+ */
 export function blockIdOf({ path, version, sizeBytes }: RemoteObject, url = path): string {
   return (
     REMOTE_BLOCK + JSON.stringify([path, version, sizeBytes, ...(url === path ? [] : [hash('sha256', url)])])

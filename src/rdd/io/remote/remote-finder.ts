@@ -26,12 +26,12 @@ import { openWebFile } from './web-source.ts'
 
 const NEWLINE = 0x0a
 
-/** Finds remote objects for the datasets of one context, and gives plans the access to them. */
+/** Resolves remote paths for one context, and adds the URLs and credentials that plans need. */
 export class RemoteFinder {
   readonly #session: Pick<FileResolver, 'keep' | 'readStored'>
   /** The URLs with secrets, by block id. */
   readonly #urls: Record<string, string> = {}
-  /** The session's files that hold a download, by the file id that stands for all of them. */
+  /** The session files that hold each download, by its synthetic file id. */
   readonly #copies = new Map<string, FoundFile[]>()
 
   constructor(session: Pick<FileResolver, 'keep' | 'readStored'>) {
@@ -83,7 +83,7 @@ export class RemoteFinder {
     return textSplits(blocks, minPartitions, REMOTE.blockBytes)
   }
 
-  /** None where the server refuses the listing: permissions often end at a prefix. */
+  /** Empty if the listing is denied, because permissions are often limited to a prefix. */
   async namesIn(
     directory: string,
     limit: number,
@@ -126,7 +126,7 @@ export class RemoteFinder {
     }
   }
 
-  /** @param isStored It gets no secrets, and may read nothing that ends with the session. @throws PLAN_INVALID */
+  /** @param isStored A stored plan gets no secrets, and must not read session files. @throws PLAN_INVALID */
   async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
     let remote: RemoteAccess | undefined
     let readsS3 = false
@@ -149,7 +149,7 @@ export class RemoteFinder {
     return { ...plan, remote }
   }
 
-  /** Each object as one block, of which nothing has been read. */
+  /** Resolves each object as a single block, without probing its content. */
   async #whole(paths: readonly string[], options: AbortOptions): Promise<FoundFile[]> {
     const found = await mapRequests(paths, async path => {
       if (!isS3Path(path)) return [await this.#fromWeb(path, options)]
@@ -209,7 +209,7 @@ export class RemoteFinder {
     return { path, fileId, blocks, holders, cut, packed: pieces[0]?.packed ?? false }
   }
 
-  /** Looks at the beginning of an object above this size. Readers of a whole file detect its compression themselves. */
+  /** Probes the format of an object larger than `bytesMin`. Readers of a whole file detect compression themselves. */
   async #inspected(file: FoundFile, bytesMin: number, options: AbortOptions): Promise<FoundFile> {
     if (!isRemoteFile(file) || sizeOf(file.blocks) <= bytesMin) return file
     const head = await buffer(this.read(file, 0, REMOTE.probeBytes, options))
@@ -217,7 +217,7 @@ export class RemoteFinder {
     return { ...file, packed: isReadWhole(head), cut: isText ? 'lines' : 'binary' }
   }
 
-  /** Behind the first newline from the byte before `at` on. */
+  /** The first line start at or after `at`. */
   async #lineEnd(file: FoundFile, at: number, options: AbortOptions): Promise<number | undefined> {
     for (const bytes of [REMOTE.probeBytes, REMOTE.lineBytesMax]) {
       const newline = (await buffer(this.read(file, at - 1, at - 1 + bytes, options))).indexOf(NEWLINE)

@@ -20,7 +20,7 @@ export function changed(path: string): ShoalError<'NOT_FOUND'> {
   )
 }
 
-/** A failure that another attempt may not have. */
+/** A retryable failure. */
 export class Transient extends Error {
   readonly retryAfterMs: number
   readonly isUnreachable: boolean
@@ -46,7 +46,7 @@ export function networkFailure(path: string, error: unknown): ShoalError | Trans
   return new Transient(`the connection failed (${reason})`, { isUnreachable })
 }
 
-/** Counts the failed attempts at one thing, and pauses between them. */
+/** Exponential backoff with jitter for one operation. */
 export class Backoff {
   readonly #path: string
   readonly #signal: AbortSignal | undefined
@@ -61,7 +61,7 @@ export class Backoff {
     this.#tries = 0
   }
 
-  /** Resolves when it is time for the next attempt. @throws the error if there is to be none */
+  /** Waits until the next attempt is due. @throws if the error is permanent or the attempts are used up */
   async after(error: unknown): Promise<void> {
     this.#signal?.throwIfAborted()
     const failure = hasCode(error, 'TIMEOUT') ? new Transient('the server did not answer in time') : error

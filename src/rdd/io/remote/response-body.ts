@@ -18,10 +18,10 @@ export interface RangeResponse {
   contentRange: string | undefined
 }
 
-/** Requests a `Range` once. @throws Transient, ShoalError */
+/** Requests a `Range` once. @throws TransientError, ShoalError */
 export type RangeRequest = (range: string, signal: AbortSignal) => Promise<RangeResponse>
 
-/** Reads a body, and closes it. Only the time in which the reader waits counts as silence. */
+/** Reads and closes a body. The idle timeout runs only while the reader waits. */
 export async function* bodyChunks(
   path: string,
   body: Readable,
@@ -72,7 +72,7 @@ export async function* rangeChunks(
   }
 }
 
-/** When a body breaks off, the next request begins at the first missing byte. */
+/** Resumes an interrupted body at the first missing byte. */
 async function* resumed(
   object: RemoteObject,
   request: RangeRequest,

@@ -79,7 +79,10 @@ export class Bucket {
     }
   }
 
-  /** @param limit Stops after so many entries. @param isShallow Lists the folders below the prefix, not their objects. */
+  /**
+   * @param limit The number of entries after which paging stops. @param isShallow Lists the folders below the prefix,
+   * not their objects.
+   */
   async list(
     Prefix: string,
     {
@@ -155,7 +158,7 @@ export class Bucket {
     return ETag
   }
 
-  /** It may be repeated: the writer shows that an earlier request has succeeded. */
+  /** Idempotent: the writer metadata shows whether an earlier request succeeded. */
   async completeUpload(upload: Upload, tags: readonly string[], writer: string): Promise<void> {
     const MultipartUpload = { Parts: tags.map((ETag, index) => ({ ETag, PartNumber: index + 1 })) }
     try {
@@ -176,7 +179,7 @@ export class Bucket {
       .catch(unlessGone)
   }
 
-  /** Those that are neither completed nor aborted. */
+  /** Lists the multipart uploads in progress. */
   async uploads(Prefix: string): Promise<Upload[]> {
     const uploads: Upload[] = []
     for (let KeyMarker: string | undefined, UploadIdMarker: string | undefined; ;) {

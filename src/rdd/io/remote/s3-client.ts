@@ -30,7 +30,7 @@ function loadSdk(): typeof Sdk {
   }
 }
 
-/** Clients are made anew when one of these changes. */
+/** Clients are recreated when one of these changes. */
 function awsVariables(): string {
   return JSON.stringify(Object.entries(process.env).filter(([name]) => name.startsWith('AWS_')))
 }
@@ -58,7 +58,7 @@ export class S3Client {
   #anonymousUntilMs = 0
 
   private constructor({ credentials, ...place }: S3Access) {
-    // Now, so that a task without it fails before it computes.
+    // Eagerly, so that a task without the SDK fails before doing any work.
     loadSdk()
     this.place = place
     this.#given = credentials
@@ -86,12 +86,12 @@ export class S3Client {
     }
   }
 
-  /** Sends a request, and repeats it while it may succeed. @throws NOT_FOUND, REMOTE_FILE */
+  /** Sends a request, and retries transient failures. @throws NOT_FOUND, REMOTE_FILE */
   send<T>(path: string, options: AbortOptions & { timeoutMs?: number }, send: Send<T>): Promise<T> {
     return retried(path, options, signal => this.sendOnce(path, signal, send))
   }
 
-  /** @throws Transient, too */
+  /** @throws TransientError, NOT_FOUND, REMOTE_FILE */
   async sendOnce<T>(path: string, abortSignal: AbortSignal, send: Send<T>): Promise<T> {
     const credentials = await this.#credentials(path, abortSignal)
     const s3 = credentials === 'anonymous' ? (this.#anonymous ??= this.#connect(credentials)) : this.#signer()

@@ -4,7 +4,7 @@ import { REMOTE } from './config.ts'
 import { mapRequests } from './requests.ts'
 import { tooMany, type Bucket, type S3Object } from './s3-bucket.ts'
 
-/** Finds the objects that a key, a directory or a pattern stands for. A directory is a prefix that ends with a slash. */
+/** Expands a key, a directory or a glob to objects. A directory is a prefix that ends with a slash. */
 
 export interface Match extends S3Object {
   /** What was named or matched: the object's key, or a directory above it, without the slash. */
@@ -34,7 +34,7 @@ export async function matchesOf(bucket: Bucket, key: string): Promise<Match[]> {
     .flatMap(order => (isFolderMarker(found.get(order)!) ? [] : found.get(order)!))
 }
 
-/** What datasets read of them: no names that begin with `_` or `.`, unless the path names them. */
+/** Drops hidden names, which begin with `_` or `.`, unless the path spells them out. */
 export function visible(matches: readonly Match[], key: string): Match[] {
   const isOut = isPattern(key) ? hiddenFrom(key) : () => false
   return matches.filter(
@@ -114,7 +114,7 @@ function deepMatches(
   })
 }
 
-/** Gives the greatest number of a key's first names that a pattern with `**` matches; 0 for none. */
+/** The matcher returns the length of the longest prefix of a key's segments that a `**` pattern matches; 0 for none. */
 function deepMatcher(pattern: readonly string[]): (names: string[]) => number {
   const tests = pattern.map(name => (name === '**' ? undefined : nameMatcher(name)))
   return names => {

@@ -22,7 +22,7 @@ import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
 export interface S3Output {
   path: string
   access: S3Access
-  /** Begins the writer of each of its objects. */
+  /** The prefix of the writer metadata on all objects of this save. */
   id: string
   mode: SaveMode
   /** The sink's stream has a marker before each file. */
@@ -97,8 +97,8 @@ export async function stagePartition(
 }
 
 /**
- * It may be repeated after a crash at any point.
- * @returns false when the uploads of other attempts could not be listed @throws ALREADY_EXISTS, REMOTE_FILE
+ * Idempotent, so it can be retried after a crash at any point.
+ * @returns false if the uploads of other attempts could not be listed @throws ALREADY_EXISTS, REMOTE_FILE
  */
 export async function commitOutput(
   output: S3Output,
@@ -190,7 +190,7 @@ async function sweep({ path, access, mode, ending }: S3Output, staged: readonly 
   }
 }
 
-/** The object that has the directory's own name, which readers would take for it, and those below. */
+/** The objects under the prefix, and the one named like the directory, which would shadow it for readers. */
 async function objectsAt({ bucket, prefix }: Place, limit = Infinity): Promise<S3Object[]> {
   const { objects } = await bucket.list(prefix, { limit })
   // A policy may allow only what is below the prefix.

@@ -4,7 +4,7 @@ import { REMOTE } from './config.ts'
 import { mapRequests, remoteFailure } from './requests.ts'
 import type { Bucket, Upload } from './s3-bucket.ts'
 
-/** An upload that has all its parts. Nobody sees the object until it is completed. */
+/** A multipart upload with all parts sent. The object is invisible until the upload is completed. */
 export interface StagedObject extends Upload {
   /** The ETags of its parts. */
   tags: string[]
@@ -13,7 +13,7 @@ export interface StagedObject extends Upload {
 
 /** The limit of S3. */
 const PARTS_MAX = 10_000
-/** Parts grow after so many. */
+/** The part size grows after each run of this length. */
 const PARTS_OF_ONE_SIZE = 1_000
 
 /**

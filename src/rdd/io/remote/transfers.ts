@@ -32,7 +32,7 @@ export interface RemoteTree {
   files: { relative: string; source: RemoteSource }[]
 }
 
-/** What a path or pattern stands for, hidden names included. @throws NOT_FOUND, REMOTE_FILE */
+/** Expands a path or glob, including hidden names. @throws NOT_FOUND, REMOTE_FILE */
 export async function remoteTrees(path: string, options: AbortOptions): Promise<RemoteTree[]> {
   if (!isS3Path(path)) {
     const opened = await openWebFile(path, options)

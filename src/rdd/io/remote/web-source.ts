@@ -21,10 +21,12 @@ const DECODERS = new Map<string, () => NodeJS.ReadWriteStream & Readable>([
   ['zstd', createZstdDecompress],
 ])
 
-/** A version that can be read by ranges, or else the only download: its chunks throw Transient when it breaks off. */
+/** A version that supports range requests, or a one-shot download, which throws TransientError if it is interrupted. */
 export type WebFile = { object: RemoteObject } | { chunks: AsyncGenerator<Uint8Array, void> }
 
-/** Asks with GET, because a signed URL is valid for one method. @throws NOT_FOUND, REMOTE_FILE, INVALID_PATH */
+/**
+ * Probes with GET, not HEAD, because a signed URL is valid for one method. @throws NOT_FOUND, REMOTE_FILE, INVALID_PATH
+ */
 export async function openWebFile(url: string, options: AbortOptions): Promise<WebFile> {
   const path = shownPath(url)
   if (!URL.canParse(url)) throw invalidPath(path.replace(/(?<=\/\/).*@/, ''), 'it is not a URL')
@@ -91,7 +93,7 @@ function refusal(path: string, response: IncomingMessage): ShoalError | Transien
   return remoteFailure(path, statusCode < 300 ? `${reason}, but not with the file's bytes` : reason)
 }
 
-/** Follows redirects anew each time, because their targets are often signed for a few minutes. */
+/** Follows redirects on every request, because their targets are often signed for only a few minutes. */
 async function get(
   url: string,
   headers: Record<string, string>,

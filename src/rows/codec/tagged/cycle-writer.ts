@@ -1,14 +1,11 @@
 import { cyclicParts } from './cyclic-parts.ts'
 
-/** Tells which objects of a cyclic row the encoder writes again, and which it only names. */
+/** Decides which objects of a cyclic row are written in full, and which as back-references. */
 export class CycleWriter {
   readonly #parts: ReadonlyMap<object, number>
-  /** How many objects were begun so far. The reader counts the same. */
+  /** The number of objects started so far. The decoder counts in the same way. */
   #begun = 0
-  /**
-   * For each object that is being written: the part of the graph that it lies in, and the numbers of the objects of
-   * that part.
-   */
+  /** For each object being written: its strongly connected component, and the ids assigned within that component. */
   readonly #scopes: { part: number | undefined; numbers: Map<object, number> }[] = []
 
   constructor(row: object) {
@@ -16,9 +13,8 @@ export class CycleWriter {
   }
 
   /**
-   * Gives the number of an object that was written within the same turn through its part; else the object begins now.
-   * An object that is reached from outside of its part is written anew, because whether two outsiders share it is not
-   * the same in each attempt.
+   * Returns the id of an object already written during this visit to its component; otherwise starts it. An object
+   * reached from outside its component is written again, because such sharing may differ between attempts.
    */
   enter(value: object): number | undefined {
     const part = this.#parts.get(value)

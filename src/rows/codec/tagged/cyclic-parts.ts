@@ -4,9 +4,9 @@ import { extraNames } from '../extra-properties.ts'
 import { isRecord } from '../record-value.ts'
 
 /**
- * Finds the objects of a row that lie on a cycle, and on which: the strongly connected parts of the graph, by
- * Tarjan's algorithm. They are the same however the row came to be; which objects off the cycles are shared is not.
- * @returns The number of the part of each object on a cycle.
+ * Finds the strongly connected components of a row with Tarjan's algorithm. Unlike the sharing of acyclic objects, they
+ * do not depend on how the row was built.
+ * @returns The component of each object on a cycle.
  */
 export function cyclicParts(row: object): Map<object, number> {
   const order = new Map<object, number>()

@@ -3,14 +3,14 @@ import { malformed } from '../batch-format.ts'
 import { declaredPrototype } from '../declared-classes.ts'
 import { ERROR_HAS, ERROR_NAMES, TAG, VIEW_NAMES, type ViewName } from './tagged-format.ts'
 
-/** Reads `count` values of mixed types. @throws BAD_MESSAGE for bytes that no encoder writes */
+/** Reads `count` values of mixed types. @throws BAD_MESSAGE for malformed input */
 export function readTagged(reader: BatchReader, count: number): unknown[] {
   const decoder = new TaggedDecoder(reader)
   const values: unknown[] = []
   try {
     for (let i = 0; i < count; i++) decoder.into(values, i)
   } catch (error) {
-    // Nested deeper than this thread's stack, or a text that is no regular expression.
+    // A stack overflow, or an invalid regular expression.
     if (error instanceof RangeError || error instanceof SyntaxError) {
       throw malformed(`a value that cannot be made: ${error.message}`)
     }
@@ -30,14 +30,14 @@ class TaggedDecoder {
   readonly #reader: BatchReader
   readonly #shapes: Shape[] = []
   readonly #classes: string[] = []
-  /** The objects of a cyclic row that were begun so far. The row can refer to them. */
+  /** The objects of a cyclic row started so far: the targets of back-references. */
   #begun: object[] | undefined
 
   constructor(reader: BatchReader) {
     this.#reader = reader
   }
 
-  /** Reads the value of one place, and puts in nothing where there is a hole. */
+  /** Reads one value into `values[index]`, or leaves a hole. */
   into(values: unknown[], index: number): void {
     const tag = this.#reader.byte()
     if (tag === TAG.hole) return
@@ -137,7 +137,7 @@ class TaggedDecoder {
     const length = this.#reader.count()
     const count = this.#reader.countOfRest()
     const values: unknown[] = []
-    // A length that is none throws RangeError.
+    // An invalid length throws RangeError.
     values.length = length
     this.#begin(values)
     for (let i = 0; i < count; i++) {
@@ -162,7 +162,7 @@ class TaggedDecoder {
     this.#begin(record)
     for (let i = 0; i < names.length; i++) {
       const value = this.#value()
-      // Of an instance an assignment could call a setter.
+      // On an instance, an assignment could call a setter.
       if (isOdd || prototype !== undefined) Object.defineProperty(record, names[i]!, { value, ...ORDINARY })
       else record[names[i]!] = value
     }
@@ -258,7 +258,7 @@ function makeError(name: (typeof ERROR_NAMES)[number], message: string | undefin
   return error
 }
 
-/** Makes a view of a buffer. @throws RangeError when the bytes are not whole numbers of that kind */
+/** @throws RangeError unless the length is a multiple of the element size */
 function makeView(name: Exclude<ViewName, 'Buffer'>, buffer: ArrayBuffer): object {
   if (name === 'ArrayBuffer') return buffer
   const make: new (buffer: ArrayBuffer) => object = globalThis[name]

@@ -16,9 +16,9 @@ import {
 } from './tagged-format.ts'
 import { noteUndeclared } from '../undeclared-classes.ts'
 
-/** The error for a value that cannot travel, until somebody knows which row it is in. */
+/** An unserializable value. The caller converts this to an error that locates it. */
 class Untold extends TypeError {}
-/** The encoder throws this out of a row that turns out to hold a cycle. */
+/** Thrown on finding a cycle, to restart the row in cyclic mode. */
 const CYCLE = new Error('the row holds a cycle')
 
 /**
@@ -42,10 +42,10 @@ class TaggedEncoder {
   readonly #shapes = new ShapeTable()
   /** The ids of declared classes, each as a shape of one name. */
   readonly #classes = new ShapeTable()
-  /** The names of the record before. The next record mostly has the same shape. */
+  /** The keys of the previous record. The next one usually has the same. */
   #names: readonly string[] = []
   #shape = -1
-  /** The objects that the current value lies in. */
+  /** The ancestors of the current value. */
   readonly #path: object[] = []
   #cycles: CycleWriter | undefined
 
@@ -116,7 +116,7 @@ class TaggedEncoder {
       return
     }
     this.#writer.byte(TAG.float)
-    // There are many NaN, and which one an operation gives depends on who compiled it.
+    // Canonicalizes NaN, whose bit pattern depends on the code that produced it.
     this.#writer.float64(Number.isNaN(value) ? Number.NaN : value)
   }
 
@@ -165,7 +165,7 @@ class TaggedEncoder {
     }
   }
 
-  /** Begins an object. False when a cyclic row has it already: then only its number was written. */
+  /** Starts an object. Returns false if a back-reference was written instead. */
   #enter(value: object): boolean {
     if (this.#cycles !== undefined) {
       const known = this.#cycles.enter(value)
@@ -262,7 +262,7 @@ class TaggedEncoder {
     for (const member of value) this.#value(member)
   }
 
-  /** Writes an error without its stack, which tells which way the engine took, and on which machine. */
+  /** Omits the stack, which depends on the code path and the machine. */
   #error(value: Error): void {
     const message = typeof value.message === 'string' && value.message !== '' ? value.message : undefined
     const hasCause = Object.hasOwn(value, 'cause')
@@ -274,7 +274,7 @@ class TaggedEncoder {
     if (hasCause) this.#value(value.cause)
   }
 
-  /** Writes an object that has no value of the row inside it. */
+  /** Writes a leaf object: a date, bytes, a regular expression or a boxed primitive. */
   #native(value: object): void {
     const writer = this.#writer
     if (types.isDate(value)) {
@@ -303,7 +303,7 @@ function noteSubclass(value: object): void {
   if (prototype !== null && prototype !== Array.prototype) noteUndeclared(prototype)
 }
 
-/** The class of an error does not travel, so a name that it has from there must. */
+/** An error's class is not serialized, so an inherited name must be written explicitly. */
 function hasInheritedName(value: object): boolean {
   if (Array.isArray(value) || !types.isNativeError(value) || isForOlderReaders()) return false
   return !Object.hasOwn(value, 'name') && !ERROR_NAMES.some(name => name === value.name)

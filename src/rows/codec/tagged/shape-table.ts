@@ -3,9 +3,9 @@ interface Shape {
   number: number
 }
 
-/** Numbers the lists of names that the records of a batch have had, in the order of their coming. */
+/** Interns the key lists of a batch's records, numbered in order of first appearance. */
 export class ShapeTable {
-  /** The lists by a text that most of them have to themselves. */
+  /** By joined keys, which rarely collide. */
   readonly #shapes = new Map<string, Shape[]>()
   #size = 0
 
@@ -26,7 +26,7 @@ export class ShapeTable {
     return shape.number
   }
 
-  /** Forgets the lists that have come since there were `size`. */
+  /** Rolls back to the first `size` shapes. */
   cut(size: number): void {
     for (const [key, alike] of this.#shapes) {
       this.#shapes.set(

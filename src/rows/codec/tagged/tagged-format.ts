@@ -1,8 +1,7 @@
 /**
- * Values of mixed types, one after the other: a tag and what it needs. Written so that equal values are equal bytes,
- * whatever became of them before: how the engine holds a number or a text, whether two parts of a row are one object or
- * two alike, whether an object came from a class or from the wire, which NaN it is. Two attempts at one task are compared
- * by their bytes, and one of them may have had its rows on disk in between.
+ * Values of mixed types, each as a tag and a payload. The encoding is canonical: it does not depend on V8's representation of a
+ * number or string, on whether equal parts of a row are one object, on whether an object was decoded before, or on a NaN's bits.
+ * Two attempts of a task are compared by their bytes, and only one of them may have spilled.
  *
  *     count   = LEB128, up to 2^53
  *     text    = count of 2 × bytes + (1 when UTF-16), bytes: UTF-8, or UTF-16 where lone surrogates would not survive
@@ -15,10 +14,10 @@
  *     map, set = count of entries, then (key and value) or member
  *     error   = index in ERROR_NAMES u8, flags u8 (1 message, 2 cause), message, cause
  *     bytes   = index in VIEW_NAMES u8, count of bytes, bytes; NaN always with the same bits
- *     again   = number of an array, record, map, set or error of this row, counted as they begin: of cyclic rows only
+ *     again   = back-reference to an array, record, map, set or error of this row, in start order: cyclic rows only
  *     instance = class, then a record; a class that is not known yet follows its number as a text (declared-classes.ts)
- *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): of batches of version 3
- *     bare    = a record without a prototype, such as the result of Object.groupBy: of batches of version 3
+ *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): version 3 only
+ *     bare    = a record without a prototype, such as the result of Object.groupBy: version 3 only
  *     cyclic  = before a row that holds cycles
  */
 export const TAG = {
@@ -80,7 +79,7 @@ export const VIEW_NAMES = [
 ] as const
 export type ViewName = (typeof VIEW_NAMES)[number]
 
-/** An array is written by its elements when so many holes are met, */
+/** An array is encoded as sparse once it has more holes than this… */
 export const HOLES_MAX = 1_000
-/** and so large a share of all places up to there are holes. */
+/** …and they exceed this share of the indexes scanned. */
 export const SPARSE_SHARE = 7 / 8

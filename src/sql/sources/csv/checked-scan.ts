@@ -12,7 +12,7 @@ import { folded, identifier, literal, literalList, reader } from '../../duckdb/s
 import type { Staging } from '../files/staged-files.ts'
 import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from '../inference/value-checks.ts'
 
-/** The error with which a SELECT stops at a value that would change. */
+/** The error that a SELECT raises for a value that conversion would change. */
 const MISFIT = 'a value does not fit its column'
 /** A sequence that advances at each suspect value: the one side effect that an expression can have. */
 export const SUSPECTS = '__suspects'
@@ -34,8 +34,8 @@ export class CheckedScan {
   readonly #checks: Map<string, ValueCheck[]>
 
   /**
-   * @param columns Those of the table that the query uses.
-   * @param values Of a Delta table: the SQL for each of these columns that the files have.
+   * @param columns The table columns that the query uses.
+   * @param values For a Delta table, the SQL expression of each such column that the files store.
    */
   constructor(
     scan: Scan,
@@ -68,7 +68,7 @@ export class CheckedScan {
     return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}`
   }
 
-  /** After the SELECT has failed. Undefined if none of these files is to blame. */
+  /** Diagnoses a failed SELECT. Undefined if none of these files caused it. */
   async blame(error: DuckError, database: Database): Promise<ShoalError | undefined> {
     const split = this.files.find(({ path }) => error.reason.includes(path))?.split
     const scan = split === undefined ? this : await this.#over(split)
@@ -82,7 +82,7 @@ export class CheckedScan {
       return undefined
     } catch (again) {
       if (!(again instanceof DuckError)) throw again
-      // Also the search for a misfit may meet a malformed record, further on.
+      // The search for a mismatch may itself hit a later malformed record.
       return await scan.blame(again, database)
     }
   }
@@ -97,7 +97,7 @@ export class CheckedScan {
     return badContent(staging.file.path, refusalOf(format, { ...found, line }, type))
   }
 
-  /** After the SELECT has advanced SUSPECTS. */
+  /** Call if the SELECT has advanced SUSPECTS. */
   async warn(database: Database): Promise<void> {
     for (const found of await this.#misfits(database, SUSPECT)) {
       const { host, file } = found.staging
@@ -197,7 +197,7 @@ export class CheckedScan {
     return misfits
   }
 
-  /** DuckDB counts records. The value's line is the first that has it, from the record's number on. */
+  /** DuckDB numbers records, not lines, so this searches for the value from the record's number on. */
   async #lineOf(
     database: Database,
     staging: Staging,

@@ -15,7 +15,7 @@ export interface Kind extends Dialect {
   files: number[]
 }
 
-/** Finds the types that hold the values of all kinds of files, and how tasks read and check them. */
+/** Infers the column types across all header groups, and how tasks read and check them. */
 export async function csvColumns(
   kinds: readonly Kind[],
   { database, options }: FileLook,
@@ -65,7 +65,7 @@ export async function csvColumns(
   }
 }
 
-/** One for each column whose type the user has left open. */
+/** One for each column without a declared type. */
 function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
   const { marks } = options
   const asText = columnsOption(kind.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
@@ -93,7 +93,7 @@ function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
   })
 }
 
-/** Folded names of the columns whose type the user has named. They are read as DuckDB reads them. */
+/** The folded names of the columns with a declared type. DuckDB converts these unchecked. */
 function namedColumns(columns: readonly Column[], { passed, isAllText }: ReaderOptions): Set<string> {
   const named = folded(TYPE_OPTIONS.map(name => passed.get(name) ?? '').join(''))
   const keys = Array.from(
@@ -109,7 +109,7 @@ function namedColumns(columns: readonly Column[], { passed, isAllText }: ReaderO
   return new Set(columns.slice(0, count).map(({ name }) => folded(name)))
 }
 
-/** Gives each guess the type of the table. One that was empty also gets the date format of the other files. */
+/** Applies the table's types. A column that was empty also gets the date format of the other files. */
 function adoptTypes(guesses: readonly Guess[], types: ReadonlyMap<string, string>): void {
   for (const [name, alike] of Map.groupBy(guesses, ({ column }) => folded(column))) {
     const type = types.get(name)!
@@ -141,7 +141,7 @@ function formWarnings(kind: Kind, guesses: readonly Guess[], hasText: boolean): 
   return warnings
 }
 
-/** A format that the user has named takes the 24 of 25/03/24 for the year 24, where it has %Y. */
+/** With %Y in a user's format, 25/03/24 would be read as the year 24. */
 function yearChecks(kind: Kind, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
   const named = namedColumns(columns, options)
   return columns.flatMap(({ name, type }, index): ValueCheck[] => {

@@ -6,13 +6,13 @@ import { ofSample, type FileLook } from '../files/file-look.ts'
 import { passedOn } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 
-/** How a CSV file is written, said so that each of its blocks is read alike. */
+/** The dialect of a CSV file, fully specified so that all its blocks are parsed alike. */
 export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions' | 'quoting'>> {
   columns: Column[]
   /** Lines before the first record. */
   headLines: number
   hasHeader: boolean
-  /** Of the types DATE and TIMESTAMP, where the sniffer has found another format than ISO 8601. */
+  /** The sniffed formats of DATE and TIMESTAMP, unless they are ISO 8601. */
   formats: ReadonlyMap<string, string>
   /** A space follows each delimiter. */
   isSpaced: boolean
@@ -35,7 +35,7 @@ export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
 export const DATE_OPTIONS = ['dateformat', 'date_format']
 export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
-/** What the sniffer's answer has taken in. */
+/** Options that the sniffer's result already reflects. */
 const SETTLED = [
   ...TYPE_OPTIONS,
   ...DELIMITER_OPTIONS,
@@ -55,8 +55,8 @@ const SETTLED = [
 ]
 
 /**
- * Asks DuckDB's sniffer, but refuses its ways out of a ragged file: skipping the lines that do not fit, or taking each line
- * for one value. @param head What the file begins with.
+ * Runs DuckDB's sniffer, but rejects its fallbacks for ragged files: skipping lines, or reading a single column. @param
+ * head The start of the file.
  */
 export async function sniffDialect(
   path: string,
@@ -103,7 +103,7 @@ export async function sniffDialect(
     usual !== undefined &&
     ![...DELIMITER_OPTIONS, 'columns'].some(name => passed.has(name))
   if (skipsRecords || isUncut) {
-    // Read by its first line, the file fails where it is ragged.
+    // A strict read with the first line's column count fails at the ragged line.
     const plain = usual ?? delimiter
     const fields = firstLine.split(plain).map((_, index) => `c${index}: 'VARCHAR'`)
     const strictly = [
@@ -123,7 +123,7 @@ export async function sniffDialect(
       `its lines have different numbers of values; name its form with read_csv(path, delim = '${plain}', skip = 0)`,
     )
   }
-  // The first quote of a file may come behind its sample.
+  // The first quote of a file may come after its sample.
   const quote = seenQuote.replace('(empty)', passed.has('quote') || /(?:^|[,;\t|])"/m.test(head) ? '' : '"')
   const escape = seenEscape.replace('(empty)', passed.has('escape') ? '' : quote)
   const settings = { delim: delimiter, quote, escape, comment, dateformat: date, timestampformat: timestamp }
@@ -160,7 +160,10 @@ export async function sniffDialect(
   return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, sniffWith)
 }
 
-/** The sniffer reads the whole sample once for each dialect that fits, also for those that differ in marks that never occur. */
+/**
+ * Rules out quote and comment characters that never occur, because the sniffer reads the whole sample for each
+ * candidate dialect.
+ */
 function unusedMarks({ marks }: Sample, passed: ReadonlyMap<string, string>): string[] {
   const mayQuote = marks.values().some(mark => mark !== '#') || passed.has('quote') || passed.has('escape')
   const mayComment = marks.has('#') || passed.has('comment')

@@ -9,16 +9,16 @@ interface Sniffed {
 
 interface Head {
   lines: readonly string[]
-  /** So many of them the sniffer leaves out. */
+  /** The number of lines that the sniffer skips. */
   skip: number
-  /** What options have settled. */
+  /** Which options are set explicitly. */
   given: Record<'delimiter' | 'skip' | 'header', boolean>
 }
 
-/** A header is looked for in so many lines. */
+/** The number of lines searched for a header. */
 const LINES_MAX = 30
 const YEAR = /^(?:19|20)\d\d$/
-/** Also years of history and of forecasts, and months such as 202401. */
+/** Also matches historical and forecast years, and months such as 202401. */
 const PERIOD = /^(?:1[5-9]|2[01])\d\d(?:0[1-9]|1[0-2])?$/
 
 /** Finds the header of a CSV file where DuckDB's sniffer has missed it, or warns where that cannot be proved. */
@@ -36,7 +36,7 @@ export async function withCheckedHeader<Dialect extends Sniffed>(
   const title = given.skip || (given.header && !hasHeader) ? [] : titleRows(rows)
   const below = title.length > 0 ? await sniffWith({ skip: String(skip + title.length) }) : undefined
   const skipping = `read_csv(path, skip = ${skip + title.length})`
-  // Only typed columns prove a header, for DuckDB takes any first line over text for one.
+  // Only typed columns prove a header, because DuckDB assumes one in any all-text file.
   if (below?.hasHeader && below.columns.some(({ type }) => type !== 'VARCHAR'))
     return title.every(cells => cells.filter(Boolean).length < 2)
       ? below
@@ -100,7 +100,7 @@ function hasIndex([first = [], ...records]: readonly string[][]): boolean {
   return isNamed && records.length > 0 && records.every(([index = '']) => /^\d+$/.test(index))
 }
 
-/** Whether a first line that has numbers where all lines have some is a header of years, months or other steps. */
+/** Whether a first line with numbers above numeric columns is a header of years, months or another series. */
 function numberedHeader(rows: readonly string[][]): 'yes' | 'maybe' | 'no' {
   const [first = [], ...records] = rows.filter(cells => cells.some(Boolean))
   const places = [...first.keys()].filter(place => /^-?[\d.]+$/.test(first[place]!))
@@ -123,7 +123,10 @@ function numberedHeader(rows: readonly string[][]): 'yes' | 'maybe' | 'no' {
   return isSeries(at(first)) || (places.length > 2 && isSorted(at(first))) ? 'yes' : 'maybe'
 }
 
-/** A text of the first line is written unlike all below it: `country` above `Norway`, or `Country` above `NO`. */
+/**
+ * Whether a cell of the first line is capitalized unlike all below it: `country` above `Norway`, or `Country` above
+ * `NO`.
+ */
 function hasOwnLabel(first: readonly string[], records: readonly string[][]): boolean {
   const styleOf = (cell = ''): number =>
     [/^\p{L}$/u, /^\p{Lu}+$/u, /^\p{Lu}/u, /^\p{L}/u].findIndex(style => style.test(cell))

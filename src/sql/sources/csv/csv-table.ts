@@ -7,9 +7,9 @@ import { sniffDialect } from './csv-dialect.ts'
 import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from '../files/file-look.ts'
 import { HEAD_BYTES, headOf, sampleOf } from '../files/text-sample.ts'
 
-/** Of each file's beginning so much is kept, beside its first line, until the files are sorted by their headers. */
+/** How much of each file is retained after its first line, until the files are grouped by header. */
 const KEPT_HEAD_CHARS = 8_192
-/** So many records are enough to find the header by which files are sorted. */
+/** The sample size for finding the header. */
 const HEADER_ROWS = 100
 
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
@@ -34,7 +34,7 @@ export async function csvTable(look: FileLook): Promise<Findings> {
     pieces: files.flatMap((file, index) => {
       const quoting = kinds[readingOf[index]!]?.quoting
       if (quoting === undefined) return []
-      // Blocks end outside of the usual quotes only. Where that misleads, DuckDB finds a quote that is not closed.
+      // Blocks were split assuming standard quoting. If that was wrong, DuckDB reports an unclosed quote.
       const mayCut = !file.packed && file.cut !== 'binary' && !isWideEncoding(options.encoding)
       const isLenient = options.passed.has('ignore_errors') || options.passed.has('strict_mode')
       const isSure = quoting.quote === '' || (file.cut === 'csv' && quoting.quote + quoting.escape === '""')
@@ -49,7 +49,7 @@ export async function csvTable(look: FileLook): Promise<Findings> {
   }
 }
 
-/** A footer may begin in the last block but one. */
+/** A footer may begin in the second-to-last block. */
 function withWholeFooter(pieces: readonly Piece[]): Piece[] {
   const [before, last] = pieces.slice(-2)
   return before && last
@@ -79,7 +79,7 @@ async function kindOfFirst(left: readonly number[], heads: readonly string[], lo
       return await sniff(files, header.length)
     } catch (error) {
       if (!hasCode(error, 'BAD_CONTENT')) throw error
-      // If a later file is to blame, the task that reads it names it and the line.
+      // If a later file is malformed, the task that reads it reports the file and line.
       const alone = await sniff([first], 0)
       return { ...alone, files, sample: { ...alone.sample, isComplete: false } }
     }

@@ -6,7 +6,9 @@ import { cleanText, isClean } from '../files/clean-text.ts'
 import { JOINED, type Joiner, type Part } from '../files/joined-files.ts'
 import { OddRows } from '../files/odd-rows.ts'
 
-/** Text files are joined where DuckDB finds the same records as in each by itself. In doubt a file stays alone. */
+/**
+ * Concatenates small text files, but only if DuckDB is certain to parse the same records as from the separate files.
+ */
 
 const NEWLINE = 0x0a
 const RETURN = 0x0d
@@ -39,7 +41,7 @@ const OF_RECORDS = new Set([
   'timestampformat',
 ])
 
-/** What files have in common is the lines above their first record, which only the first keeps. */
+/** Files are joined if they share their header lines, which are written only once. */
 export function textJoiner(scan: Scan, reading: Reading): Joiner<Part> {
   const isJoinable = mayJoin(scan.format, reading)
   return {
@@ -62,7 +64,7 @@ export function textJoiner(scan: Scan, reading: Reading): Joiner<Part> {
   }
 }
 
-/** Undefined if it is long once it is decompressed. */
+/** Undefined if it is too large after decompression. */
 async function textOf(
   path: string,
   stored: Uint8Array,
@@ -86,7 +88,7 @@ function mayJoin(format: Scan['format'], { options, headLines }: Reading): boole
     : headLines !== undefined && options.includes(`comment = ''`)
 }
 
-/** The bytes above the first record of a clean text. Undefined if it must stay alone. */
+/** The size of the header lines of a normalized text. Undefined if the file cannot be joined. */
 function headBytesOf(text: Buffer, { quoting, headLines = 0, names }: Reading): number | undefined {
   if (quoting === undefined) return endsWithJsonRecord(text) ? 0 : undefined
   // DuckDB takes the first line end that it finds for that of the whole input, even one in quotes.

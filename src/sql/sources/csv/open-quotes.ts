@@ -13,13 +13,13 @@ import type { Staged } from '../files/joined-files.ts'
 
 /** With more files, a reader is sequential. */
 const PARALLEL_FILES_MAX = 2
-/** The parallel reader refuses this in files that are in order. */
+/** The parallel reader raises this for well-formed files, too. */
 const UNSUPPORTED = 'does not support null_padding'
 
 const chunk = Buffer.allocUnsafe(64 * 1024)
 const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 
-/** A reader of so many files may be sequential. */
+/** Whether DuckDB may choose the sequential reader. */
 export function mayDropRecords(files: number, options: readonly string[]): boolean {
   return files > PARALLEL_FILES_MAX || strictOptions(options).length < options.length
 }
@@ -29,7 +29,7 @@ export function strictOptions(options: readonly string[]): string[] {
   return options.filter(option => !option.startsWith('"parallel" = '))
 }
 
-/** @param options Of its reader. */
+/** @param options The reader's options. */
 export async function hasOpenQuote(
   { file, range, path, split }: Staged,
   { quoting, footerLines }: Reading,
@@ -51,7 +51,7 @@ export async function hasOpenQuote(
   }
 }
 
-/** Doubled quotes change nothing, so the last odd run of quotes decides. It opens no value in the middle of one. */
+/** Doubled quotes cancel out, so the last odd run of quotes decides. It opens a value only at the start of a field. */
 function mayEndQuoted(path: string, { delimiter, quote, escape }: NonNullable<Reading['quoting']>): boolean {
   const mark = Buffer.from(quote).at(-1)!
   const openers = Buffer.from(`${delimiter}\n ${escape === quote ? '' : escape}`)

@@ -9,12 +9,12 @@ import type { Staged } from '../files/joined-files.ts'
  * numbers of a range are written plainly, DuckDB's reader converts them itself.
  */
 
-/** Only texts that pass the rules of value-checks.ts. */
+/** These match only values that pass the rules of value-checks.ts. */
 const PLAIN: Readonly<Record<string, string>> = {
   BIGINT: String.raw`(?:-?[1-9]\d{0,17}|0)?`,
   DOUBLE: String.raw`(?:-?(?:[1-9]\d{0,11}(?:\.\d{1,5})?|0(?:\.\d{1,18})?|[1-9]\d{0,2}\.\d{6,14}))?`,
 }
-/** With more bytes of a record for each number, the match costs more than it saves. */
+/** With more record bytes per checked number, matching costs more than it saves. */
 const BYTES_PER_NUMBER_MAX = 12
 /** Keeps the regular expression small. */
 const COLUMNS_MAX = 256
@@ -23,7 +23,7 @@ const NEWLINE = 0x0a
 
 const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 
-/** The reading without checks of the used columns of numbers, or undefined if the range needs them. */
+/** Removes the checks of the used numeric columns. Undefined if the range needs them. */
 export function withPlainNumbers(
   staging: Staged,
   reading: Reading,

@@ -11,19 +11,19 @@ interface Staged {
   range: Extent
 }
 
-/** The last lines are looked for in so much of a file's end. */
+/** How much of a file's end is searched for the last line. */
 const TAIL_BYTES = 16 * 1024
 
 /** Finds the records that spreadsheets add to a CSV file, and that would count as data: empty rows and a row of totals. */
 export class OddRows {
-  /** With the line ends around it. Empty where none is looked for. */
+  /** A row of only delimiters, between line breaks. '' disables the search. */
   readonly emptyRow: string
   readonly headLines: number
   readonly #staging: Staged
   readonly #reading: Reading
-  /** The end of the chunk before. */
+  /** The end of the previous chunk. */
   #before = '\n'
-  /** Lines above the first record that are still to come. */
+  /** The header lines still to skip. */
   #headLines = 0
 
   constructor(staging: Staged, reading: Reading) {
@@ -59,7 +59,7 @@ export class OddRows {
     )
   }
 
-  /** @param text Of the range, or the path at which it is staged. */
+  /** @param text The range's content, or the path of its staged file. */
   warnOfTotals(text: Buffer | string): void {
     const { host, file, range } = this.#staging
     const { quoting, names, footerLines } = this.#reading

@@ -6,23 +6,23 @@ import { DIGITS_MAX } from './guess.ts'
 
 /** Files that have the same columns. */
 export interface Schema {
-  /** Of the first of them. */
+  /** The first file's path. */
   path: string
   columns: readonly Column[]
-  /** Names of the columns that have no value in them, and so no say in a type. */
+  /** The columns without values, which do not affect the common type. */
   empty: ReadonlySet<string>
 }
 
 /** Integers and decimals with more digits than a FLOAT has. */
 const WIDE_NUMBER = /\b(?:U?(?:INTEGER|BIGINT|HUGEINT)|DECIMAL)\b/
 const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
-/** In a nested type: the name of a field, if any, and a type without parts. */
+/** Matches a scalar type within a nested type, with its field name if it has one. */
 const LEAF = /(?:("(?:[^"]|"")*"|\w+) )?(?!STRUCT\(|MAP\()\b([A-Z][A-Z_ ]*(?:\([^)]*\))?)(?=$|[,)[])/g
 const FLOAT = /\bFLOAT(?=$|[,)[])/g
 
 /**
- * The columns of the first file, or of all with `union_by_name`, in the widest type that any file with values has.
- * @param isByName Undefined where the user has not said.
+ * The columns of the first file, or of all with `union_by_name`, each in the widest type of the files that have values.
+ * @param isByName Undefined if the option is not set.
  * @throws BAD_CONTENT for a file that lacks a column
  */
 export async function commonColumns(
@@ -64,7 +64,10 @@ export async function commonColumns(
   }
 }
 
-/** Where 38 digits do not hold both of two decimals, DuckDB gives up the fraction. Values rarely need all the whole digits. */
+/**
+ * If 38 digits cannot hold both decimals, DuckDB drops the fraction. This gives up integer digits instead, which are
+ * rarely all used.
+ */
 function withLargestScale(type: string, others: readonly { type: string }[]): string {
   const [, digits, own] = DECIMAL.exec(type) ?? []
   const scale = Math.max(...others.map(other => Number(DECIMAL.exec(other.type)?.[2] ?? 0)))
@@ -116,7 +119,7 @@ export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly 
   })
 }
 
-/** Of the values at any depth, each with the name of its field. */
+/** The type families of all leaves, each with its field name. */
 function familiesOf(type: string): string[] {
   if (!/^(?:STRUCT|MAP)\(|\]$/.test(type)) return [familyOf(type)]
   return Array.from(type.matchAll(LEAF), ([, field = '', leaf = '']) => `${folded(field)} ${familyOf(leaf)}`)

@@ -3,19 +3,19 @@ import { matches } from './value-checks.ts'
 import type { Doubts } from './doubts.ts'
 import type { Classes, Guess } from './guess.ts'
 
-/** Settles whether 01/02/03 begins with the day, the month or the year, once for all columns and files of a table. */
+/** Resolves whether 01/02/03 begins with the day, the month or the year, once for all columns and files of a table. */
 
 type Order = 'dmy' | 'mdy' | 'ymd'
 
-/** The class of a value that is no date in any order. */
+/** The class of a value that is not a date in any order. */
 export const NO_DATE = '-'
-/** Part of the class of a value whose short year is read as one after 2039, and may be a year of birth. */
+/** Marks a two-digit year that parses as later than 2039, and may be a year of birth. */
 const FAR = 'far'
 /** Likewise for a year after 2029, which in 24/12/31 is more likely the day. */
 const LATE = 'late'
 const FORMAT = /^%[dmyY](.)%[dmyY]\1%[dmyY](.*)$/
 
-/** The formats that a sniffed one stands for, the most likely first. */
+/** The field orders that a sniffed format could have, the most likely first. */
 function formatsLike(format: string): Map<Order, string> {
   const [, mark, time] = FORMAT.exec(format) ?? []
   if (mark === undefined || format.startsWith('%Y')) return new Map([['ymd', format]])
@@ -26,7 +26,7 @@ function formatsLike(format: string): Map<Order, string> {
   return new Map(orders.map(order => [order, fields(order).join(mark) + time]))
 }
 
-/** The SQL for the orders in which a text is a date, with spaces between them. */
+/** SQL for the space-separated orders in which a text parses as a date. */
 export function ordersOf(format: string, text: string): string {
   const items = Array.from(formatsLike(format), ([order, each]) => {
     const date = `try_strptime(${text}, ${literal(each)})`
@@ -49,7 +49,7 @@ export function fittingOrders(format: string, classes: Classes): Order[] {
   )
 }
 
-/** Gives each guess its format, and warns where the values leave it open. */
+/** Assigns each column its date format, and warns if the values are ambiguous. */
 export function settleOrders(dated: ReadonlyMap<Guess, Classes>, doubts: Doubts): void {
   const open = [...dated].flatMap(([guess, classes]) => {
     const { format } = guess

@@ -2,14 +2,17 @@ import { nameOf, shown } from './misfits.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { Guess } from './guess.ts'
 
-/** A warning names so many columns, and counts the others. */
+/** A warning lists at most this number of columns, and counts the rest. */
 const NAMED_MAX = 8
 
-/** Collects warnings about columns. Columns with the same doubt share one. */
+/** Collects warnings about columns, and merges those with the same text. */
 export class Doubts {
   readonly #byText = new Map<string, { path: string; examples: Map<string, string> }>()
 
-  /** @param text What is in doubt and what settles it, worded for one column or several. `{'name':` gets the name of the first. */
+  /**
+   * @param text The problem and its remedy, worded for any number of columns. `{'name':` is replaced with the first
+   * column's name.
+   */
   add(guess: Guess, example: string, text: string): void {
     const doubt = this.#byText.get(text) ?? { path: guess.sample.path, examples: new Map<string, string>() }
     if (!doubt.examples.has(nameOf(guess))) doubt.examples.set(nameOf(guess), example)

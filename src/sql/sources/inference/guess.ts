@@ -3,24 +3,24 @@ import { identifier } from '../../duckdb/sql-text.ts'
 import { leavesAt } from './value-checks.ts'
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
 
-/** The first records of files that are written alike. */
+/** The first records of files that share a dialect. */
 export interface TextSample {
-  /** Of the first file, for messages. */
+  /** The first file's path, for messages. */
   path: string
-  /** An item of FROM that gives each value as text. */
+  /** A FROM item that reads all values as text. */
   rows: string
   /** It has all records of its files. */
   isComplete: boolean
-  /** Of CSV with several columns. */
+  /** Set for CSV with several columns. */
   delimiter?: string
 }
 
 /** The type that DuckDB has inferred for a column, or for a value nested in one. Inference corrects it in place. */
 export interface Guess extends Omit<ValueCheck, 'kind'> {
   sample: TextSample
-  /** The sample has no value of it. */
+  /** The sample has no value for it. */
   isEmpty?: boolean
-  /** Of JSON: the sample has numbers beyond 2^53 that are no integers. */
+  /** JSON only: the sample has non-integer literals beyond 2^53. */
   isVast?: boolean
 }
 
@@ -37,16 +37,16 @@ export type Classes = Map<string, Seen>
 export const CHECKED_TYPE =
   /^(?:BIGINT|HUGEINT|DOUBLE|DECIMAL\(38,\d+\)|BOOLEAN|DATE|TIME|TIMESTAMP(?: WITH TIME ZONE)?)$/
 
-/** Of a DECIMAL. */
+/** The maximum precision of a DECIMAL. */
 export const DIGITS_MAX = 38
 
 export const OTHER = 'other'
 const EXAMPLES_MAX = 100
 
 /**
- * Sorts the sampled values of each guess into classes.
- * @param classify Gives the SQL for the class of `text`. Each sample is read once.
- * @param recordsMax Of a sample that is not complete, so many records are enough.
+ * Classifies the sampled values of each column.
+ * @param classify Returns the SQL for the class of `text`. Each sample is read once.
+ * @param recordsMax Limits the records read from an incomplete sample.
  */
 export async function classesOf(
   guesses: readonly Guess[],
@@ -56,7 +56,7 @@ export async function classesOf(
 ): Promise<Map<Guess, Classes>> {
   const all = new Map(guesses.map((guess): [Guess, Classes] => [guess, new Map()]))
   for (const [{ rows, isComplete }, unsorted] of Map.groupBy(guesses, ({ sample }) => sample)) {
-    // Guesses with the same SQL share one branch, so that a wide table compiles as fast as a narrow one.
+    // Columns with the same SQL share one branch, so that a wide table compiles as fast as a narrow one.
     const sampled: Guess[] = []
     const branches: string[] = []
     for (const [sql, alike] of Map.groupBy(unsorted, guess => classify(guess, 'v')))
@@ -80,7 +80,7 @@ export async function classesOf(
   return all
 }
 
-/** How tasks check the values of a guess that has been verified. Undefined where DuckDB's reader changes none. */
+/** The check that tasks apply to a verified column. Undefined if DuckDB's reader cannot change its values. */
 export function checkOf(guess: Guess, format: 'csv' | 'json'): ValueCheck | undefined {
   const { sample, isEmpty, isVast, ...check } = guess
   const { type } = check

@@ -13,7 +13,7 @@ const LONG = [
 ].join('|')
 /** Strings are matched too, so that their content is passed over. */
 const TOKEN = String.raw`"(?:[^"\\]|\\.)*"|-?(?:${LONG})(?:[eE][+-]?\d+)?`
-/** So many of them are looked for in the columns. */
+/** The maximum number of long fractions to locate in the columns. */
 const FRACTIONS_MAX = 1_000
 const AS_DOUBLE: ValueCheck = { column: '', path: [], kind: 'parsed', type: 'DOUBLE' }
 

@@ -43,7 +43,7 @@ export function typeAdvice(
   return format === 'csv' ? `read_csv(path, types = {${entry}})` : `read_json(path, columns = {${entry}, …})`
 }
 
-/** Why the query fails. @param tableType Of the whole column. */
+/** The error message. @param tableType The type of the whole column. */
 export function refusalOf(format: Scan['format'], misfit: Misfit, tableType: string): string {
   const { check, value, isParsed, line } = misfit
   const name = nameOf(check)
@@ -59,7 +59,7 @@ export function refusalOf(format: Scan['format'], misfit: Misfit, tableType: str
   return `${fault}. The type was inferred from the first records: ${adviceOn(format, misfit)}`
 }
 
-/** What the program is warned of. */
+/** The warning for a suspect value. */
 export function suspicionOf(format: Scan['format'], misfit: Misfit): string {
   const { check, value } = misfit
   const name = nameOf(check)

@@ -4,7 +4,7 @@ import type { Library } from '../../duckdb/library.ts'
 import { identifier, noRows } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 
-/** A type without parts, at any depth of a column. */
+/** A scalar type, at any depth of a column. */
 export interface Leaf {
   column: string
   /** As in a ValueCheck. */

@@ -20,7 +20,7 @@ export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
 const LOCAL_VALUE = String.raw`\s*-?\d[\d.]*,\d+(?:\.\d+)?\s*|\s*\d\d?[-./]\d\d?[-./]\d{4}(?: \d.*)?`
 /** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
 const EXACT_MAX = '1e13'
-/** The integer nearest to 0 that is written with so many characters. A lookup costs less than pow(). */
+/** For lookup tables of the integer nearest to 0 for each text length, which are cheaper than pow(). */
 const POWERS = Array.from({ length: 19 }, (_, zeros) => 10n ** BigInt(zeros))
 const LEAST_BY_LENGTH = `[0, ${POWERS.slice(1).join(', ')}]`
 const NEGATIVE_BY_LENGTH = `[-1, ${POWERS.map(power => -power).join(', ')}]`
@@ -34,20 +34,20 @@ export function matches(text: string, pattern: string): string {
 export function plainText({ marks }: Pick<ValueCheck, 'marks'>, raw: string): string {
   if (marks === undefined) return raw
   const ungrouped = marks.thousands === '' ? raw : `replace(${raw}, ${literal(marks.thousands)}, '')`
-  // Swapped, a point among decimal commas is no number.
+  // Swapping both makes a stray point fail to parse.
   return marks.decimal === ',' ? `translate(${ungrouped}, ',.', '.,')` : ungrouped
 }
 
-/** NULL where the text is no value of the type. */
+/** SQL that yields NULL if the text is not valid for the type. */
 export function parsed(check: Pick<ValueCheck, 'type' | 'format' | 'marks'>, raw: string): string {
   const { type, format } = check
   return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${type})`
 }
 
 /**
- * @param raw A value as it was read, at the end of the check's path.
- * @param value The same in the type of the table.
- * @param isLenient Text that cannot be parsed is not for this check to refuse.
+ * @param raw The value as read, at the end of the check's path.
+ * @param value The same value, converted to the table's type.
+ * @param isLenient Unparsable text passes this check.
  */
 export function leafVerdict(check: ValueCheck, raw: string, value: string, isLenient = false): string {
   const rules = rulesOf(check, raw, value)
@@ -100,7 +100,7 @@ function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
     case 'double':
       return [[`abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
     case 'widened': {
-      // By its text, a DOUBLE of 0.1 is the DECIMAL 0.1.
+      // Through text, the DOUBLE 0.1 converts to exactly the DECIMAL 0.1.
       const back = `TRY_CAST(${value}${type.startsWith('DECIMAL') ? '::VARCHAR' : ''} AS ${type})`
       return [[`${back} IS DISTINCT FROM ${raw}`, CHANGED]]
     }
@@ -123,7 +123,7 @@ function groupingRules({ marks }: ValueCheck, raw: string): Rules {
 
 function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
   const length = `strlen(${text})`
-  // 007.5, -007.5 and phone numbers. Most values are done with after one comparison.
+  // 007.5, -007.5 and phone numbers. The first comparison rules out most values.
   const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
   const code: Rules[number] = [
     `${text} < '0:' AND (${text} >= '00' OR ${text} BETWEEN '-00' AND '-0:' OR ${isPhone})`,
@@ -179,7 +179,7 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
       const utc = String.raw`\s*(?:Z|UTC|[+-]00(?::?00)?)?\s*`
       return [
         [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
-        // So short a text has no room for an offset beside its fraction.
+        // Too short for both a fraction and an offset.
         [`${length} <= 21`, 'NULL'],
         [`NOT isfinite(${value}) OR ${fits(24, 100_000)} OR ${fits(26, 1_000)}`, 'NULL'],
         [`NOT ${matches(text, `${ISO_DATE}[ T]${time}${utc}`)}`, CHANGED],

@@ -26,7 +26,7 @@ export interface Verification {
 
 /** Codes that DuckDB takes for a DOUBLE: 007.5, a phone number, the name Nan. */
 const CODE = String.raw`\s*(?:-?0\d.*|\+\d{7,}|Nan)\s*`
-/** 12E3 is a code as well, unless fractions stand beside it. */
+/** 12E3 is a code too, unless the column also has fractions. */
 const POWER = String.raw`\s*\d{2,}[eE]\d+\s*`
 /** 1.200, which is 1200 where commas are decimal. */
 const GROUPED = String.raw`-?[1-9]\d{0,2}\.\d{3}`
@@ -34,8 +34,8 @@ const GROUPED = String.raw`-?[1-9]\d{0,2}\.\d{3}`
 const FRACTIONAL_SERIAL_MIN = 36_526
 
 /**
- * Checks DuckDB's guesses against their samples. A type that would change a value gives way to one that holds it, in all files.
- * @returns warnings, where the values leave their meaning open
+ * Verifies DuckDB's inferred types against the samples. A type that would change a value is widened, in all files.
+ * @returns warnings about ambiguous values
  */
 export async function verifyGuesses(
   guesses: readonly Guess[],
@@ -45,7 +45,8 @@ export async function verifyGuesses(
   const doubts = new Doubts()
   const warnings: string[] = []
   const classify = (guess: Guess, text: string): string => classOf(guess, text, verification)
-  // Any value may settle text, a date format, a BOOLEAN or a HUGEINT. Of the others, tasks check those that are left out here.
+  // Any one value can decide text, a date format, a BOOLEAN or a HUGEINT. For other types, tasks check the values
+  // skipped here.
   const needsAll = (guess: Guess): boolean =>
     isText(guess) || guess.format !== undefined || guess.type === 'BOOLEAN' || guess.type === 'HUGEINT'
   const open = guesses.filter(guess => isText(guess) || CHECKED_TYPE.test(guess.type))
@@ -174,7 +175,7 @@ async function correctedType(column: Column, { database }: Verification, doubts:
   return guess.type === 'DOUBLE' ? await exactType(column.guesses, database) : 'VARCHAR'
 }
 
-/** Alone, NO is as likely a country, and F a sex. */
+/** Without its opposite, NO may as well be a country, and F a sex. */
 function booleanType(guess: Guess, values: readonly string[], doubts: Doubts): string {
   const words = new Set(values.map(value => value.toLowerCase()))
   const [example] = values
@@ -207,7 +208,9 @@ async function exactType(guesses: readonly Guess[], database: Database): Promise
       : `DECIMAL(${DIGITS_MAX},${scale})`
 }
 
-/** Marks the empty columns, and warns of text that is none. @returns the samples that have decimal commas */
+/**
+ * Marks empty columns, and warns about text that looks like another type. @returns the samples that have decimal commas
+ */
 function lookAtText(
   texts: ReadonlyMap<Guess, Classes>,
   format: Verification['format'],

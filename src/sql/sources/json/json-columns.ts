@@ -71,7 +71,7 @@ export async function jsonColumns(
   }
 }
 
-/** A format that the user has named takes the 24 of 25/03/24 for the year 24, where it has %Y. */
+/** With %Y in a user's format, 25/03/24 would be read as the year 24. */
 async function yearChecks(
   leaves: readonly Leaf[],
   passed: ReadonlyMap<string, string>,

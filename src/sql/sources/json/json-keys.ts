@@ -5,9 +5,8 @@ import type { Library } from '../../duckdb/library.ts'
 import { literalList, noRows } from '../../duckdb/sql-text.ts'
 
 /**
- * A key of JSON files, at any depth, that the columns have no place for. DuckDB looks for such keys only where it has found the
- * columns itself.
- * @param areAll Otherwise only keys inside these columns count.
+ * Finds a key, at any depth, that the schema lacks. DuckDB checks for these only if it inferred the schema itself.
+ * @param areAll If false, only keys nested in these columns count.
  */
 export async function unknownKey(
   database: Database,

@@ -16,7 +16,7 @@ import {
 import { passedOn } from '../files/reader-options.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
 
-/** The keys of so many files are the columns, as in DuckDB, and those of the last one. `union_by_name` looks at all. */
+/** As in DuckDB, the schema comes from this number of files, here plus the last one. `union_by_name` samples all. */
 const SAMPLED_FILES = 32
 
 type Form = 'empty' | 'lines' | 'document'
@@ -98,8 +98,8 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
 }
 
 /**
- * The columns of the samples, and the options that read them. DuckDB does not tell in which form it has found dates, so tasks
- * can read only those of ISO 8601. Where that gives other values, they stay text.
+ * Infers the columns and reader options. DuckDB does not report the date format that it detected, so tasks can parse
+ * only ISO 8601. Dates stay text if that would change their values.
  */
 async function detect(
   paths: string[],
@@ -153,7 +153,7 @@ async function checkNames(columns: Column[], paths: string[], { database, files 
   )
 }
 
-/** DuckDB makes one column `json` where values are no objects, or have too many different keys. */
+/** DuckDB returns a single column `json` if the values are not objects, or have too many distinct keys. */
 function haveKeys(columns: readonly Column[]): boolean {
   return columns.length > 1 || columns[0]!.name !== 'json'
 }

@@ -1,4 +1,4 @@
-/** A rectangle of cells, with both ends. Rows and columns count from 1. */
+/** An inclusive range of cells. Rows and columns count from 1. */
 export interface Area {
   top: number
   left: number
@@ -8,7 +8,7 @@ export interface Area {
 
 export const WHOLE_SHEET: Area = { top: 1, left: 1, bottom: 1_048_576, right: 16_384 }
 
-/** The column and row of `B7`, `B` or `7`. What is absent is 0; both are for anything else. */
+/** Parses `B7`, `B` or `7`. A missing part is 0, and both are 0 for invalid input. */
 export function placeOf(reference: string): { column: number; row: number } {
   const [, letters = '', digits = ''] = /^\$?([a-z]{0,3})\$?([1-9]\d{0,6})?$/i.exec(reference) ?? []
   let column = 0

@@ -61,7 +61,7 @@ const EPOCH_MS = { 1900: Date.UTC(1899, 11, 30), 1904: Date.UTC(1904, 0, 1) } as
 const DATES_MS = { first: Date.parse('0001-01-01T00:00Z'), end: Date.UTC(10_000, 0, 1) } as const
 /** The 1900 system counts a 29 February 1900, which did not exist. */
 const LEAP_DAY_1900 = 60
-/** A smaller number that is shown as a time of day is a duration that has run over, and a larger one has a date. */
+/** A smaller number with a time format is a duration, and a larger one includes a date. */
 const DURATION_DAYS_MAX = 366
 const DECIMAL = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i
 /** Up to 22 digits, which use all the precision that a spreadsheet has. */

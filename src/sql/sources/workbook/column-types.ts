@@ -41,7 +41,7 @@ export class ColumnValues {
     this.#options = options
   }
 
-  /** Notes a cell. @returns its value as text */
+  /** Records a cell. @returns its value as text */
   add({ kind, text, doubt }: Cell, path: string, place: () => string, warn: Warn): string | null {
     const { isAllText, ignoresErrors } = this.#options
     const doubtful = (what: string, remedy: string): void => {

@@ -45,7 +45,7 @@ export class Conversion {
   readonly #columns = new Map<string, ColumnValues>()
   /** By topic. */
   readonly #warnings = new Map<string, string>()
-  /** Why the first sheet without values is no table. */
+  /** The error for the first empty sheet, thrown if all are empty. */
   #emptiness: Error | undefined
 
   constructor(options: WorkbookOptions, context: ConversionContext) {
@@ -160,7 +160,7 @@ function inDays(interval: string): string {
   return `${days} + to_microseconds(epoch_us(${interval}) - epoch_us(${days}))`
 }
 
-/** Spreadsheets ignore case in the names of sheets. Without a name, it is the first that a user sees. */
+/** Sheet names are case-insensitive. The default is the first visible sheet. */
 function chosenSheet(workbook: Workbook, wanted: string | undefined): SheetEntry {
   const { sheets, archive } = workbook
   if (wanted === undefined) return sheets.find(({ isHidden }) => !isHidden) ?? sheets[0]!

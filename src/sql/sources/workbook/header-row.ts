@@ -8,7 +8,7 @@ export interface HeadRow {
   cells: (Cell | undefined)[]
 }
 
-/** So many rows may stand above a header. */
+/** The maximum number of rows above a header. */
 export const TITLE_ROWS_MAX = 20
 const YEAR = /^(?:19|20)\d\d$/
 
@@ -38,7 +38,7 @@ export function titleRows(rows: readonly HeadRow[]): number {
   return titles
 }
 
-/** Whether the first of the rows has names. 'likely' and 'unlikely' are guesses that need a warning. */
+/** Whether the first row is a header. 'likely' and 'unlikely' are uncertain, and need a warning. */
 export function isHeader(rows: readonly HeadRow[]): 'yes' | 'likely' | 'unlikely' | 'no' {
   const values = columnsOf(rows).filter(({ first }) => !isText(first))
   if (values.length === 0) return 'yes'

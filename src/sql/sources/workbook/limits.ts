@@ -3,9 +3,12 @@ import { sqlRefused } from '../../duckdb/sql-errors.ts'
 
 /** The planner holds one sheet in memory at a time, at about 200 bytes a cell. */
 export const WORKBOOK_LIMITS = {
-  /** Of all workbooks of a table, as stored. */
+  /** The total stored size of a table's workbooks. */
   storedBytes: 256 * 2 ** 20,
-  /** Of the parts of one workbook that are read; also of the text in a sheet, in which cells may share a string. */
+  /**
+   * The decompressed size of the parts read from one workbook. It also bounds a sheet's text, with shared strings
+   * expanded.
+   */
   unpackedBytes: 256 * 2 ** 20,
   /** Rows times columns of the rectangle around a sheet's values. */
   cells: 5_000_000,

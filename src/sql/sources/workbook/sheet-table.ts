@@ -12,7 +12,7 @@ export interface SheetTable {
   rows: number[]
 }
 
-/** Of several warnings with one topic, the first is enough. */
+/** Only the first warning of each topic is reported. */
 export type Warn = (topic: string, message: string) => void
 
 interface Reading {
@@ -22,7 +22,7 @@ interface Reading {
   warn: Warn
 }
 
-/** So many rows decide where the header is. */
+/** The number of rows used to find the header. */
 const HEAD_ROWS = TITLE_ROWS_MAX + 30
 
 /** Undefined for a sheet without values. */
@@ -124,7 +124,7 @@ function dataRows(filled: number[], { options, warn }: Reading): number[] {
   return filled
 }
 
-/** One below an empty row has the warning about that row. */
+/** A total below an empty row is covered by the warning about that row. */
 function isTotal(grid: Grid, row: number, columns: readonly number[]): boolean {
   const marks = (at: number): boolean[] =>
     columns

@@ -12,7 +12,7 @@ import type { ConversionContext, Converted } from './conversion.ts'
 import { mebibytes, tooLarge, WORKBOOK_LIMITS } from './limits.ts'
 import { workbookOptions } from './workbook-options.ts'
 
-/** How a query says that files are read. Its options are SQL. */
+/** The format and reader options that a query specifies. Option values are SQL. */
 interface Named<Format> {
   format?: Format | undefined
   options?: ReadonlyMap<string, string>
@@ -66,7 +66,10 @@ export async function withoutWorkbooks(
   return { found: files, format: 'parquet', options: passed }
 }
 
-/** Also one that Shoal cannot read, to give advice that fits. The content decides, for programs export CSV and HTML as `.xls`. */
+/**
+ * Includes unsupported formats, for a specific error. The content decides, because programs export CSV and HTML as
+ * `.xls`.
+ */
 async function isSpreadsheet(file: FoundFile, { resolver, signal }: ConversionContext): Promise<boolean> {
   if (OTHER_ENDING.test(file.path)) return false
   const isNamedSo = SPREADSHEET_ENDING.test(file.path)

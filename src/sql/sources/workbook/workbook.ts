@@ -24,7 +24,7 @@ export interface Workbook {
   stylesPart: string | undefined
 }
 
-/** Of sheets, relationships and styles. Excel allows 65,490 styles. */
+/** Bounds the lists of sheets, relationships and styles. Excel allows 65,490 styles. */
 const LIST_MAX = 1_000_000
 
 /** @throws BAD_CONTENT for an archive that is no workbook */

@@ -28,7 +28,7 @@ export interface CsvColumn {
 export interface CsvSample {
   names: readonly string[] | undefined
   delimiter: string
-  /** Cleaned as the options say. */
+  /** After `trim` and `skipEmpty` are applied. */
   records: readonly (readonly string[])[]
 }
 
@@ -65,7 +65,7 @@ export class CsvColumns {
     const total = totalLabel(last) ? last : undefined
     return this.all.flatMap((column, index) => {
       const { key, type, source } = column
-      // Naming the type does not say what a point means.
+      // A declared type does not resolve whether a point separates thousands.
       if (source !== 'sample' && !(type === 'number' && this.refusesPoints)) return []
       const all = this.#samples[index]!.values
       const values = total === undefined ? all : all.filter(value => value !== total[index])
@@ -137,7 +137,7 @@ function columnSamples({ names, records }: CsvSample, options: CsvOptions): Colu
     const values: string[] = []
     for (const record of isInferring(options) || typeof types === 'object' ? records : []) {
       const value = record[index] ?? ''
-      // A line of spaces is no value.
+      // A whitespace-only line is not a value.
       if (value !== '' && !(nulls.size > 0 && nulls.has(value)) && (record.length > 1 || value.trim() !== ''))
         values.push(value)
     }

@@ -23,7 +23,7 @@ const FIELDS: Readonly<Record<string, string>> = {
   z: '(?<zone>Z|[+-]\\d\\d(?::?\\d\\d)?)',
 }
 
-/** Reads ISO 8601. Without a zone it is UTC, whatever the machine's own is. */
+/** Parses ISO 8601. Times without a zone are UTC, regardless of the local time zone. */
 export function readIsoDate(text: string): Date | undefined {
   if (!ISO.test(text)) return undefined
   const day = Number(text.slice(8, 10))
@@ -84,14 +84,14 @@ function dateOf(fields: Partial<Record<string, string>>): Date | undefined {
   return readIsoDate(withIsoZone(`${fullYear}-${two(monthNumber)}-${two(day!)}T${time}`))
 }
 
-/** Reads a date of a spreadsheet from March 1900 on: before, they count a leap day that never was. */
+/** Parses a spreadsheet serial date from March 1900 on. Earlier ones are skewed by Excel's 1900 leap year bug. */
 export function readSerial(text: string): Date | undefined {
   if (!/^\d{2,7}(?:[.,]\d+)?$/.test(text)) return undefined
   const days = Number(text.replace(',', '.'))
   return days > 60 ? new Date(Math.round((days - SERIAL_OF_EPOCH) * DAY_MS)) : undefined
 }
 
-/** `Date` would make a day of March of 2025-02-30. */
+/** `Date` would roll 2025-02-30 over into March. */
 function isDay(year: number, month: number, day: number): boolean {
   return new Date(Date.UTC(2000 + (year % 400), month - 1, day)).getUTCDate() === day
 }

@@ -5,12 +5,12 @@ import { readNumber, type NumberNotation } from './csv-numbers.ts'
 import type { CsvOptions } from './csv-options.ts'
 import { inferType, lenientReaders, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
 
-/** Finds columns whose inferred type is probably not what their author meant, and words the warning. */
+/** The warnings of `csv()` about columns whose inferred type is probably not the intended one. */
 
-/** A column's name, or its position from 0 on. */
+/** A column's name, or its zero-based index. */
 export type ColumnKey = string | number
 
-/** A warning. A job gives one for each topic, however many files have the fault. */
+/** A job reports one warning per topic, however many files cause it. */
 export type Doubt = readonly [topic: string, text: string]
 
 /** The first values of a column, without empty ones. */

@@ -6,17 +6,17 @@ import type { CommonTypes, CsvOptions } from './csv-options.ts'
 import type { CsvType } from './csv-types.ts'
 import type { FileInput } from '../file-input.ts'
 
-/** What the requester finds out about CSV files before tasks read them. */
+/** Schema inference on the requester, before tasks read the files. */
 
-/** So many files share so many bytes of samples. Tasks warn of other files that differ. */
+/** The sampled files share one byte budget. Tasks warn about unsampled files that differ. */
 const SAMPLED = { filesMax: 64, bytes: 256 * 1024, atOnce: 16 } as const
 
-/** The delimiter that is taken for a file, where the options name none. */
+/** The delimiter of a file, detected unless the options set it. */
 export async function csvDelimiter(input: FileInput, options: CsvOptions): Promise<string> {
   return (await new CsvInput(input, { ...options, types: false, infer: false }).head()).syntax.delimiter
 }
 
-/** Infers one type for each column of several files. A file without values has no say, and text holds all values. */
+/** Infers one type per column across files. Files without values are ignored, and conflicts widen to string. */
 export async function commonTypes(inputs: readonly FileInput[], options: CsvOptions): Promise<CommonTypes> {
   const count = Math.min(inputs.length, SAMPLED.filesMax)
   const sampled = Array.from(

@@ -6,30 +6,30 @@ import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
 import { emptyDoubt, headerDoubts, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
 
-/** What the beginning of a file says about all of it. Each task finds the same. */
+/** The dialect and schema derived from the start of a file. Every task derives the same. */
 export interface CsvHead {
   syntax: CsvSyntax
   /** The lines above the first row: skipped ones and the header. */
   lines: number
   /** Undefined where rows are arrays. */
   names: readonly string[] | undefined
-  /** How many columns behind `names` are skipped, because they have neither a name nor values. */
+  /** The number of trailing columns that are skipped, because they have neither a name nor values. */
   skippedColumns: number
   columns: CsvColumns
-  /** Options that fit the file better than the given ones, in words. */
+  /** Suggests options that fit the file better. */
   shapeAdvice(): string | undefined
   doubts(): Doubt[]
 }
 
-/** Without inference, only so many records are needed to check the header. */
+/** The number of records needed to check the header when types are not inferred. */
 const CHECKED_RECORDS = 100
 
-/** Each row names its columns so: none is lost because two have the same name, or one has none. */
+/** Renames duplicate and empty column names, so that no column is lost. */
 export function uniqueNames(given: readonly string[]): string[] {
-  // As the name of a property this one would set the prototype.
+  // Assigning this property would set the prototype.
   const taken = new Set(['__proto__'])
   const all = new Set(given)
-  /** Where to go on counting for a name that came before: thousands may have the same. */
+  /** The next suffix for each name, which avoids quadratic time with thousands of duplicates. */
   const counted = new Map<string, number>()
   return given.map((name, index) => {
     const wanted = name === '' ? `column_${index + 1}` : name
@@ -44,7 +44,7 @@ export function uniqueNames(given: readonly string[]): string[] {
 
 /**
  * @param text The first records of a file.
- * @param isAll They are all that it has.
+ * @param isAll The text is the whole file.
  * @throws CsvError
  */
 export function headOf(text: string, isAll: boolean, options: CsvOptions, common: CommonTypes): CsvHead {
@@ -60,7 +60,7 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   const advice = (): string | undefined => (header ? shapeAdvice(body, syntax, options, skipped) : undefined)
   const given = header ? (nextRecord(parser, options) ?? []) : undefined
   const dataStart = Math.min(parser.position, text.length)
-  // The last line may have no end.
+  // The last line may lack a line break.
   const lines = lineCount(text, dataStart) + (dataStart > 0 && !/[\r\n]/.test(text[dataStart - 1]!) ? 1 : 0)
   const records = isDropping(options)
     ? wellFormedSample(text.slice(dataStart), syntax, given ?? options.columns, isAll, options)
@@ -72,7 +72,7 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   const columns = new CsvColumns({ names, delimiter, records }, options, common)
   const doubts = (): Doubt[] => {
     const shape = advice()
-    // All else follows from a wrong header.
+    // With a wrong header, other warnings would be noise.
     if (shape !== undefined) return [['csv shape', shape]]
     const found = [...headerDoubts(given ?? [], options), ...columns.doubts()]
     if (unused > 0 && options.skipEmpty === undefined)
@@ -84,14 +84,14 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   return { syntax, lines, names, skippedColumns, columns, shapeAdvice: advice, doubts }
 }
 
-/** The position behind the first lines of a text. */
+/** The offset after the first `lines` lines. */
 export function behindLines(text: string, lines: number): number {
   const lineEnd = /\r\n|\n|\r/g
   for (let line = 0; line < lines; line++) if (!lineEnd.test(text)) return text.length
   return lineEnd.lastIndex
 }
 
-/** Excel separates values by semicolons where the comma is in numbers, and by tabs in what it calls text. */
+/** Excel uses semicolons in locales with decimal commas, and tabs in its text export. */
 function delimiterOf(text: string): string {
   const firstLine = /^[\r\n]*((?:"(?:[^"]|"")*"|[^\r\n"]|")*)/.exec(text)?.[1] ?? ''
   const outsideQuotes = firstLine.replaceAll(/"(?:[^"]|"")*"/g, '')

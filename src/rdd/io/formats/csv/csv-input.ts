@@ -13,16 +13,16 @@ import { CsvError } from './csv-parser.ts'
 import { lineCount } from './csv-shape.ts'
 import type { FileInput } from '../file-input.ts'
 
-/** So much is parsed at once: large enough that a call costs nothing, small enough that its records do not matter. */
+/** The parse chunk size: large enough to amortize a call, small enough to need little memory. */
 const PARSE_BYTES = 256 * 1024
 
-/** Of a file with an error, so much is read again to count the lines before it. */
+/** The most that is reread to compute the line number of an error. */
 const COUNTED_BYTES_MAX = 2 ** 28
 
-/** Of records as long as the first: so many are looked at before their values are taken for numbers or dates. */
+/** The minimum sample for type inference, in multiples of the first line's length. */
 const TYPED_RECORDS_MIN = 16
 
-/** Whole records as text, and where they begin: bytes behind the beginning of the range, as it is read. */
+/** Whole records as text. `start` is their byte offset in the range, after any decompression. */
 export interface Piece {
   text: string
   start: number
@@ -32,11 +32,11 @@ export interface Piece {
 export class CsvInput {
   readonly #input: FileInput
   readonly #options: CsvOptions
-  /** A file that is read from one end to the other may be packed, or in any encoding. */
+  /** Only a file that is read whole can be compressed, or use any encoding. */
   readonly #isWhole: boolean
-  /** A file that the head has read to its end is not read again. */
+  /** Set if sampling read the whole file, to avoid a second read. */
   #content: Buffer[] | undefined
-  /** What lies above the first row, once the head is known. */
+  /** The size of the skipped lines and the header, once known. */
   #above = { lines: 0, bytes: 0 }
 
   constructor(input: FileInput, options: CsvOptions) {
@@ -65,7 +65,9 @@ export class CsvInput {
     return await this.#headOf(all, true, common)
   }
 
-  /** Behind the last whole record; 0 if there are too few. One record of 50,000 columns is longer than most samples. */
+  /**
+   * The end of the last whole record; 0 if there are too few. One record of 50,000 columns is longer than most samples.
+   */
   #sampleEnd(first: Buffer): number {
     const start = bytesOfLines(first, this.#options.skip ?? 0)
     const body = first.subarray(start)
@@ -82,7 +84,7 @@ export class CsvInput {
     try {
       const head = headOf(text, isAll, this.#options, common)
       this.#above = { lines: head.lines, bytes: bytesOfLines(bytes, head.lines) }
-      // No piece has these lines, whose encoding may be wrong, too.
+      // `pieces` skips these lines, so their encoding errors are reported here.
       if (this.#input.start === 0)
         this.#reader(true, lines => this.#input.noticeMalformed(lines))(bytes.subarray(0, this.#above.bytes))
       return head
@@ -97,7 +99,10 @@ export class CsvInput {
     }
   }
 
-  /** The rows, without the header: at least PARSE_BYTES each where there are so many. For `dropMalformed` they end at any newline. */
+  /**
+   * Yields the records after the header in pieces of at least PARSE_BYTES, except the last. For `dropMalformed`, pieces
+   * end at any newline.
+   */
   async *pieces({ syntax }: CsvHead): AsyncGenerator<Piece, void, undefined> {
     const { start, end } = this.#input
     const quotes = this.#quotes(syntax.delimiter, isDropping(this.#options) ? '' : syntax.quote)
@@ -122,7 +127,7 @@ export class CsvInput {
     if (last.length > 0) yield { text: reader(last), start: at }
   }
 
-  /** The text behind the range, up to so many bytes. */
+  /** Up to `bytes` of the text after the range. */
   async following(bytes: number): Promise<string> {
     const { end, sizeBytes } = this.#input
     if (end === sizeBytes) return ''
@@ -138,7 +143,7 @@ export class CsvInput {
     )
   }
 
-  /** Names the line of the file, where it costs little to count, and what may be the cause. */
+  /** Builds the error, with the line number if that is cheap to compute, and a likely cause. */
   async malformed({ text, start }: Piece, position: number, error: CsvError): Promise<Error> {
     const { path, start: rangeStart } = this.#input
     const before = rangeStart + start
@@ -164,7 +169,7 @@ export class CsvInput {
     return this.#input.isTruncated === true ? wholeLines(text, this.#input) : text
   }
 
-  /** Whole lines as text. @param isFileStart The first ones may begin with a byte-order mark. */
+  /** Returns a decoder for whole lines. @param isFileStart The first input may begin with a byte-order mark. */
   #reader(isFileStart: boolean, onMalformed: (lines: number) => void): (lines: Buffer) => string {
     const { path } = this.#input
     const { encoding = 'utf-8', strict = false } = this.#options
@@ -197,7 +202,7 @@ function bytesOfLines(bytes: Buffer, lines: number): number {
   return lines === 0 ? 0 : behindLines(bytes.toString('latin1'), lines)
 }
 
-/** Cuts bytes behind newlines that stand outside quotes. */
+/** Splits bytes after unquoted newlines. */
 class RecordCutter {
   readonly #quotes: CsvQuotes
   #held: Uint8Array[] = []
@@ -221,7 +226,7 @@ class RecordCutter {
     return whole
   }
 
-  /** Behind the last record that ends in the chunk; 0 when none does. */
+  /** The end of the last record that ends in the chunk; 0 if none does. */
   lastEnd(chunk: Buffer): number {
     let cut = 0
     for (let from = 0; from < chunk.length;) {

@@ -26,7 +26,9 @@ export function readNumber(text: string): number | undefined {
   return Math.abs(value) > Number.MAX_SAFE_INTEGER && !/[.e]/i.test(text) ? undefined : value
 }
 
-/** Rewrites numbers of a notation with a decimal point and no separators; '' for those that break it. */
+/**
+ * Returns a function that normalizes a number to a decimal point without separators; '' if it violates the notation.
+ */
 export function notationReader({ decimal = '.', thousands }: NumberNotation): (text: string) => string {
   const ungrouped = thousands === undefined ? undefined : withoutSeparators(SEPARATORS[thousands], decimal)
   if (decimal === '.') return ungrouped ?? (text => text)

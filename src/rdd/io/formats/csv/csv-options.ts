@@ -6,35 +6,37 @@ import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 export interface CsvOptions extends TextReading, ValueNotation, BadRecordOptions {
   /** The first record of each file names the columns: rows are objects. @default false: rows are arrays of strings */
   header?: boolean
-  /** Names of the columns, of files that do not name them. */
+  /** Column names for files without a header. */
   columns?: readonly string[]
   /**
-   * One character. @default ','; with `header`, where the first line of a file has no comma outside quotes, the tab or semicolon
-   * that it has, or what a first line `sep=;` names
+   * One character. @default ','. With `header`: the one that a leading `sep=;` line declares, or the first line's tab
+   * or semicolon if it has no unquoted comma
    */
   delimiter?: string
-  /** One character; '' when quotes mean nothing. @default '"' */
+  /** One character; '' disables quoting. @default '"' */
   quote?: string
-  /** Stands before a quote inside quotes: '\\' in files of Spark. @default the quote, doubled */
+  /** Escapes a quote inside quotes: '\\' in files from Spark. @default the quote, doubled */
   escape?: string
   /** Values may have newlines: a file that was not stored with `format: 'csv'` is then read by one task. @default false */
   multiLine?: boolean
-  /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.csv`. Needs names of columns. @default false */
+  /**
+   * Adds partition columns from folder names: `year` in `/sales/year=2025/a.csv`. Requires column names. @default false
+   */
   folderColumns?: boolean
   /**
-   * What values become, by column; true: as the first 256 KiB of each file tell, where ids such as 007 stay texts. Empty values
-   * are null then, but for texts. @default false: all values are texts
+   * The column types. `true` infers them from the first 256 KiB of each file; ids such as 007 stay strings. Empty
+   * values become null, except in string columns. @default false: all values are strings
    */
   types?: boolean | readonly CsvType[] | Readonly<Record<string, CsvType>>
   /** Infers the types of the columns that `types` does not name. @default false: they are text */
   infer?: boolean
   /** Values that mean null, such as 'n/a', in columns of any type. @default none */
   nullValues?: readonly string[]
-  /** Lines to skip at the beginning of each file, such as a title. @default 0, with a warning of what looks like a title */
+  /** Lines to skip at the start of each file. @default 0, with a warning about a likely title */
   skip?: number
-  /** Rows to skip at the end of each file, not counting empty ones. @default 0, with a warning of what looks like a total */
+  /** Rows to skip at the end of each file, not counting empty ones. @default 0, with a warning about a likely total */
   skipFooter?: number
-  /** Skips rows without values, and last columns without a name or values. @default false, with a warning of them */
+  /** Skips empty rows, and trailing columns without a name or values. @default false, with a warning about them */
   skipEmpty?: boolean
   /** Removes the spaces around names and values. @default false, with a warning where they look like padding */
   trim?: boolean

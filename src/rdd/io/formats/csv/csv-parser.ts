@@ -1,15 +1,15 @@
 import { retainedString } from '../../../../rows/values/retained-string.ts'
 
-/** What separates and encloses the values of a CSV text. */
+/** A CSV dialect. */
 export interface CsvSyntax {
   delimiter: string
-  /** Empty: quotes mean nothing. */
+  /** '' disables quoting. */
   quote: string
-  /** Stands before a quote that is part of a quoted value: the quote itself (RFC 4180), or a backslash as Spark writes. */
+  /** Escapes a quote in a quoted value: the quote itself (RFC 4180), or a backslash as in Spark. */
   escape: string
 }
 
-/** What is no CSV, and where it begins in the text. */
+/** A syntax error, with its offset in the text. */
 export class CsvError extends Error {
   readonly position: number
 
@@ -23,9 +23,9 @@ export class CsvError extends Error {
 export class UnclosedQuote extends CsvError {}
 
 /**
- * Reads records of whole lines: our own, because a dataset needs from a parser what none on offer gives together: quotes
- * that are just part of an unquoted value, line ends of all systems in one file, and the exact place of what is wrong. It
- * jumps from one separator to the next, and needs a quarter of the time of `csv-parse`, with which its tests compare it.
+ * Parses records from whole lines. No available parser combines literal quotes in unquoted values, mixed line endings
+ * and exact error positions. It jumps between separators, and takes a quarter of the time of `csv-parse`, which its
+ * tests use as the reference.
  */
 export class CsvParser {
   readonly #text: string
@@ -35,7 +35,7 @@ export class CsvParser {
   #firstLineEnd = 0
   /** `#returnAt` as it was when a record with quotes began. */
   #firstReturnAt = -1
-  /** Where the next of each stands, at or behind `#at`; the text's length when there is none. */
+  /** The offsets of the next quote and carriage return from `#at` on; the text's length if there is none. */
   #quoteAt = -1
   #returnAt = -1
 
@@ -50,23 +50,23 @@ export class CsvParser {
     return this.#at
   }
 
-  /** Where the record that was read last begins. */
+  /** The start of the most recent record. */
   get recordStart(): number {
     return this.#recordStart
   }
 
-  /** Where the line begins that follows the first one of the record that was read last. */
+  /** The start of the line after the most recent record's first line. */
   get secondLine(): number {
     return this.#behind(this.#firstLineEnd)
   }
 
-  /** Gives up the last record, which had quotes, and reads its further lines as records. */
+  /** Discards the most recent record, which had quotes, and reparses from its second line. */
   resumeAtSecondLine(): void {
     this.#at = this.secondLine
     this.#returnAt = this.#firstReturnAt
   }
 
-  /** The values of the next record; undefined at the end. Empty lines are no records. @throws CsvError */
+  /** Returns the next record, skipping empty lines; undefined at the end. @throws CsvError */
   next(): string[] | undefined {
     const text = this.#text
     while (this.#at < text.length) {
@@ -111,7 +111,7 @@ export class CsvParser {
     }
   }
 
-  /** Leaves `#at` behind the closing quote. */
+  /** Leaves `#at` after the closing quote. */
   #quotedValue(): string {
     const text = this.#text
     const { delimiter, quote, escape } = this.#syntax
@@ -125,7 +125,7 @@ export class CsvParser {
       const isEscape = escape === quote ? text[closing + 1] === quote : escapeAt >= 0 && escapeAt < closing
       if (isEscape) {
         const escaped = text[escapeAt + 1] ?? ''
-        // Before any other character it stands for itself.
+        // Before any other character, the escape is literal.
         const kept = escaped === quote || escaped === escape ? escaped : escape + escaped
         value += text.slice(from, escapeAt) + kept
         from = escapeAt + 2
@@ -144,7 +144,7 @@ export class CsvParser {
     }
   }
 
-  /** Of any system: \n, \r\n and \r may stand in one file. */
+  /** A file may mix \n, \r\n and \r. */
   #lineEnd(from: number): number {
     const newline = this.#text.indexOf('\n', from)
     const end = newline < 0 ? this.#text.length : newline
@@ -152,7 +152,7 @@ export class CsvParser {
     return Math.min(end, this.#returnAt)
   }
 
-  /** Behind the line end that stands there. */
+  /** The offset after the line break at `end`. */
   #behind(end: number): number {
     return this.#text[end] === '\r' && this.#text[end + 1] === '\n' ? end + 2 : end + 1
   }

@@ -11,7 +11,7 @@ import { isEmpty } from './csv-shape.ts'
 import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
 
-/** Rows that `dropMalformed` passes on at once. */
+/** The batch size in `dropMalformed` mode. */
 const BATCH_ROWS = 2_048
 
 const AMBIGUOUS: Doubt = [
@@ -20,7 +20,7 @@ const AMBIGUOUS: Doubt = [
     'record with its line, { multiLine: true } accepts the value',
 ]
 
-/** The parts that read one range. */
+/** The state for reading one range. */
 interface Reading {
   input: FileInput
   text: CsvInput
@@ -30,7 +30,7 @@ interface Reading {
   footerRows: number
 }
 
-/** Reads the records of a stretch of a CSV file. The stretch begins and ends with records. */
+/** Reads a range of a CSV file that is aligned to record boundaries. */
 export function csvReader(options: CsvOptions, common: CommonTypes = []): FileReader {
   const { header = false, skip = 0, skipFooter = 0 } = options
   const isHeadNeeded = header || skip > 0 || isInferring(options)
@@ -150,7 +150,7 @@ class Footer<Held extends { values: readonly string[] }> {
   readonly #held: Held[] = []
   #heldRows = 0
 
-  /** @param rows Without empty ones. */
+  /** @param rows The footer's length, not counting empty rows. */
   constructor(rows: number) {
     this.#rows = rows
   }
@@ -159,7 +159,7 @@ class Footer<Held extends { values: readonly string[] }> {
     return this.#heldRows === this.#rows
   }
 
-  /** Returns the records that are now known to lie above the footer. */
+  /** Returns the records that are now known to precede the footer. */
   push(record: Held): Held[] {
     if (isEmpty(record.values) && this.#heldRows === 0) return [record]
     this.#held.push(record)

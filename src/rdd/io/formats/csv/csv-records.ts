@@ -2,13 +2,13 @@ import type { CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, UnclosedQuote, type CsvSyntax } from './csv-parser.ts'
 import { lineCount } from './csv-shape.ts'
 
-/** A record with newlines may have so many characters. Beyond them its quote counts as unclosed, which bounds memory. */
+/** The maximum length of a multi-line record. Beyond it the quote counts as unclosed, which bounds memory. */
 export const MULTI_LINE_CHARS_MAX = 4 * 2 ** 20
 
 const NUMERIC = /^-?\d[\d.]*$/
 
 export interface CsvRecord {
-  /** Of a record with a fault: its text. */
+  /** For a malformed record, its raw text. */
   values: string[]
   fault: string | undefined
   /** The line on which it begins. */
@@ -37,7 +37,7 @@ export class CsvRecords {
   /** The lines before the held text. */
   lines: number
 
-  /** @param width The values of a record; undefined where any number will do. */
+  /** @param width The expected number of values, if known. */
   constructor(syntax: CsvSyntax, { multiLine }: CsvOptions, width: number | undefined, linesAbove = 0) {
     this.#syntax = syntax
     this.#width = width
@@ -45,7 +45,7 @@ export class CsvRecords {
     this.lines = linesAbove
   }
 
-  /** The records of a text that nothing follows. */
+  /** Splits a complete text. */
   static of(
     text: string,
     syntax: CsvSyntax,
@@ -67,7 +67,7 @@ export class CsvRecords {
     if (this.#held.length >= this.#retryChars) yield* this.#records('', false)
   }
 
-  /** @param following The text behind the range, in which a held quote may be closed. @throws RecordCrossesRange */
+  /** @param following The text after the range, which may close an open quote. @throws RecordCrossesRange */
   *end(following = ''): Generator<CsvRecord, void, undefined> {
     yield* this.#records(following, true)
   }
@@ -95,7 +95,7 @@ export class CsvRecords {
     }
   }
 
-  /** Leaves the parser behind the record. */
+  /** Leaves the parser after the record. */
   #record(parsed: string[] | CsvError, parser: CsvParser, all: string): CsvRecord {
     const line = ++this.lines
     const { recordStart, secondLine } = parser
@@ -145,7 +145,7 @@ export class CsvRecords {
   }
 }
 
-/** No text stands where the model has a number. */
+/** Whether `values` is numeric or empty wherever `model` is numeric. */
 function isAlike(values: readonly string[], model: readonly string[]): boolean {
   return model.every((value, i) => !NUMERIC.test(value) || /^$|^-?\d/.test(values[i] ?? ''))
 }

@@ -20,7 +20,7 @@ import { isRounded } from '../exact-number.ts'
 
 type Reader = (text: string) => unknown
 
-/** Makes rows of records, and checks each value against the type of its column. */
+/** Converts records to rows, and checks each value against its column's type. */
 export class CsvRows {
   readonly #head: CsvHead
   readonly #options: CsvOptions
@@ -28,14 +28,14 @@ export class CsvRows {
   readonly #warn: (doubt: Doubt) => void
   readonly #strict: ValueReaders
   readonly #lenient: ValueReaders
-  /** Undefined where all values stay as they are. */
+  /** Undefined if no value is converted. */
   readonly #readers: (Reader | undefined)[] | undefined
   #warnsOfEmpty: boolean
   #last: readonly string[] = []
-  /** Errors say which option would read the record. Finding that out costs far more than a row. */
+  /** Whether errors suggest an option, which costs far more than converting a row. */
   givesAdvice = true
 
-  /** @param ofFolders More columns, the same in each row. */
+  /** @param ofFolders Partition columns to add to each row. */
   constructor(
     head: CsvHead,
     options: CsvOptions,
@@ -54,7 +54,7 @@ export class CsvRows {
     this.#warnsOfEmpty = options.header === true && options.skipEmpty === undefined
   }
 
-  /** Undefined for a record that is no row. @throws CsvError without a position: it is the record's */
+  /** Undefined for a skipped record. @throws CsvError with position -1, which means the record's start */
   rowOf(record: string[]): unknown {
     const values = this.#options.trim === true ? record.map(value => value.trim()) : record
     if (!isEmpty(values)) this.#last = values
@@ -69,7 +69,7 @@ export class CsvRows {
     return this.#ofFolders === undefined ? row : Object.assign(row, this.#ofFolders)
   }
 
-  /** The file has ended. */
+  /** Call at the end of the file. */
   end(): void {
     const { header, skipFooter } = this.#options
     if (header === true && skipFooter === undefined && totalLabel(this.#last))
@@ -137,7 +137,7 @@ export class CsvRows {
       : `${asText}, or pass { nullValues: [${shown(text)}] } if it means no value`
   }
 
-  /** Undefined for plain text. An empty value is null, but in text. */
+  /** Undefined for a string column. In other columns, an empty value is null. */
   #reader(column: CsvColumn, index: number): Reader | undefined {
     if (column.type === 'string' && column.source !== 'none') return undefined
     const read = this.#valueReader(column, index)
@@ -183,7 +183,7 @@ export class CsvRows {
     }
   }
 
-  /** Of a column that was empty in all samples: it is text, with a warning if its first value looks like something else. */
+  /** Reads a column that was empty in all samples as strings, and warns if its first value suggests another type. */
   #lateReader({ key }: CsvColumn): Reader {
     let isFirst = true
     return text => {

@@ -2,12 +2,12 @@ import { paddingDoubt, shown, type Doubt } from './csv-doubts.ts'
 import type { CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 
-/** Finds what people put around a table: titles, totals, empty rows and padding. */
+/** Warnings about the layout around a table: titles, totals, empty rows and padding. */
 
 type Values = readonly string[]
 
 const USUAL_DELIMITERS = [',', '\t', ';', '|'] as const
-/** A header is looked for in so many records. */
+/** The number of records searched for a header. */
 const RECORDS_MAX = 30
 const NUMERIC = /^\s*[-(]?\p{Sc}?\d[\d.,:/ -]*$/u
 
@@ -100,7 +100,7 @@ function filled(values: Values): number {
   return values.filter(value => value.trim() !== '').length
 }
 
-/** Each with the position at which it begins. What is no CSV with this syntax ends them. */
+/** Returns records with their offsets, up to the first syntax error. */
 function firstRecords(
   text: string,
   syntax: CsvSyntax,
@@ -117,7 +117,7 @@ function firstRecords(
   return records
 }
 
-/** The line ends before a position. */
+/** Counts the line breaks before a position. */
 export function lineCount(text: string, position: number): number {
   return text.slice(0, position).match(/\r\n|\n|\r/g)?.length ?? 0
 }

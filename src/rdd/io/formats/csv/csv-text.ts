@@ -3,12 +3,9 @@ import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, lookAt, shallowCopy, type RowsSeen } from '../rows-seen.ts'
 
 export interface CsvSaveOptions {
-  /** Each part file begins with the names of the columns; those of rows that are arrays are `column_1`, `column_2`, …. @default false */
+  /** Starts each part file with the column names, which are `column_1`, `column_2`, … for array rows. @default false */
   header?: boolean
-  /**
-   * Names and order of the columns; of rows that are objects only these values are written. @default inferred from
-   * the rows
-   */
+  /** Names and order of the columns. Other properties of object rows are omitted. @default inferred from the rows */
   columns?: readonly string[]
   /** @default ',' */
   delimiter?: string
@@ -21,13 +18,13 @@ export interface CsvSaveOptions {
   escapeFormulas?: boolean
 }
 
-/** The same, when the columns are known. */
+/** Save options with resolved columns. */
 export interface CsvLayout extends CsvSaveOptions {
-  /** Rows were looked at for the columns: one that has another is refused, because nobody chose to leave it out. */
+  /** The columns were inferred, so a row with another one is an error: the user did not choose to omit it. */
   isComplete?: boolean
 }
 
-/** Names the columns as rows have them that were looked at. @throws TypeError when some rows have names for their values and others none */
+/** Takes the columns from an inferred schema. @throws TypeError if object rows are mixed with others */
 export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowsSeen): CsvLayout {
   if (options.columns !== undefined) return options
   if (columns.length > 0) {
@@ -38,12 +35,12 @@ export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowsSee
   return { ...options, columns: Array.from({ length: longest }, (_, i) => `column_${i + 1}`) }
 }
 
-/** What readers may take for the delimiter when the first line has no other. */
+/** Quoted in the header, because readers may detect them as the delimiter. */
 const TELLING = [',', ';', '\t']
 
 /**
- * Writes rows (arrays, or objects by column) as CSV of RFC 4180, with `\n` behind each record. null and undefined are
- * empty, dates ISO 8601, other objects JSON.
+ * Formats array or object rows as RFC 4180 CSV, ending each record with `\n`. null and undefined are empty, dates are
+ * ISO 8601, and other objects are JSON.
  */
 export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
   const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
@@ -58,7 +55,7 @@ export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
       if (i > 0) text += delimiter
       text += needsQuotes.test(each) ? quoted(each) : each
     }
-    // A line with nothing on it would be no record.
+    // Readers would skip an empty line.
     return (text === '' ? quote + quote : text) + '\n'
   }
   let layout = given
@@ -67,7 +64,7 @@ export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
   return chunk => {
     let rows = chunk
     if (layout.columns === undefined) {
-      // Plans of older programs did not look at rows beforehand.
+      // Plans from older clients carry no inferred columns.
       const copies = Array.from(chunk, shallowCopy)
       rows = copies
       if (copies.length > 0) layout = csvLayout(given, lookAt(copies))
@@ -84,7 +81,7 @@ export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
   }
 }
 
-/** A byte-order mark at the beginning would be taken for one of the file. */
+/** Also matches a leading byte-order mark, which readers would strip unless it is quoted. */
 function anyOf(characters: readonly string[]): RegExp {
   const escaped = characters.map(character => character.replaceAll(/[\\\]^-]/g, String.raw`\$&`))
   return new RegExp(`^\ufeff|[${escaped.join('')}\\r\\n]`)
@@ -108,7 +105,7 @@ function textOf(value: unknown, column: string | number): string {
     case 'object': {
       if (value === null) return ''
       const json = jsonText(value, OPERATOR, [column])
-      // Dates, bytes and others that are one text in JSON need no quotes of their own here.
+      // Dates, bytes and other values that become JSON strings are written without the JSON quotes.
       return json.startsWith('"') ? (JSON.parse(json) as string) : json
     }
     default:

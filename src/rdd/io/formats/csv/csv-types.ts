@@ -3,19 +3,19 @@ import { notationReader, readNumber, withPlainSign, type NumberNotation } from '
 
 export const CSV_TYPES = ['string', 'number', 'bigint', 'boolean', 'date'] as const
 
-/** What the values of a column become. */
+/** The type of a CSV column. */
 export type CsvType = (typeof CSV_TYPES)[number]
 
 /** How a file writes values. */
 export interface ValueNotation extends NumberNotation {
   /**
-   * Of dates that are not in ISO 8601: a format of `strptime` such as '%d.%m.%Y', or 'excel' for serial numbers in columns that
-   * `types` names as dates
+   * For dates that are not ISO 8601: a `strptime` format such as '%d.%m.%Y', or 'excel' for serial numbers in columns
+   * that `types` declares as dates
    */
   dateFormat?: string
 }
 
-/** Each returns undefined for text that is no value of its type. */
+/** Each returns undefined if the text is not valid for its type. */
 export type ValueReaders = Record<CsvType, (text: string) => unknown>
 
 /** The types that are inferred, the likeliest first. */

@@ -15,13 +15,13 @@ export interface ParquetSaveOptions {
   /** @default 'SNAPPY' */
   codec?: 'UNCOMPRESSED' | 'SNAPPY' | 'GZIP' | 'ZSTD'
   /**
-   * Rows of a row group: what is held in memory, and what a reader of the file holds.
+   * The rows per row group, which the writer and readers hold in memory.
    * @default 65_536, or fewer if their lists and structs have 500,000 values
    */
   rowGroupRows?: number
 }
 
-/** The columns as rows have them that were looked at. One without any value is text. */
+/** Maps an inferred schema to Parquet types. A column without values is a STRING. */
 export function parquetColumns({ columns }: RowsSeen): Record<string, ParquetType> {
   return Object.fromEntries(columns.map(([name, kind]) => [name, TYPES[kind ?? 'string']]))
 }
@@ -41,7 +41,7 @@ const ROW_GROUP_ROWS = 65_536
 /** Items of lists and fields of structs in a row group. The writer boxes each, and twice as many strain a heap of 96 MB. */
 const ROW_GROUP_NESTED_VALUES = 500_000
 
-/** Gives a part file as its bytes, row group by row group. */
+/** Yields the bytes of a part file, one row group at a time. */
 export async function* parquetBytes(
   chunks: AsyncIterable<Iterable<unknown>>,
   { columns: named, codec = 'SNAPPY', rowGroupRows }: ParquetSaveOptions,
@@ -69,7 +69,7 @@ export async function* parquetBytes(
     }
     return { group, schema, writer: new ParquetWriter({ writer: bytes, schema, codec, compressors }) }
   }
-  // Plans of older programs name no columns: the rows of the first group wait here, and decide them.
+  // Plans from older clients carry no columns, so the first row group is buffered to infer them.
   const first: unknown[] = []
   let file = named === undefined ? undefined : open(named)
   const write = (): NonNullable<typeof file> => {
@@ -91,7 +91,7 @@ export async function* parquetBytes(
     }
   }
   const { schema, writer } = write()
-  // Many readers know columns of JSON by their older name only.
+  // Many readers recognize JSON columns only by the legacy converted type.
   for (const element of schema) if (element.logical_type?.type === 'JSON') element.converted_type = 'JSON'
   void writer.finish()
   yield taken()
@@ -120,14 +120,14 @@ function schemaOf(name: string, type: ColumnType, flat: typeof schemaFromColumnD
     .map(withoutConversion)
 }
 
-/** The writer would make JSON of values by itself, and round bigints: it gets the bytes. */
+/** Disables the library's JSON conversion, which rounds bigints. It receives encoded bytes instead. */
 function withoutConversion(element: SchemaElement): SchemaElement {
   if (element.converted_type !== 'JSON') return element
   const { converted_type: _json, ...plain } = element
   return { ...plain, logical_type: { type: 'JSON' } }
 }
 
-/** The rows that are not written yet, by column. */
+/** Buffered rows, by column. */
 class RowGroup {
   readonly columns: ParquetColumn[]
   rows = 0

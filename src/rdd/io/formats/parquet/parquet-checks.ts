@@ -31,10 +31,10 @@ export async function checkedMetadata(file: AsyncBuffer, options: MetadataOption
 }
 
 /**
- * Checks the pages of the column chunks that lie in some bytes of a file. The library trusts page headers: it loops forever
- * over one that lacks a length, and it ignores checksums.
- * @param start Where the bytes begin in the file.
- * @param options.checksums Also verifies these, which reads every byte.
+ * Validates the pages of the column chunks in a byte range. The library trusts page headers: it loops forever on one
+ * without a length, and ignores checksums.
+ * @param start The offset of `bytes` in the file.
+ * @param options.checksums Also verifies checksums, which reads every byte.
  * @throws Error for damage
  */
 export function checkPages(

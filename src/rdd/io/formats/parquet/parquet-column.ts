@@ -6,26 +6,26 @@ import { jsonText } from '../json-text.ts'
 import { parseColumnType, type ColumnType, type ParquetType, type ScalarType } from './parquet-types.ts'
 import { isRecord } from '../rows-seen.ts'
 
-/** For messages, unless the rows are those of a table. */
+/** The default operator name in messages. */
 export const OPERATOR = 'saveAsParquet'
 
-/** How the user of this operator gives a column a type. */
+/** An example of declaring a column's type with this operator. */
 export function namingType(operator: string, column: string, type: ParquetType): string {
   const columns = `columns: { ${column}: '${type}', … }`
   if (operator === 'sql') return `{ rows, ${columns} }`
   return `${operator}(${operator === OPERATOR ? 'path' : 'name'}, { ${columns} })`
 }
 
-/** Marks an object that stands for a value whose JSON is already written. */
+/** Marks a value that is already serialized as JSON. */
 const JSON_TEXT = '\0json'
 
 interface Written {
   [JSON_TEXT]: string
-  /** Of a typed array: the type that would store it as a list. */
+  /** For a typed array, the list type that could store it. */
   list?: ParquetType
 }
 
-/** A value that survives the row codec, and is stored as the given one would be in a column of an inferred type. */
+/** Converts a value so that it survives the row codec, without changing how an inferred column stores it. */
 export function parquetValue(value: unknown, column: string, operator: string = OPERATOR): unknown {
   if (value === null || isWritten(value)) return value
   // A generator may reuse these for its next row.
@@ -41,7 +41,7 @@ export function parquetValue(value: unknown, column: string, operator: string = 
 
 export type Warner = Pick<StreamContext, 'warn'>
 
-/** For a row whose types are inferred. The job that writes cached rows reports nothing, so the one that packs them does. */
+/** Warns while rows are buffered for inference, because the job that later writes them reports no warnings. */
 export function hintAtTypedArrays(row: unknown, task: Warner): void {
   if (isRecord(row)) for (const column in row) hintAtTypedArray(column, row[column], task)
 }
@@ -71,7 +71,7 @@ export class ParquetColumn {
   readonly #typeText: ParquetType
   readonly #task: Warner
   readonly #operator: string
-  /** From the column to the value that is being stored. */
+  /** The path from the column to the current value. */
   readonly #path: (string | number)[]
 
   constructor(name: string, type: ParquetType, task: Warner, operator: string) {
@@ -90,7 +90,7 @@ export class ParquetColumn {
 
   /** Ends the row group. */
   take(): ColumnSource {
-    // The writer's dictionaries take −0 for 0.
+    // The library's dictionary encoding conflates −0 and 0.
     const taken: ColumnSource = {
       name: this.name,
       data: this.#data,
@@ -164,7 +164,7 @@ function isBeyondFloat(value: unknown): boolean {
   return typeof value === 'number' && Number.isFinite(value) && !Number.isFinite(Math.fround(value))
 }
 
-/** Undefined for bytes, and for all that is no typed array. */
+/** Undefined unless the value is a typed array other than bytes. */
 function listTypeOf(value: unknown): ParquetType | undefined {
   if (isWritten(value)) return value.list
   if (!ArrayBuffer.isView(value) || value instanceof Uint8Array || value instanceof DataView) return undefined
@@ -191,7 +191,10 @@ function described(value: unknown): string {
   }
 }
 
-/** What is stored of a value; undefined for one that the type does not hold. A generator may reuse dates and bytes. */
+/**
+ * Converts a value for storage; undefined if it does not fit. Dates and bytes are copied, because a generator may reuse
+ * them.
+ */
 const FITTING: Record<Exclude<ScalarType, 'JSON'>, (value: unknown) => unknown> = {
   BOOLEAN: value => (typeof value === 'boolean' ? value : undefined),
   INT32: value => {
@@ -220,7 +223,7 @@ function numberOf(value: unknown): number | undefined {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : undefined
 }
 
-/** For the remedy: JSON keeps values of any kind apart. */
+/** The type to suggest in an error. JSON accepts mixed values. */
 function holding(type: ScalarType, value: unknown): ParquetType {
   const list = listTypeOf(value)
   if (list !== undefined) return list

@@ -11,15 +11,15 @@ import { converterOf, ParquetValueError, storedSchema, type ParquetValueOptions 
 import { fileRows, type TableRows } from '../table-rows.ts'
 
 export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
-  /** Only these. @default all */
+  /** The columns to read. @default all */
   columns?: readonly string[]
-  /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.parquet`. @default false */
+  /** Adds partition columns from folder names: `year` in `/sales/year=2025/a.parquet`. @default false */
   folderColumns?: boolean
-  /** Of a Delta table. @default the latest */
+  /** The version of a Delta table. @default the latest */
   version?: number
 }
 
-/** Gives the offset of the first page of a row group; 0 for a group without columns. */
+/** The offset of a row group's first page; 0 for a group without columns. */
 function beginningOf({ columns }: RowGroup): number {
   const offsets = columns.flatMap(({ meta_data: meta }) =>
     // Some writers say 0 for no dictionary.
@@ -41,20 +41,20 @@ function groupsOf(all: readonly RowGroup[], { start, end, sizeBytes }: FileInput
     const rowStart = rows
     rows += Number(group.num_rows)
     if (!(rows >= rowStart && group.total_byte_size >= 0n)) throw new Error('a row group has no valid size')
-    // A group that claims to lie outside the file belongs to some range too, or nobody would miss it.
+    // Clamped, so that some task reports a group whose offset is outside the file.
     const at = Math.max(0, Math.min(beginningOf(group), sizeBytes - 1))
     return at < start || at >= end ? [] : [{ group, rowStart, rowEnd: rows }]
   })
 }
 
-/** What Node has, it does in native code. */
+/** Node's native codecs. */
 const COMPRESSORS: Compressors = {
   GZIP: bytes => gunzipSync(bytes),
   ZSTD: bytes => zstdDecompressSync(bytes),
   BROTLI: bytes => brotliDecompressSync(bytes),
 }
 
-/** The library's own take a byte-order mark out of each value, and round long integers of JSON. */
+/** The library's parsers strip a byte-order mark from each value, and round large integers in JSON. */
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const PARSERS = {
   stringFromBytes: (bytes: Uint8Array | undefined) => bytes && UTF8.decode(bytes),
@@ -81,7 +81,7 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
     const { path } = input
     const ofFolders = options.folderColumns === true && table === undefined ? folderColumns(path) : undefined
     const file = new ParquetFile(input)
-    // Loaded by those who need it: most jobs read no Parquet.
+    // Loaded lazily, because most jobs read no Parquet.
     const { parquetReadObjects, parquetSchema } = await import('hyparquet')
     const { checkedMetadata, checkPages } = await import('./parquet-checks.ts')
     const metadata = await file.decode(() => checkedMetadata(file, { parsers: PARSERS }))
@@ -142,7 +142,10 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
   }
 }
 
-/** The library's words for valid Parquet that it cannot read. An unknown code, which it shows as `undefined`, is damage. */
+/**
+ * Matches the library's errors for valid but unsupported files. An unknown code, printed as `undefined`, means
+ * corruption.
+ */
 const UNSUPPORTED = /not supported|unsupported(?!.*undefined)/i
 
 /** The file as the library reads it. It separates failures to get the bytes from failures to decode them. */

@@ -1,30 +1,31 @@
 import type { SchemaElement, SchemaTree } from 'hyparquet'
 
 export interface ParquetValueOptions {
-  /**
-   * Whole numbers of 64 bits: 'number' gives numbers, and fails, naming the column, beyond 2^53. @default 'bigint'
-   */
+  /** For 64-bit integers: 'number' returns numbers, and fails with the column's name beyond 2^53. @default 'bigint' */
   integers?: 'bigint' | 'number'
-  /** Decimals: 'string' gives each with all its digits. @default 'number', which fails, naming the column, for those that no number holds */
+  /**
+   * For decimals: 'string' preserves all digits. @default 'number', which fails with the column's name if digits would
+   * be lost
+   */
   decimals?: 'number' | 'string'
-  /** Columns of bytes that are not marked as text: 'string' takes them for UTF-8. @default 'bytes' */
+  /** For binary columns that are not annotated as text: 'string' decodes them as UTF-8. @default 'bytes' */
   binary?: 'bytes' | 'string'
 }
 
-/** Makes of a value as it is stored what a row has. */
+/** Converts a stored value to its row value. */
 type Convert = (value: unknown) => unknown
 
-/** What no option that was given allows; the column is in its text. */
+/** A value that the given options cannot represent. The message names the column. */
 export class ParquetValueError extends Error {}
 
-/** Each number with fewer digits comes back from the nearest double unchanged. */
+/** Decimals of up to 15 digits round-trip through a double. */
 const EXACT_BELOW = 1e15
 /** Powers of ten up to this are doubles, so that one division rounds once. */
 const EXACT_SCALE_MAX = 22
 
 /**
- * The schema for the reader: without what it would round, so that decimals come as the whole numbers or bytes that are stored, and
- * with JSON by the name that it knows.
+ * Adapts the schema for the library. Decimals lose their annotation, so that it returns the raw integers or bytes
+ * instead of rounding. JSON gets the legacy converted type.
  */
 export function storedSchema(schema: readonly SchemaElement[]): SchemaElement[] {
   return schema.map(element => {
@@ -35,7 +36,7 @@ export function storedSchema(schema: readonly SchemaElement[]): SchemaElement[] 
   })
 }
 
-/** Undefined where values come as they are to be. @param column As people call it, for errors */
+/** Undefined if no conversion is needed. @param column The display name, for errors */
 export function converterOf(
   tree: SchemaTree,
   options: ParquetValueOptions,
@@ -126,7 +127,7 @@ export function decimalOf(scale: number, as: 'number' | 'string', column: string
     if (Math.abs(number) < EXACT_BELOW && scale <= EXACT_SCALE_MAX) return number / divisor
     const text = decimalText(BigInt(digits), scale)
     const nearest = Number(text)
-    // Rounded to the column's digits the nearest number must say the same.
+    // The nearest double must round-trip at the column's scale.
     if (Math.abs(nearest) < 1e21 && scale <= 100 && nearest.toFixed(scale) === text) return nearest
     throw new ParquetValueError(
       `column "${column}" has ${text}, which no number holds; read it with { decimals: 'string' }`,
@@ -134,7 +135,7 @@ export function decimalOf(scale: number, as: 'number' | 'string', column: string
   }
 }
 
-/** Two's complement, the highest byte first. */
+/** Big-endian two's complement. */
 function wholeOf(bytes: Uint8Array): number | bigint {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (bytes.length === 0) return 0
