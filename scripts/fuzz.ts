@@ -33,7 +33,7 @@ const { from, minutes, seeds, failures, only } = new Command('fuzz')
   .parse()
   .opts<{ from: number; minutes: number; seeds?: number; failures: number; only?: string }>()
 
-/** A line each time: when a parser hangs, the last one tells from which seed on. */
+/** Prints a line each time: when a parser hangs, the last line shows the seed to start from. */
 const TOLD_EVERY_MS = 10_000
 
 const targets = FUZZ_TARGETS.filter(({ name }) => only === undefined || name === only)

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 
 /**
  * The tables of timers and limits in docs/constants.md, from the `config.ts` of each folder: names, values, and what
- * their comments say. `node scripts/limits.ts` writes them anew; a test demands that they are up to date.
+ * their comments say. `node scripts/limits.ts` regenerates them; a test checks that they are up to date.
  */
 
 const FILES = [

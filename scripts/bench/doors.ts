@@ -16,7 +16,7 @@ const ROUNDS = 3
 const SETTLE_MS = 30_000
 const SAMPLE_MS = 20_000
 
-/** What the HTTP door costs a peer that nobody asks: at its start, and at rest. */
+/** The cost of an unused HTTP server to a peer: at start-up, and when idle. */
 export async function door(figures: Figures): Promise<void> {
   await using meshes = new AsyncDisposableStack()
   const pids: Record<'open' | 'shut', number[]> = { open: [], shut: [] }

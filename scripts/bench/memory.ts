@@ -103,7 +103,7 @@ async function spilled({ mesh }: BenchMesh): Promise<number> {
   return peers.reduce((sum, { vitals }) => sum + vitals!.spilledBytes, 0)
 }
 
-/** The kernel's high-water mark of resident memory begins anew, from what is returned. */
+/** Resets the kernel's high-water mark of resident memory to the returned value. */
 function forgetPeak(pid: number): number {
   writeFileSync(`/proc/${pid}/clear_refs`, '5')
   return residentBytes(pid)

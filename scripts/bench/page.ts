@@ -110,7 +110,7 @@ async function longestStall(work: () => Promise<unknown>): Promise<number> {
   return longestMs
 }
 
-/** Tells what the main thread of a tab has worked so far: scripts, layout and paint. */
+/** Returns the time that the main thread of a tab has spent so far on scripts, layout and paint. */
 async function meterOf(page: Page): Promise<() => Promise<number>> {
   const session = await page.context().newCDPSession(page)
   await session.send('Performance.enable', { timeDomain: 'threadTicks' })

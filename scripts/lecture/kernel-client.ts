@@ -101,7 +101,7 @@ export class KernelClient implements AsyncDisposable {
     return await this.ended(this.send('execute_request', { code }))
   }
 
-  /** Looks at the condition again after each message. */
+  /** Checks the condition again after each message. */
   async until(what: string, condition: () => boolean): Promise<void> {
     using signal = withDeadline(`waiting for ${what}`, TIMEOUT_MS, this.#gone.signal)
     while (!condition()) await raceAbort(once(this.#events, 'message'), signal)

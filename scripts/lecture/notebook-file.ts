@@ -38,7 +38,7 @@ const notebook = z.object({
 export type Output = z.infer<typeof output>
 export type Notebook = z.infer<typeof notebook>
 
-/** What tells of the machine or of one run, and what stands in its place. */
+/** Output that depends on the machine or the run, and its replacement. */
 const PRIVATE: readonly (readonly [RegExp, string])[] = [
   [/\/(?:ip[46]|dns[46]?)\/[^\s"\\]+/g, '…'],
   [/\(process \d+\)/g, '(process …)'],

@@ -20,7 +20,7 @@ export class SurfaceList {
     }
   }
 
-  /** What a release had and `present` lacks: somebody's program breaks. */
+  /** Released items that `present` lacks. Each is a breaking change. */
   lost(present: readonly string[]): string[] {
     return [...this.#released].filter(line => !present.includes(line))
   }

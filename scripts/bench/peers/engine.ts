@@ -22,7 +22,7 @@ export interface Engine extends AsyncDisposable {
   run(order: Order): Promise<Turn>
 }
 
-/** An engine that can be started anew. */
+/** An engine that can be restarted. */
 export interface Contender {
   name: string
   start(): Promise<Engine>

@@ -24,7 +24,7 @@ const WORKERS = [1, 2, 4]
 /** Two measurements of the same differ by up to this factor. */
 const NOISE = 1.15
 
-/** A first run may cost so many times that of the release. */
+/** The highest allowed ratio of a first run to that of the release. */
 const FIRST_RUN_MAX = 1.2
 
 /** A run with more processor time is not repeated: such runs would take most of the benchmark's time. */

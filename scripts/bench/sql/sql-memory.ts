@@ -75,7 +75,7 @@ export async function sqlMemory(figures: Figures, options: SqlMemoryOptions): Pr
   }
 }
 
-/** A worker may end between two looks. */
+/** A worker may exit between two samples. */
 function residentOrGone(pid: number): number {
   try {
     return residentBytes(pid)

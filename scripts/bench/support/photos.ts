@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import sharp from 'sharp'
 import { seededRandom } from '../../../src/base/index.ts'
 
-/** Encoding takes longer than making a thumbnail, so the files repeat after so many. */
+/** The number of distinct files. They repeat, because encoding takes longer than making a thumbnail. */
 const DISTINCT = 20
 const GRAIN = { width: 64, height: 48, channels: 3 } as const
 

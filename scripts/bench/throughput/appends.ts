@@ -83,7 +83,7 @@ async function read(figures: Figures, { mesh }: BenchMesh, count: number): Promi
   }
 }
 
-/** Counts as `du -sb` does, but what is deleted between two looks is not subtracted. */
+/** Counts as `du -sb` does, but does not subtract what is deleted between two samples. */
 class DiskGrowth {
   bytes = 0
   readonly #directory: string

@@ -10,7 +10,7 @@ const FILES = 3_000
 const ROWS = 100
 const TARGET = 0.35
 
-/** Each source, and the rows that it makes of a file. Every job names the folder anew, so that none profits from an earlier search. */
+/** Each source, and its rows for one file. Every job names the folder again, so that none reuses an earlier listing. */
 const SOURCES: Record<string, { rows: number; count: (mesh: Mesh) => Promise<number> }> = {
   textFile: { rows: ROWS, count: mesh => mesh.textFile('/small').count() },
   jsonLines: { rows: ROWS, count: mesh => mesh.jsonLines('/small/').count() },

@@ -7,7 +7,7 @@ import type { Figures } from '../figures.ts'
 import { againstRelease, processorSeconds, type ThroughputOptions } from './against-release.ts'
 
 const FILES = 3_000
-/** So many differ. */
+/** The number of distinct ones. */
 const DISTINCT = 50
 /** Rows that make a file of about 3 KB. */
 const ROWS = { csv: 100, json: 55, parquet: 220 } as const

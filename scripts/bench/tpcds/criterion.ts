@@ -3,7 +3,7 @@ import type { Load, SqlStep } from '../../../src/sql/planner/steps/step.ts'
 /** An input is large from this part of the fact rows that the query reads. In one task, it limits the speedup to 20. */
 const LARGE_SHARE = 0.05
 
-/** A task is overloaded with more than so many times its even part, or than this part of the step's rows. */
+/** A task is overloaded above this multiple of its even share, or above this fraction of the step's rows. */
 const SKEW = { times: 4, fraction: 1 / 2 } as const
 
 export interface Miss {

@@ -1,6 +1,6 @@
 import type { Mesh } from '../../../src/node/index.ts'
 
-/** Runs a query, and tells how long each of its steps took. A step is a job. */
+/** Runs a query, and returns the duration of each step. A step is a job. */
 export async function stepTimesMs(mesh: Mesh, query: () => Promise<unknown>): Promise<number[]> {
   const steps = new Map<string, number>()
   using _events = mesh.onJobEvent(({ type, jobId }) => {
