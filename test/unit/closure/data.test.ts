@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import { hasCode } from '../../../src/base/index.ts'
 import type { CapturedClosure, Node } from '../../../src/closure/closure-graph.ts'
 import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
+import { runs } from '../../support/thorough.ts'
 
 function roundTrip(value: unknown): unknown {
   return reviveClosure(encodeClosure(capture(() => value, { maxNodes: 100_000 })))()
@@ -45,10 +46,11 @@ const { data } = fc.letrec<{ data: unknown }>(tie => ({
 test('plain data comes back deeply equal, whatever it holds', () => {
   fc.assert(
     fc.property(data, value => {
-      if (!isDeepStrictEqual(roundTrip(value), value)) expect(roundTrip(value)).toStrictEqual(value)
-      expect(isDeepStrictEqual(roundTrip(value), value)).toBe(true)
+      const copy = roundTrip(value)
+      if (!isDeepStrictEqual(copy, value)) expect(copy).toStrictEqual(value)
+      expect(isDeepStrictEqual(copy, value)).toBe(true)
     }),
-    { numRuns: 300 },
+    { numRuns: runs(100, 300) },
   )
 })
 

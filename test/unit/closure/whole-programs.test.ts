@@ -10,7 +10,7 @@ const quietLocal = () => createLocal({ onWarning() {} })
 test.each(FAMILIES)(
   'generated programs mean in createLocal what they mean with iterators: %s',
   async family => {
-    for (const program of generatePrograms([family], firstSeed(), runs(4, 15))) {
+    for (const program of generatePrograms([family], firstSeed(), runs(2, 15))) {
       const failure = await checkProgram(program, quietLocal())
       if (failure !== undefined) expect.fail(failure.report)
     }

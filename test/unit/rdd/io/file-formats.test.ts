@@ -3,6 +3,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parquetReader } from '../../../../src/rdd/io/formats/parquet/parquet-reader.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const LINES = Array.from({ length: 5_000 }, (_, i) => `line ${i} ${'ü'.repeat(i % 7)}`)
 const TEXT = LINES.join('\n') + '\n'
@@ -127,7 +128,7 @@ describe('CSV', () => {
           expect(await local.csv('/objects', { header: true, multiLine: true }).collect()).toEqual(objects)
         },
       ),
-      { numRuns: 60 },
+      { numRuns: runs(20, 60) },
     )
   })
 })
@@ -245,7 +246,7 @@ describe('sinks', () => {
           expect(found.flat()).toEqual(rows)
         },
       ),
-      { numRuns: 30 },
+      { numRuns: runs(10, 30) },
     )
     const half = Math.floor(content.byteLength / 2)
     expect((await rowsIn(0, half)).length).toBeLessThan(500)
