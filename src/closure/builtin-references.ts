@@ -3,6 +3,7 @@ import vm from 'node:vm'
 import { hasCode } from '../base/index.ts'
 import type { Value } from './closure-graph.ts'
 import { isReplacement } from './replaced-globals.ts'
+import { isObject } from './value-shape.ts'
 
 /** A value that every peer has under the same name. */
 export type Reference = Extract<Value, { kind: 'global' | 'builtin' }>
@@ -193,8 +194,4 @@ function ownValue(holder: object, name: string, readAccessor: boolean): unknown 
   const descriptor = Object.getOwnPropertyDescriptor(holder, name)
   if (descriptor === undefined) return undefined
   return 'value' in descriptor ? descriptor.value : readAccessor ? Reflect.get(holder, name) : undefined
-}
-
-function isObject(value: unknown): value is object {
-  return (typeof value === 'object' && value !== null) || typeof value === 'function'
 }

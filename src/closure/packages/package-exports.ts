@@ -12,6 +12,7 @@ import {
   type LoadedAs,
   type Manifest,
 } from './package-files.ts'
+import { isObject } from '../value-shape.ts'
 
 /** A portable reference to a value that a package exports. */
 export interface PackageName {
@@ -163,8 +164,4 @@ function* membersOf(value: object, isModule: boolean): Generator<[string, unknow
       }
     }
   }
-}
-
-function isObject(value: unknown): value is object {
-  return (typeof value === 'object' && value !== null) || typeof value === 'function'
 }

@@ -71,11 +71,8 @@ export class RowEncoder {
   /** Returns all rows encoded, and resets the encoder. */
   finish(): Uint8Array {
     this.flush()
-    const bytes = joined(this.#chunks, this.#encodedBytes)
-    this.#chunks = []
-    this.#encodedBytes = 0
     this.#total = 0
-    return bytes
+    return this.take()
   }
 
   #add(batch: Uint8Array, rows: number): void {
