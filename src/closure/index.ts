@@ -13,8 +13,8 @@ export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { decodeClosure, encodeClosure } from './closure-codec.ts'
 export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-graph.ts'
 export { isPlainData } from './capture/plain-data.ts'
-export { withoutHelperNames } from './revive/parsing-calls.ts'
-export { reviveClosure, reviveValue, type ReviveContext } from './revive/revive.ts'
+export { withoutHelperNames } from './deserialize/parsing-calls.ts'
+export { reviveClosure, reviveValue, type ReviveContext } from './deserialize/deserialize.ts'
 export { packagesInBytes, SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
 export {
   distinctNeeds,
@@ -32,9 +32,9 @@ export { undeclaredAdvice, undeclaredPackage } from './packages/undeclared-packa
 export { everywhere } from './modules/everywhere.ts'
 export { captureFunction, captureJob, mergeModules, type JobModules } from './modules/job-modules.ts'
 export { noteColumns, type ColumnOf } from './program/cell-columns.ts'
-export { noteCellImport } from './program/homes.ts'
+export { noteCellImport } from './program/scope-index.ts'
 export { markEntry, noteCell } from './program/own-modules.ts'
-export { preloadPackages } from './revive/preload.ts'
+export { preloadPackages } from './deserialize/preload.ts'
 export { THIS_THREAD, type WorkerModules } from './worker-modules.ts'
 
 /** Only workers that run modules load this. */

@@ -3,7 +3,7 @@ import { hasCode, type ShoalError } from '../../base/index.ts'
 import { isForOlderReaders } from '../../rows/codec/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isUsual } from './capture-origins.ts'
-import { CaptureTrail, type Position } from './capture-trail.ts'
+import { CaptureTrail, type Position } from './capture-cursor.ts'
 import type {
   CapturedClosure,
   Node,

@@ -9,8 +9,8 @@ import { inspectFunction } from '../function-inspector.ts'
 import { moduleOfScript } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import { everywhereKey } from '../worker-modules.ts'
-import { Choice, noteJobTexts } from './choice.ts'
-import { noteMade } from './made-values.ts'
+import { Choice, noteJobTexts } from './capture-group.ts'
+import { noteMade } from './everywhere-results.ts'
 
 /** One call of `everywhere`. */
 export interface Recipe {

@@ -1,10 +1,10 @@
 import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
 import { encodeClosure } from '../closure-codec.ts'
-import { settingsMissing } from '../forbidden-deeds.ts'
+import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageName } from '../packages/package-exports.ts'
 import { distinctNeeds, needsOf, type PackageNeed } from '../packages/packages.ts'
-import { learnFrom } from '../program/homes.ts'
+import { learnFrom } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import type { SharedHandle } from '../shared-handle.ts'
 import {
@@ -15,10 +15,10 @@ import {
   type VariableCopy,
   type WorkerModules,
 } from '../worker-modules.ts'
-import { Choice, noteJobTexts, type FunctionToCapture } from './choice.ts'
+import { Choice, noteJobTexts, type FunctionToCapture } from './capture-group.ts'
 import { recipes, type Recipe } from './everywhere.ts'
 import { copyWarnings, environmentReadsOf, unrepeatableWarnings, unsentChanges } from './module-warnings.ts'
-import { Reach } from './reach.ts'
+import { Reach } from './reachability.ts'
 import { settingsOf } from './settings.ts'
 import { shipmentOf } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'

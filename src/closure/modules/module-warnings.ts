@@ -1,11 +1,11 @@
 import { variableAt, withGuessedNames } from '../capture/environment-reads.ts'
 import type { EnvironmentRead } from '../closure-graph.ts'
-import { valueOf } from '../program/homes.ts'
+import { valueOf } from '../program/scope-index.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import { propertyChanges } from './property-changes.ts'
-import type { Mentioned, Reach } from './reach.ts'
+import type { Mentioned, Reach } from './reachability.ts'
 import { isInJob } from './settings.ts'
 import { effectsOf } from './top-level.ts'
 

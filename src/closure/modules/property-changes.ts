@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { isStandardGlobal } from '../builtin-references.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
-import type { Mentioned } from './reach.ts'
+import type { Mentioned } from './reachability.ts'
 
 /** State that no top-level variable holds: a global, a JSON import, or the exports of a CommonJS module. It is never copied. */
 

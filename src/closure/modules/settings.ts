@@ -1,8 +1,8 @@
 import type { OwnModule } from '../program/own-modules.ts'
 import type { PackageName } from '../packages/package-exports.ts'
 import type { Mention } from '../syntax/mentions.ts'
-import { jobTexts } from './choice.ts'
-import type { Mentioned } from './reach.ts'
+import { jobTexts } from './capture-group.ts'
+import type { Mentioned } from './reachability.ts'
 import { effectsOf } from './top-level.ts'
 
 /** A statement that may configure a package: `dayjs.extend(utc)`, or a call of a user function that contains one. */

@@ -1,8 +1,8 @@
-import { FILE_WRITERS, MESH_OPENERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-deeds.ts'
+import { FILE_WRITERS, MESH_OPENERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-effects.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
-import type { Mentioned } from './reach.ts'
+import type { Mentioned } from './reachability.ts'
 
 /** Static analysis of the side effects of top-level code. */
 

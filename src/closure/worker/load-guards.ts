@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { raceAbort, ShoalError } from '../../base/index.ts'
-import { FILE_WRITERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-deeds.ts'
+import { FILE_WRITERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-effects.ts'
 
 /** Catches accidental side effects of top-level code. It is not a sandbox: add-ons and unawaited work get through. */
 

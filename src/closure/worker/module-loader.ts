@@ -1,7 +1,7 @@
 import { createRequire, registerHooks, type LoadHookSync, type ResolveHookSync } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { MESH_OPENERS } from '../forbidden-deeds.ts'
+import { MESH_OPENERS } from '../forbidden-effects.ts'
 import { topLevels } from '../imported-values.ts'
 import { libraryUrl } from '../own-library.ts'
 import { packagesHere } from '../packages/packages.ts'

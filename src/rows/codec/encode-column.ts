@@ -16,7 +16,7 @@ import {
 import { ByteWriter } from './byte-writer.ts'
 import { writeTagged } from './tagged/encode-tagged.ts'
 import { hasHiddenProperties, hasNamedProperties, isBare } from './extra-properties.ts'
-import { asArray, type ColumnValues } from './open-column.ts'
+import { asArray, type ColumnValues } from './column-builder.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
 import { writeTexts } from './text-pairs.ts'

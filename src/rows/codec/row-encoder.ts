@@ -1,7 +1,7 @@
 import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
 import { encodeBatch, encodePairBatch, encodePairBatches } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
-import { OpenColumn } from './open-column.ts'
+import { OpenColumn } from './column-builder.ts'
 import { encodeTextPairs } from './text-pairs.ts'
 import { TextSlices } from './text-slices.ts'
 

@@ -15,7 +15,7 @@ globalThis.escape = text => text.replaceAll('<', '&lt;')
 globalThis.btoa = text => nodesBtoa(text) + '!'
 const { capture } = await import(${closure('capture/capture')})
 const { encodeClosure } = await import(${closure('closure-codec')})
-const { reviveClosure } = await import(${closure('revive/revive')})
+const { reviveClosure } = await import(${closure('deserialize/deserialize')})
 capture(() => Math.max)
 const nodesUnescape = unescape
 const secret = new WeakMap()

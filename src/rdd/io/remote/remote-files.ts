@@ -9,7 +9,7 @@ import type {
 } from '../../plan/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import { isRemotePath } from '../../plan/remote-access.ts'
-import type { RemoteFinder } from './remote-finder.ts'
+import type { RemoteFinder } from './remote-resolver.ts'
 
 /** Adds `s3://` and `https://` paths to a resolver. The code for them is loaded with the first one. */
 export class RemoteFiles implements FileResolver {
@@ -94,7 +94,7 @@ export class RemoteFiles implements FileResolver {
   }
 
   async #loaded(): Promise<RemoteFinder> {
-    const { RemoteFinder } = await import('./remote-finder.ts')
+    const { RemoteFinder } = await import('./remote-resolver.ts')
     return (this.#finder ??= new RemoteFinder(this.#inner))
   }
 

@@ -6,7 +6,7 @@ import type { Column, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragme
 import type { Database } from '../../duckdb/database.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
-import { nameOf, refusalOf, suspicionOf, type Misfit } from '../inference/misfits.ts'
+import { nameOf, refusalOf, suspicionOf, type Misfit } from '../inference/type-mismatch.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Staging } from '../files/staged-files.ts'

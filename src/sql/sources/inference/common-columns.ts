@@ -2,7 +2,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { DIGITS_MAX } from './guess.ts'
+import { DIGITS_MAX } from './inferred-column.ts'
 
 /** Files that have the same columns. */
 export interface Schema {

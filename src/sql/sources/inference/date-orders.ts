@@ -1,7 +1,7 @@
 import { literal } from '../../duckdb/sql-text.ts'
 import { matches } from './value-checks.ts'
-import type { Doubts } from './doubts.ts'
-import type { Classes, Guess } from './guess.ts'
+import type { Doubts } from './inference-warnings.ts'
+import type { Classes, Guess } from './inferred-column.ts'
 
 /** Resolves whether 01/02/03 begins with the day, the month or the year, once for all columns and files of a table. */
 

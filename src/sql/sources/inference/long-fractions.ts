@@ -2,8 +2,8 @@ import type { Database } from '../../duckdb/database.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
 import { leafVerdict, parsed } from './value-checks.ts'
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { Doubts } from './doubts.ts'
-import { classesOf, type Guess } from './guess.ts'
+import { Doubts } from './inference-warnings.ts'
+import { classesOf, type Guess } from './inferred-column.ts'
 
 /** Fractions with 14 whole digits or 18 in all. The checks let all shorter ones pass. */
 const LONG = [

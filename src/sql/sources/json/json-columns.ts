@@ -2,11 +2,17 @@ import type { Database } from '../../duckdb/database.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed } from '../inference/value-checks.ts'
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { Doubts } from '../inference/doubts.ts'
-import { CHECKED_TYPE, checkOf, classesOf, type Guess, type TextSample } from '../inference/guess.ts'
+import { Doubts } from '../inference/inference-warnings.ts'
+import {
+  CHECKED_TYPE,
+  checkOf,
+  classesOf,
+  type Guess,
+  type TextSample,
+} from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
-import { verifyGuesses } from '../inference/verify-guesses.ts'
+import { verifyGuesses } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import type { FileLook } from '../files/file-look.ts'
 

@@ -11,7 +11,7 @@ import {
   type ColumnKey,
   type ColumnSample,
   type Doubt,
-} from './csv-doubts.ts'
+} from './csv-warnings.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { isEmpty } from './csv-shape.ts'
 import { inferType, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'

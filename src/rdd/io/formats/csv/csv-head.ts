@@ -1,6 +1,6 @@
 import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
-import type { Doubt } from './csv-doubts.ts'
+import type { Doubt } from './csv-warnings.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'

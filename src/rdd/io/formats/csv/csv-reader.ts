@@ -1,6 +1,6 @@
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
-import type { Doubt } from './csv-doubts.ts'
+import type { Doubt } from './csv-warnings.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type Piece } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'

@@ -10,7 +10,7 @@ import {
   shown,
   typeOption,
   type Doubt,
-} from './csv-doubts.ts'
+} from './csv-warnings.ts'
 import type { CsvHead } from './csv-head.ts'
 import { isInferring, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'

@@ -1,4 +1,4 @@
-import { paddingDoubt, shown, type Doubt } from './csv-doubts.ts'
+import { paddingDoubt, shown, type Doubt } from './csv-warnings.ts'
 import type { CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 

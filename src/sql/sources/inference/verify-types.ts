@@ -1,9 +1,9 @@
 import type { Database } from '../../duckdb/database.ts'
-import { nameOf, suspicionOf, typeAdvice } from './misfits.ts'
+import { nameOf, suspicionOf, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
 import { fittingOrders, ordersOf, settleOrders } from './date-orders.ts'
-import { Doubts } from './doubts.ts'
+import { Doubts } from './inference-warnings.ts'
 import {
   CHECKED_TYPE,
   classesOf,
@@ -12,7 +12,7 @@ import {
   type Classes,
   type Guess,
   type TextSample,
-} from './guess.ts'
+} from './inferred-column.ts'
 import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
 import { textHint } from './text-hints.ts'
 

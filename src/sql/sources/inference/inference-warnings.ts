@@ -1,6 +1,6 @@
-import { nameOf, shown } from './misfits.ts'
+import { nameOf, shown } from './type-mismatch.ts'
 import { literal } from '../../duckdb/sql-text.ts'
-import type { Guess } from './guess.ts'
+import type { Guess } from './inferred-column.ts'
 
 /** A warning lists at most this number of columns, and counts the rest. */
 const NAMED_MAX = 8

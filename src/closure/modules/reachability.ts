@@ -1,4 +1,4 @@
-import { valueOf } from '../program/homes.ts'
+import { valueOf } from '../program/scope-index.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule, TopVariable } from '../program/own-modules.ts'
 import type { Mention, Range } from '../syntax/mentions.ts'
