@@ -8,7 +8,7 @@ import { jupyterEnvironment } from '../../scripts/lecture/run-notebook.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { PROGRAM, shoal, startShoal } from '../support/cli-process.ts'
 import { tempFolder } from '../support/temp-folder.ts'
-import { isFull } from '../support/thorough.ts'
+import { isCi, isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/jupyter/kernel_samples.py', import.meta.url))
@@ -45,7 +45,7 @@ test.each([
 })
 
 test.runIf(isFull)("Jupyter's own test of kernels passes", async ({ skip }) => {
-  skip(lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
+  skip(!isCi && lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
   await using mesh = new CliMesh('jupyter')
   await mesh.up('--peers', '1', '--workers', '1', '--no-http')
   const { stderr } = await promisify(execFile)('python3', [SAMPLES], {

@@ -4,13 +4,14 @@ import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { LocalFiles } from '../../src/rdd/local/local-files.ts'
+import { isCi } from './thorough.ts'
 
 /** A Python with deltalake, pyarrow, pandas and requests. */
 const PYTHON =
   process.env['DELTALAKE_PYTHON'] ??
   fileURLToPath(new URL('../../node_modules/.cache/deltalake/bin/python', import.meta.url))
 
-export const hasDeltalake = existsSync(PYTHON)
+export const hasDeltalake = isCi || existsSync(PYTHON)
 if (!hasDeltalake)
   console.warn(
     'skipped: the tests that need deltalake from PyPI. Install it as .ci/run does, or set DELTALAKE_PYTHON',

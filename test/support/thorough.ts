@@ -1,9 +1,10 @@
-const IS_FULL = process.env['SHOAL_TESTS'] === 'full'
+/** True in `npm run test:full`. Guards tests that are slow even with few runs. */
+export const isFull = process.env['SHOAL_TESTS'] === 'full'
 
-/** How many seeds, runs or rounds a test plays: a few in `npm test`, many in `npm run test:full`. */
+/** In CI, a test fails if a tool that `.ci/run` installs is missing. Elsewhere it is skipped. */
+export const isCi = process.env['CI'] !== undefined
+
+/** The number of seeds, runs or rounds: `few` in `npm test`, `many` in `npm run test:full`. */
 export function runs(few: number, many: number): number {
-  return IS_FULL ? many : few
+  return isFull ? many : few
 }
-
-/** For what is long however little of it is played: only in `npm run test:full`. */
-export const isFull = IS_FULL

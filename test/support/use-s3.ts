@@ -15,12 +15,13 @@ import { fileURLToPath } from 'node:url'
 import { S3 } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import { REMOTE } from '../../src/rdd/io/remote/config.ts'
+import { isCi } from './thorough.ts'
 
 const MOTO =
   process.env['MOTO_SERVER'] ??
   fileURLToPath(new URL('../../node_modules/.cache/moto/bin/moto_server', import.meta.url))
 
-export const hasS3 = existsSync(MOTO)
+export const hasS3 = isCi || existsSync(MOTO)
 if (!hasS3)
   console.warn('skipped: the tests of S3, which need moto. Install it as .ci/run does, or set MOTO_SERVER')
 
@@ -81,6 +82,7 @@ export class TestS3 {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: { AWS_EC2_METADATA_DISABLED: 'true' },
     })
+    await once(child, 'spawn')
     const kill = (): void => void child.kill('SIGKILL')
     process.once('exit', kill)
     this.#resources.defer(() => {
