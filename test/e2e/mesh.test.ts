@@ -1,16 +1,20 @@
 import { randomBytes } from 'node:crypto'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { attach } from '../../src/node/index.ts'
 import { doze } from '../support/doze.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { PeerStartError } from '../support/peer-process.ts'
+import { noteAttempt, readAttempts } from '../support/run-record.ts'
+import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { useOwnPaths } from '../support/own-path.ts'
 
 const own = useOwnPaths()
 const cluster = useCluster(3)
-// Whoever an earlier test has killed.
+// Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
 test('three peers agree on one leader, three voters and each other', async () => {
@@ -24,11 +28,31 @@ test('three peers agree on one leader, three voters and each other', async () =>
   }
 })
 
-test('a peer that was killed rejoins by itself with its identity, and knows what it missed', async () => {
-  const mesh = await cluster().connect(cluster().peers[0])
-  const victim = cluster().peers[2]!
-  const { id } = victim
+test('the leader is killed mid-job: the result is right, and the peer rejoins with its identity and catches up', async () => {
+  const victim = await cluster().leader()
+  const { id, pid } = victim
+  const mesh = await cluster().connect(cluster().peers.find(peer => peer !== victim))
+  const record = join(cluster().directory, own('/attempts'))
+  const gate = `${record}.gate`
+  const sums = mesh
+    .range(0, 120, 1, 12)
+    .mapPartitionsWithIndex((partition, numbers) => {
+      noteAttempt(record, 'map', partition)
+      while (!existsSync(gate)) doze(20)
+      return numbers.map(number => [number % 2, number] as const)
+    })
+    .reduceByKey((left, right) => left + right, 2)
+    .collect()
+  await waitFor('a task to run on the leader', () =>
+    readAttempts(record).some(attempt => attempt.pid === pid),
+  )
   await victim.kill()
+  writeFileSync(gate, '')
+  expect((await sums).toSorted(([a], [b]) => a - b)).toEqual([
+    [0, 3_540],
+    [1, 3_600],
+  ])
+
   await mesh.fs.mkdir(own('/while-away'))
   await victim.start()
   await cluster().ready()
@@ -53,9 +77,10 @@ test('a client with the wrong secret is not admitted', async () => {
 
 test('without a majority writes and jobs, also one under way, end in NO_QUORUM and stale reads go on; with it again, all goes on', async () => {
   const [survivor, ...others] = cluster().running()
-  const mesh = await cluster().connect(survivor)
+  const options = isFull ? {} : { waitMs: 3_000 }
+  const mesh = await cluster().connectWith(options, survivor)
   await mesh.fs.put(own('/kept.txt'), bytesOf('kept\n'))
-  const busy = await cluster().connect(survivor)
+  const busy = await cluster().connectWith(options, survivor)
   const underWay = Promise.withResolvers<void>()
   using _ = busy.onJobEvent(event => {
     if (event.type === 'progress') underWay.resolve()
@@ -93,7 +118,7 @@ test('without a majority writes and jobs, also one under way, end in NO_QUORUM a
   // Nobody has led since the others were killed.
   expect(asOf?.ageMs).toBeGreaterThan(3_000)
   expect(asOf?.index).toBeGreaterThan(0)
-  // A client is patient for 10 s; then it says so within one try of the leader's.
+  // By default a client retries for 10 s, and then fails when its last attempt does.
   expect(tookMs).toBeLessThan(25_000)
   expect(await begun).toMatchObject({ code: 'NO_QUORUM' })
 
