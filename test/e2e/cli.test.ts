@@ -68,7 +68,7 @@ test('status tells programs and people who is here and who leads', async () => {
   expect(status).toMatchObject({ votersTarget: 3, voters: { length: 3 }, files: { files: 0 } })
 
   const leader = status.members.find(({ role }) => role === 'leader')!
-  const { stdout } = await run('status', '--peer', 'p2')
+  const { stdout } = await mesh.run('status', '--peer', 'p2')
   expect(stdout).toContain(`${leader.name} leads in term ${status.term}`)
   expect(stdout).toMatch(/^p2 \* .* up /m)
   expect(await mesh.json('leader')).toMatchObject({ name: leader.name, peerId: leader.peerId })
@@ -167,8 +167,8 @@ test('Ctrl-C cancels the job and says so with 130; cancel does it from elsewhere
   await writeFile(
     join(cwd, 'slow.ts'),
     `export default async mesh => {
-       const spin = (n: number): number => { const t = Date.now(); while (Date.now() - t < 60_000); return n }
-       await mesh.range(0, 3, 1, 3).map(spin).sum({ name: process.argv[2] })
+       const block = (n: number): number => { Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60_000); return n }
+       await mesh.range(0, 3, 1, 3).map(block).sum({ name: process.argv[2] })
      }`,
   )
   const named = async (name: string): Promise<JobListing | undefined> =>
@@ -226,7 +226,7 @@ test('wrong jobs: each says what, where, and ends with 1', async () => {
 test('wrong paths, peers, keys, ports and directories: each is one calm line', async () => {
   await writeFile(join(cwd, 'small.txt'), 'small\n')
   await writeFile(join(cwd, 'other.key'), `${'5e'.repeat(32)}\n`)
-  await run('fs', 'put', 'small.txt', '/small.txt')
+  await mesh.run('fs', 'put', 'small.txt', '/small.txt')
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as { port: number }
@@ -266,7 +266,7 @@ test('wrong paths, peers, keys, ports and directories: each is one calm line', a
   } finally {
     server.close()
   }
-  const asJson = await run('fs', 'cat', '/nope', '--json')
+  const asJson = await mesh.run('fs', 'cat', '/nope', '--json')
   expect(JSON.parse(asJson.stderr)).toMatchObject({
     error: { code: 'NOT_FOUND', details: { path: '/nope' } },
   })
@@ -279,7 +279,7 @@ test('a command line that makes no sense ends with 2 and says how to find out', 
     ['fs', 'put', 'only-one'],
     ['up', '--nonsense'],
   ]
-  const answers = await Promise.all(cases.map(args => run(...args)))
+  const answers = await Promise.all(cases.map((args, i) => (i === 0 ? run(...args) : mesh.run(...args))))
   expect(answers.map(({ code }) => code)).toEqual([2, 2, 2, 2])
   expect(answers[0]!.stderr).toContain("unknown command 'frobnicate'")
   expect(answers[1]!.stderr).toMatch(/^error CONFIG_INVALID: --lines: .*"ten"/)
@@ -290,10 +290,7 @@ test('a command line that makes no sense ends with 2 and says how to find out', 
 
 test('where there is no mesh, commands say how to get one', async () => {
   await using empty = await tempFolder('cli-empty')
-  const [status, down] = await Promise.all([
-    shoal(['status'], { cwd: empty.path }),
-    shoal(['down'], { cwd: empty.path }),
-  ])
+  const [status, down] = await Promise.all([mesh.runIn(empty.path, 'status'), mesh.runIn(empty.path, 'down')])
   expect(status.code).toBe(1)
   expect(status.stderr).toMatch(/^error NOT_A_MESH: .*`shoal up`/)
   expect(down).toMatchObject({ code: 0, stdout: 'no peer runs here\n' })
@@ -308,7 +305,7 @@ test('a peer that cannot start: its own error is shown, and what was started is 
   const ran = await shoal(['up', '--peers', '2', '--workers', '1'], { cwd: broken.path })
   expect(ran.code).toBe(1)
   expect(ran.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
-  expect((await shoal(['down'], { cwd: broken.path })).stdout).toBe('no peer runs here\n')
+  expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
 })
 
 test.runIf(isFull)(

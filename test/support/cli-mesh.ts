@@ -34,7 +34,12 @@ export class CliMesh implements AsyncDisposable {
     return await this.#warm.run(args, this.cwd)
   }
 
-  /** The same, with something to read. */
+  /** Like `run`, in another working directory. */
+  async runIn(cwd: string, ...args: readonly string[]): Promise<Ran> {
+    return await this.#warm.run(args, cwd)
+  }
+
+  /** Runs a command in its own process, with `input` on standard input. */
   async fed(input: string | Uint8Array, ...args: readonly string[]): Promise<Ran> {
     return await shoal(args, { cwd: this.cwd, input })
   }

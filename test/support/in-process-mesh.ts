@@ -46,6 +46,8 @@ export class InProcessMesh implements AsyncDisposable {
       host: name,
       workers: 1,
       tasks: 'threads',
+      // Writing the default reserve of 64 MiB would be most of a test's disk I/O.
+      metadataSpace: { reserveBytes: 2 ** 20 },
       ...options,
       ...joining,
     })

@@ -1,9 +1,13 @@
+import { flushCompileCache } from 'node:module'
 import * as fc from 'fast-check'
-import { expect } from 'vitest'
+import { beforeAll, expect } from 'vitest'
 import { isFull } from './thorough.ts'
 
 // A contributor's run plays the same cases each time. The full one looks for new ones, and prints the seed of a failure.
 if (!isFull) fc.configureGlobal({ seed: 1 })
+
+// Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.
+beforeAll(() => flushCompileCache())
 
 // vitest compares bytes one by one, and lists a key for each. It still does so for those that differ, to show how.
 expect.addEqualityTesters([

@@ -1,3 +1,5 @@
+import { flushCompileCache, syncBuiltinESMExports } from 'node:module'
+import v8 from 'node:v8'
 import { main } from '../../src/cli/main.ts'
 import type { WarmAnswer, WarmQuestion } from './warm-shoal.ts'
 
@@ -5,6 +7,13 @@ import type { WarmAnswer, WarmQuestion } from './warm-shoal.ts'
 
 /** A command listens to these until its process ends. */
 const LEFT_BEHIND = ['uncaughtException', 'warning', 'SIGINT', 'SIGTERM']
+
+// `fs put` tunes the garbage collector. With other flags, V8 would reject the cached code of all that later commands import.
+const { setFlagsFromString } = v8
+v8.setFlagsFromString = flag => {
+  if (!flag.includes('semi-space')) setFlagsFromString(flag)
+}
+syncBuiltinESMExports()
 
 let said: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] }
 let onExit: (code: number) => void = () => {}
@@ -32,6 +41,8 @@ async function answer({ seq, args, cwd }: WarmQuestion): Promise<WarmAnswer> {
   for (const event of LEFT_BEHIND) process.removeAllListeners(event)
   for (const stream of [process.stdout, process.stderr]) stream.removeAllListeners('error')
   const [stdout, stderr] = [said.stdout, said.stderr].map(chunks => Buffer.concat(chunks).toString('base64'))
+  // This process is killed, so Node would never write the cache.
+  flushCompileCache()
   return { seq, code, stdout: stdout!, stderr: stderr! }
 }
 
