@@ -3,8 +3,8 @@ import { defineConfig } from 'vitest/config'
 import { isFull } from './test/support/thorough.ts'
 
 /**
- * Every test file, every peer that one starts, and every worker thread of such a peer loads the program anew: from compiled
- * code this takes half the processor time. All of them find the place in their environment.
+ * Every test process, peer and worker loads the program, which takes half the processor time with a compile cache. They all
+ * inherit this variable.
  */
 process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache/compiled', import.meta.url))
 
@@ -17,22 +17,23 @@ process.env['SHOAL_HOME'] = fileURLToPath(new URL('node_modules/.cache/home', im
 /** No test multicasts on this machine's network. The test of mDNS turns it on in network namespaces of its own. */
 process.env['SHOAL_NO_MDNS'] = '1'
 
-/** Nothing hangs for long unnoticed, and nothing fails for want of a processor. */
+/** Short enough to notice a hang, and long enough for an overloaded machine. */
 const UNIT_TEST_MS = 60_000
 
 /** Longest one end-to-end or chaos test may take; each has its own, tighter deadlines inside. */
 const SLOW_TEST_MS = 240_000
 
 /**
- * On two processors: tests of real processes spend much of their time waiting. More would make each of them slower than
- * its deadlines suppose.
+ * Tests spend much of their time waiting, so three files leave two cores idle for a fifth of `npm test`. The full run has
+ * larger clusters, which would miss their deadlines beside a fourth file.
  */
-const FILES_AT_ONCE = 3
+const FILES_AT_ONCE = isFull ? 3 : 4
 
 interface Project {
   name: string
   include: string[]
   exclude?: string[]
+  globalSetup?: string
   testTimeout: number
   /** @default FILES_AT_ONCE */
   maxWorkers?: number
@@ -58,10 +59,10 @@ function project({ name, testTimeout, maxWorkers = FILES_AT_ONCE, ...options }: 
 }
 
 const UNIT = 'test/unit/**/*.test.ts'
-/** Of whole processes, with their threads, timers and sockets. */
+/** Unit tests that use real threads, timers and sockets. */
 const NODE = 'test/unit/{node,net,web/server}/**/*.test.ts'
 
-/** The end-to-end files that fit into the ten minutes of `npm test`. `npm run test:full` and `.ci/run` run them all. */
+/** The end-to-end files of `npm test`, by base name. `npm run test:full` and `.ci/run` run them all. */
 const QUICK_E2E = [
   'cli',
   'cli-sql',
@@ -73,7 +74,7 @@ const QUICK_E2E = [
   'readme',
   'resume',
   'small-mesh',
-].map(name => `test/e2e/${name}.test.ts`)
+].map(name => `test/e2e/**/${name}.test.ts`)
 
 export default defineConfig({
   test: {
@@ -94,6 +95,7 @@ export default defineConfig({
       project({
         name: 'e2e',
         include: isFull ? ['test/e2e/**/*.test.ts'] : QUICK_E2E,
+        globalSetup: 'test/support/shared-cluster-setup.ts',
         testTimeout: SLOW_TEST_MS,
       }),
       project({

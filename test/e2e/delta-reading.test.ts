@@ -9,12 +9,12 @@ import { Duck } from '../support/duckdb.ts'
 import { bytesOf } from '../support/file-bytes.ts'
 import { useOwnPaths } from '../support/own-path.ts'
 import { WAYS } from '../support/sql/ways.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { hasS3, useS3, withLimits } from '../support/use-s3.ts'
 import { createLocal } from '../../src/sql/index.ts'
 
 const own = useOwnPaths()
-const cluster = useCluster(3)
+const cluster = useSharedCluster()
 const ROWS = 30_000
 const SMALL_FILES = 70
 

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { useOwnPaths } from '../support/own-path.ts'
 
 const own = useOwnPaths()
-const cluster = useCluster(3)
+const cluster = useSharedCluster()
 const KIB = 1024
 
 test('a compressed file of several blocks is one partition beside the splits of plain ones, by pattern', async () => {

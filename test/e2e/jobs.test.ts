@@ -4,14 +4,25 @@ import { hasCode } from '../../src/base/index.ts'
 import { doze } from '../support/doze.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { countWords, sampleText } from '../support/word-oracle.ts'
 import { runs } from '../support/thorough.ts'
 
 const MIB = 2 ** 20
 
-describe.each([4, 1])('on peers with %i workers', workers => {
-  const cluster = useCluster(workers > 1 ? runs(2, 3) : 3, { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
+describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
+  const cluster =
+    workers === 1
+      ? useSharedCluster()
+      : useCluster(runs(1, 3), { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
+
+  async function expectAllPeersAlive(): Promise<void> {
+    const { peers } = cluster()
+    const clients = await cluster().clients(peers.length)
+    const statuses = await Promise.all(clients.map(client => client.status()))
+    expect(statuses.map(({ pid }) => pid)).toEqual(peers.map(({ pid }) => pid))
+  }
 
   test('a word count over a file of several partitions equals a single-process count', async () => {
     const [mesh] = await cluster().clients(1)
@@ -94,20 +105,78 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     await expect(mesh!.range(3).count({ taskTimeoutMs: 0.5 })).rejects.toMatchObject({ code: 'PLAN_INVALID' })
   })
 
-  test('hundreds of tiny jobs and a thousand tiny partitions are done, and every peer is alive', async () => {
+  test('many tiny jobs and many tiny partitions are done, and every peer is alive', async () => {
     const [mesh] = await cluster().clients(1)
-    for (let job = 0; job < 200; job++) expect(await mesh!.parallelize([0, 1, 2, 3], 8).count()).toBe(4)
+    for (let job = 0; job < runs(20, 200); job++)
+      expect(await mesh!.parallelize([0, 1, 2, 3], 8).count()).toBe(4)
+    const partitions = runs(200, 1_000)
     expect(
       await mesh!
-        .range(0, 1_000, 1, 1_000)
+        .range(0, partitions, 1, partitions)
         .map(n => n + 1)
         .sum(),
-    ).toBe(500_500)
-    expect(cluster().running()).toEqual(cluster().peers)
+    ).toBe((partitions * (partitions + 1)) / 2)
+    await expectAllPeersAlive()
   })
 
-  // What follows does not depend on how many there are.
-  if (workers > 1) return
+  // The rest does not depend on the number of workers, so each test runs once. These two need the small memory limits.
+  if (workers > 1) {
+    test('groups, sums and sorts of more than the memory of a task go to disk and come out right', async () => {
+      const [mesh] = await cluster().clients(1)
+      const pairs = mesh!
+        .range(0, 198_000, 1, 2)
+        .map(number => [`key ${number % 66_000} ${'x'.repeat(20)}`, number] as const)
+      const groups = await pairs
+        .groupByKey(2)
+        .map(([key, numbers]) => [key.split(' ')[1], numbers] as const)
+        .filter(
+          ([key, numbers]) => !(numbers.length === 3 && numbers.every(each => each % 66_000 === Number(key))),
+        )
+        .count()
+      expect(groups).toBe(0)
+      const sums = await pairs
+        .reduceByKey((left, right) => left + right, 2)
+        .values()
+        .sum()
+      expect(sums).toBe((198_000 * 197_999) / 2)
+      const misplaced = await pairs
+        .sortByKey(true, 2)
+        .keys()
+        .mapPartitions(function* (keys) {
+          let last = ''
+          let count = 0
+          for (const key of keys) {
+            if (key < last) count++
+            last = key
+          }
+          yield count
+        })
+        .collect()
+      expect(misplaced).toEqual([0, 0])
+      const heavy = await mesh!
+        .range(0, 130_000, 1, 2)
+        .map(number => ['one', `value ${number}`] as const)
+        .groupByKey(2)
+        .map(([, values]) => [values.length, values[0], values.at(-1)] as const)
+        .collect()
+      expect(heavy).toEqual([[130_000, 'value 0', 'value 129999']])
+    })
+
+    test('a closure that eats the heap of its worker ends that worker only, and fails its job with a code', async () => {
+      const [mesh] = await cluster().clients(1)
+      const eaten = mesh!
+        .range(0, 2, 1, 1)
+        .map(number => {
+          const eaten: number[][] = []
+          for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
+        })
+        .count()
+      await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
+      expect(await mesh!.range(100).sum()).toBe(4950)
+      await expectAllPeersAlive()
+    })
+    return
+  }
 
   test('lines of an empty file, of one without a final newline and of invalid UTF-8 are what Node says', async () => {
     const [mesh] = await cluster().clients(1)
@@ -186,61 +255,5 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const [marker, first] = await mesh!.fs.ls('/saved')
     expect(marker).toMatchObject({ name: '_SUCCESS', sizeBytes: 0 })
     expect(await textOf(mesh!.fs.get(first!.path))).toMatch(/^line 0\n/)
-  })
-
-  test('groups, sums and sorts of more than the memory of a task go to disk and come out right', async () => {
-    const [mesh] = await cluster().clients(1)
-    const pairs = mesh!
-      .range(0, 198_000, 1, 2)
-      .map(number => [`key ${number % 66_000} ${'x'.repeat(20)}`, number] as const)
-    const groups = await pairs
-      .groupByKey(2)
-      .map(([key, numbers]) => [key.split(' ')[1], numbers] as const)
-      .filter(
-        ([key, numbers]) => !(numbers.length === 3 && numbers.every(each => each % 66_000 === Number(key))),
-      )
-      .count()
-    expect(groups).toBe(0)
-    const sums = await pairs
-      .reduceByKey((left, right) => left + right, 2)
-      .values()
-      .sum()
-    expect(sums).toBe((198_000 * 197_999) / 2)
-    const misplaced = await pairs
-      .sortByKey(true, 2)
-      .keys()
-      .mapPartitions(function* (keys) {
-        let last = ''
-        let count = 0
-        for (const key of keys) {
-          if (key < last) count++
-          last = key
-        }
-        yield count
-      })
-      .collect()
-    expect(misplaced).toEqual([0, 0])
-    const heavy = await mesh!
-      .range(0, 130_000, 1, 2)
-      .map(number => ['one', `value ${number}`] as const)
-      .groupByKey(2)
-      .map(([, values]) => [values.length, values[0], values.at(-1)] as const)
-      .collect()
-    expect(heavy).toEqual([[130_000, 'value 0', 'value 129999']])
-  })
-
-  test('a closure that eats the heap of its worker ends that worker only, and fails its job with a code', async () => {
-    const [mesh] = await cluster().clients(1)
-    const pids = await Promise.all(cluster().peers.map(async peer => (await peer.status()).pid))
-    const eaten = mesh!
-      .range(0, 2, 1, 1)
-      .map(number => {
-        const eaten: number[][] = []
-        for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
-      })
-      .count()
-    await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
-    expect(await mesh!.range(100).sum()).toBe(4950)
-    expect(await Promise.all(cluster().peers.map(async peer => (await peer.status()).pid))).toEqual(pids)
   })
 })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { useCluster } from '../support/use-cluster.ts'
 import { createLocal } from '../../src/sql/index.ts'
+import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 
 /** Operators that do something of their own in plans and workers. What each gives is settled by unit tests. */
 
@@ -8,7 +9,7 @@ describe.each([
   { peers: 3, workers: 1 },
   { peers: 1, workers: 4 },
 ])('on $peers peers with $workers workers each', ({ peers, workers }) => {
-  const cluster = useCluster(peers, { workers })
+  const cluster = workers === 1 ? useSharedCluster() : useCluster(peers, { workers })
 
   test('samples are the same on a mesh as in one process, whoever draws them', async () => {
     const [mesh] = await cluster().clients(1)

@@ -9,7 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { bytesOf } from '../support/file-bytes.ts'
 import { blocksOf, programOf } from '../support/readme-blocks.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 
 /** What the pages show is what a reader gets: complete programs and jobs of the README and of docs/ run here. */
 
@@ -18,7 +18,7 @@ const LIBRARY = pathToFileURL(join(ROOT, 'src/index.ts')).href
 const RUN_TIMEOUT_MS = 60_000
 
 const run = promisify(execFile)
-const cluster = useCluster(3)
+const cluster = useSharedCluster()
 const pages = readdirSync(join(ROOT, 'docs')).filter(name => name.endsWith('.md'))
 const blocks = ['README.md', ...pages.map(name => `docs/${name}`)].flatMap(page =>
   blocksOf(readFileSync(join(ROOT, page), 'utf8')).map(block => ({ page, ...block })),
@@ -27,15 +27,9 @@ let folder = ''
 
 /** What a program of a reader would have: the mesh of the first steps, and a folder of its own. */
 async function runNode(args: string[]): Promise<string> {
-  const [peer] = cluster().running()
-  const env = {
-    ...process.env,
-    SHOAL_PEER: peer!.addresses[0],
-    SHOAL_KEY: join(peer!.dataDirectory, 'mesh.key'),
-  }
   const { stdout } = await run(process.execPath, ['--no-warnings', ...args], {
     cwd: folder,
-    env,
+    env: { ...process.env, ...cluster().env },
     timeout: RUN_TIMEOUT_MS,
   })
   return stdout

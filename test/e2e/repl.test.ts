@@ -1,25 +1,29 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { JobListing } from '../../src/node/messages/log-messages.ts'
-import { CliMesh } from '../support/cli-mesh.ts'
+import { beforeAll, expect, test } from 'vitest'
 import { shoal } from '../support/cli-process.ts'
 import { SESSION_STEPS } from '../support/session-cases.ts'
 import { KEYS, TerminalSession } from '../support/terminal-session.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-/** The REPL through a pseudo-terminal, against a mesh of two peers. */
+/** The REPL through a pseudo-terminal. */
 
-const mesh = new CliMesh('repl')
-const { cwd } = mesh
-const history = join(cwd, 'history')
 const PROMPT = /shoal> $/
 
-beforeAll(async () => void (await mesh.up('--peers', '2', '--workers', '1')))
-afterAll(() => mesh[Symbol.asyncDispose]())
+const cluster = useSharedCluster()
+let cwd: string
+let history: string
+let env: Record<string, string>
+
+beforeAll(() => {
+  cwd = cluster().directory
+  history = join(cwd, 'history')
+  env = { ...cluster().env, SHOAL_HISTORY: history }
+})
 
 async function open(): Promise<TerminalSession> {
-  const session = new TerminalSession(['repl'], { cwd, env: { SHOAL_HISTORY: history } })
+  const session = new TerminalSession(['repl'], { cwd, env })
   await session.expect(PROMPT)
   return session
 }
@@ -68,7 +72,7 @@ test('a dataset alone says what it would do; errors are short and the session go
   session.type('await small.map(n => { throw new RangeError(`no ${n}`) }).count()')
   const failed = await session.expect(PROMPT)
   expect(failed).toMatch(/error TASK_FAILED: RangeError: no \d+, at REPL3:1:\d+/)
-  expect(failed).toMatch(/on peer p[12], stage 0, partition \d, attempt \d/)
+  expect(failed).toMatch(/on peer p[123], stage 0, partition \d, attempt \d/)
   session.type('let x = = 1')
   await session.expect(/error SYNTAX_ERROR: line 1: Expression expected\s+let x = = 1\s+\^\s+shoal> $/)
   session.type('missing.thing')
@@ -77,15 +81,16 @@ test('a dataset alone says what it would do; errors are short and the session go
 
 test('Ctrl-C cancels the job that runs, and the prompt comes back; so does it for a loop and a promise', async () => {
   await using session = await open()
-  session.type('await mesh.range(0, 2, 1, 2).map(n => { while (true); return n }).sum({ name: "endless" })')
-  await session.expect(/endless .*0 of 2 tasks, .*running/)
+  session.type('await mesh.range(0, 2, 1, 2).map(n => { while (true); return n }).sum({ name: "spinning" })')
+  await session.expect(/spinning .*0 of 2 tasks, .*running/)
   // Typed ahead: it must wait, not run beside the job.
   session.type('"typed " + "ahead"')
   session.press(KEYS.ctrlC)
   await session.expect(/interrupted: .*cancelled: interrupted at the terminal[^]*'typed ahead'\s+shoal> $/)
+  const mesh = await cluster().connect()
   await waitFor('the job to be listed as cancelled', async () => {
-    const jobs = await mesh.json<JobListing[]>('jobs')
-    return jobs.find(({ name }) => name === 'endless')?.status === 'cancelled'
+    const jobs = await mesh.jobs()
+    return jobs.find(({ name }) => name === 'spinning')?.status === 'cancelled'
   })
 
   session.type('await new Promise(() => {})')
@@ -115,9 +120,8 @@ test('a line that begins with a dot is explained; .editor takes it', async () =>
 })
 
 test('Tab completes members, what operators give, and paths of the mesh', async () => {
-  expect(
-    (await mesh.fed('Ishmael\n', 'fs', 'put', '-', '/books/whale.txt', '--parents', '--overwrite')).code,
-  ).toBe(0)
+  const mesh = await cluster().connect()
+  await mesh.fs.put('/books/whale.txt', 'Ishmael\n', { parents: true, overwrite: true })
   await using session = await open()
   session.press(`mesh.para${KEYS.tab}`)
   await session.expect(/mesh\.parallelize$/)
@@ -154,10 +158,11 @@ test('Ctrl-D leaves with 0, and the history is there the next time', async () =>
 test('input from a pipe runs to its end; an error in it is the exit code', async () => {
   const fine = await shoal(['repl'], {
     cwd,
+    env,
     input: 'const words = mesh.parallelize(\n  ["b", "a"],\n)\nawait words.sortBy(w => w).collect()\n',
   })
   expect(fine).toMatchObject({ code: 0, stdout: "[ 'a', 'b' ]\n", stderr: '' })
-  const wrong = await shoal(['repl'], { cwd, input: 'nope\n1 + 1\n' })
+  const wrong = await shoal(['repl'], { cwd, env, input: 'nope\n1 + 1\n' })
   expect(wrong).toMatchObject({ code: 1, stdout: '2\n' })
   expect(wrong.stderr).toMatch(/^error: ReferenceError: nope is not defined/)
 })
@@ -177,7 +182,7 @@ test('Python that fails gets a hint with the TypeScript form; other input gets n
     ['const sc = mesh; sc.nope()'],
   ]
   const input = cases.map(([line]) => `${line}\n`).join('')
-  const { code, stderr } = await shoal(['repl'], { cwd, input })
+  const { code, stderr } = await shoal(['repl'], { cwd, env, input })
   expect(code).toBe(1)
   const errors = stderr.split(/^(?=error)/m)
   expect(errors).toHaveLength(cases.length)
@@ -192,7 +197,7 @@ test("the user's names win over Node's, imports are checked, and edited modules 
   const input = SESSION_STEPS.map(([line, shown]) =>
     shown === undefined ? `${line}; void 0\n` : `${line}\n`,
   )
-  const { stdout, stderr } = await shoal(['repl'], { cwd, input: input.join('') })
+  const { stdout, stderr } = await shoal(['repl'], { cwd, env, input: input.join('') })
   const shown = SESSION_STEPS.map(([, each]) => each)
   expect(stderr.split(/^(?=error|warning)/m)).toEqual(
     shown.filter(each => each instanceof RegExp).map(each => expect.stringMatching(each)),

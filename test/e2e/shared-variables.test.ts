@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import type { TaskOutput } from '../../src/rdd/index.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 
-const cluster = useCluster(3)
+const cluster = useSharedCluster()
 
 class Tariff {
   readonly rate: number

@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Duck } from '../support/duckdb.ts'
 import { isFull } from '../support/thorough.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 
 /** Between real peers the outputs of tasks arrive in any order. */
 describe.runIf(isFull)('SQL that depends on the order of rows', () => {
-  const cluster = useCluster(3)
+  const cluster = useSharedCluster()
   const options = {
     tables: { t: '/t.parquet' },
     tuning: { wholeBytes: 0, broadcastBytes: 2 ** 16, mergeRows: 100, parts: 4 },

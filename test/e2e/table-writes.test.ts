@@ -3,10 +3,10 @@ import { MeshStore } from '../../src/node/client/mesh-store.ts'
 import { commitName } from '../../src/sql/delta/log/log-files.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { isFull } from '../support/thorough.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useSharedCluster } from '../support/use-shared-cluster.ts'
 
 describe.runIf(isFull)('writes to tables on a mesh', () => {
-  const cluster = useCluster(3, { workers: 1 })
+  const cluster = useSharedCluster()
   let mesh
   beforeAll(async () => {
     mesh = await cluster().connect()
