@@ -73,7 +73,6 @@ const QUICK_E2E = [
   'page',
   'readme',
   'resume',
-  'small-mesh',
 ].map(name => `test/e2e/**/${name}.test.ts`)
 
 export default defineConfig({

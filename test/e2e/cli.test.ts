@@ -154,7 +154,7 @@ test('jobs run from any folder, as a function of the mesh or attaching by themse
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
 })
 
-test('the examples answer', async () => {
+test.runIf(isFull)('the examples answer', async () => {
   const [words, delays] = await Promise.all([
     run('run', join(EXAMPLES, 'word-count.ts')),
     run('run', join(EXAMPLES, 'mean-delay.ts')),
@@ -208,7 +208,9 @@ test('wrong jobs: each says what, where, and ends with 1', async () => {
     `export default async mesh => {\n  const nothing = undefined\n  nothing.x\n}\n`,
   )
   const [syntax, throws, socket, own, missing] = await Promise.all(
-    ['syntax.ts', 'throws.ts', 'socket.ts', 'own.ts', 'missing.ts'].map(file => run('run', file)),
+    ['syntax.ts', 'throws.ts', 'socket.ts', 'own.ts', 'missing.ts'].map(file =>
+      isFull ? run('run', file) : mesh.run('run', file),
+    ),
   )
   expect(syntax!.stderr).toMatch(/^error SYNTAX_ERROR: syntax\.ts:2: .*\n {2}const wrong = = 2\n/)
   expect(throws!.stderr).toMatch(/^error TASK_FAILED: RangeError: no 2, at .*throws\.ts:3:\d+/)
@@ -296,17 +298,20 @@ test('where there is no mesh, commands say how to get one', async () => {
   expect(down).toMatchObject({ code: 0, stdout: 'no peer runs here\n' })
 })
 
-test('a peer that cannot start: its own error is shown, and what was started is stopped', async () => {
-  await using broken = await tempFolder('cli-broken')
-  const p2 = join(broken.path, '.shoal', 'peers', 'p2')
-  await mkdir(p2, { recursive: true })
-  await writeFile(join(p2, 'mesh.json'), 'damaged')
-  await writeFile(join(broken.path, '.shoal', 'mesh.key'), `${'0a'.repeat(32)}\n`, { mode: 0o600 })
-  const ran = await shoal(['up', '--peers', '2', '--workers', '1'], { cwd: broken.path })
-  expect(ran.code).toBe(1)
-  expect(ran.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
-  expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
-})
+test.runIf(isFull)(
+  'a peer that cannot start: its own error is shown, and what was started is stopped',
+  async () => {
+    await using broken = await tempFolder('cli-broken')
+    const p2 = join(broken.path, '.shoal', 'peers', 'p2')
+    await mkdir(p2, { recursive: true })
+    await writeFile(join(p2, 'mesh.json'), 'damaged')
+    await writeFile(join(broken.path, '.shoal', 'mesh.key'), `${'0a'.repeat(32)}\n`, { mode: 0o600 })
+    const ran = await shoal(['up', '--peers', '2', '--workers', '1'], { cwd: broken.path })
+    expect(ran.code).toBe(1)
+    expect(ran.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
+    expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
+  },
+)
 
 test.runIf(isFull)(
   'one peer stops, is said to be stopped, and starts again as it was; one that cannot start leaves the others serving',

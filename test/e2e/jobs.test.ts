@@ -7,7 +7,7 @@ import { useCluster } from '../support/use-cluster.ts'
 import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { countWords, sampleText } from '../support/word-oracle.ts'
-import { runs } from '../support/thorough.ts'
+import { isFull, runs } from '../support/thorough.ts'
 
 const MIB = 2 ** 20
 
@@ -162,19 +162,22 @@ describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
       expect(heavy).toEqual([[130_000, 'value 0', 'value 129999']])
     })
 
-    test('a closure that eats the heap of its worker ends that worker only, and fails its job with a code', async () => {
-      const [mesh] = await cluster().clients(1)
-      const eaten = mesh!
-        .range(0, 2, 1, 1)
-        .map(number => {
-          const eaten: number[][] = []
-          for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
-        })
-        .count()
-      await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
-      expect(await mesh!.range(100).sum()).toBe(4950)
-      await expectAllPeersAlive()
-    })
+    test.runIf(isFull)(
+      'a closure that eats the heap of its worker ends that worker only, and fails its job with a code',
+      async () => {
+        const [mesh] = await cluster().clients(1)
+        const eaten = mesh!
+          .range(0, 2, 1, 1)
+          .map(number => {
+            const eaten: number[][] = []
+            for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
+          })
+          .count()
+        await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
+        expect(await mesh!.range(100).sum()).toBe(4950)
+        await expectAllPeersAlive()
+      },
+    )
     return
   }
 
