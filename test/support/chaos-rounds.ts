@@ -2,10 +2,10 @@ import { seededRandom, type Random } from '../../src/base/index.ts'
 
 /** Rounds of each scenario. */
 export const ROUNDS = Number(process.env['SHOAL_ROUNDS'] ?? 20)
-/** Decides who is killed when; the same seed makes the same choices, though never the same machine. */
+/** Decides which peer is killed when. A seed repeats the choices, but not the timing. */
 export const SEED = Number(process.env['SHOAL_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 
-/** Rounds in a row after which the peers would not agree any more: the rest would only wait in vain. */
+/** A scenario stops after this many consecutive rounds from which the mesh did not recover. */
 const UNHEALED_MAX = 2
 
 interface Scenario {
@@ -15,14 +15,14 @@ interface Scenario {
   timesMs: Map<string, number[]>
 }
 
-/** What a round may use: its chance, and a stopwatch whose readings end up in the table. */
+/** The random source of a round, and `took`, which records a duration for the report. */
 export interface Round {
   round: number
   random: Random
   readonly took: (what: string, ms: number) => void
 }
 
-/** Repeats scenarios and keeps count: a round that fails is noted and the next one begins, so that the table is whole. */
+/** Repeats scenarios. A failed round is recorded and the next one starts, so that the report is complete. */
 export class ChaosRounds {
   readonly #scenarios: Scenario[] = []
 
@@ -67,7 +67,7 @@ export class ChaosRounds {
     return scenario.failures
   }
 
-  /** Of what a scenario timed, over all its rounds. */
+  /** A percentile of one recorded duration, over all rounds of a scenario. */
   percentile(name: string, what: string, share: number): number {
     const scenario = this.#scenarios.find(each => each.name === name)
     return percentile(scenario?.timesMs.get(what) ?? [], share)

@@ -5,8 +5,8 @@ import { shoal, type Ran } from './cli-process.ts'
 import { WarmShoal } from './warm-shoal.ts'
 
 /**
- * A local mesh as a person has one: `shoal up` in a folder, then commands. Its peers outlive the command that starts them, so
- * they are ended here, also when the tests are interrupted.
+ * A mesh that `shoal up` starts in a temporary folder. Its peers outlive that command, so this class kills them, also
+ * when the tests are interrupted.
  */
 export class CliMesh implements AsyncDisposable {
   readonly cwd: string
@@ -16,7 +16,7 @@ export class CliMesh implements AsyncDisposable {
     rmSync(this.cwd, { recursive: true, force: true, maxRetries: 5 })
   }
 
-  /** Not up yet. */
+  /** Starts no peers; call `up`. */
   constructor(name: string) {
     this.cwd = mkdtempSync(join(tmpdir(), `shoal-${name}-`))
     process.once('exit', this.#end)
@@ -65,7 +65,7 @@ export class CliMesh implements AsyncDisposable {
     return found
   }
 
-  /** SIGKILL; of one that does not run nothing happens. */
+  /** Sends SIGKILL, if the peer is running. */
   kill(name: string): void {
     const pid = this.pids().get(name)
     try {
@@ -82,7 +82,7 @@ export class CliMesh implements AsyncDisposable {
   }
 }
 
-/** The number in a lock may be that of another process by now. */
+/** The pid in a lock file may have been reused by another process. */
 export function isShoal(pid: number): boolean {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('shoal.js')

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 export const PROGRAM = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))
 /** Has Node load the program as quickly as the command line does. */
 export const QUICK_IMPORTS = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
-/** A command that takes longer hangs. */
+/** A command that takes longer is considered hung. */
 const TIMEOUT_MS = 90_000
 
 export interface Ran {
@@ -26,20 +26,20 @@ export interface CommandOptions {
   timeoutMs?: number
 }
 
-/** Like a user's: without what this test run itself has set, but for the places of compiled code and of a joined mesh. No mDNS. */
+/** A clean environment, with only the test run's compile cache and `SHOAL_HOME`, and without mDNS. */
 export function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '' } = process.env
   return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, SHOAL_NO_MDNS: '1', ...env }
 }
 
-/** `shoal …` as a process of its own, to its end. @throws when it does not end. */
+/** Runs `shoal …` in its own process until it exits. @throws on timeout */
 export async function shoal(args: readonly string[], options: CommandOptions): Promise<Ran> {
   return await startShoal(args, options).ended
 }
 
 export interface RunningCommand {
   kill(signal: NodeJS.Signals): void
-  /** What it has said so far, on both. */
+  /** Its stdout and stderr so far. */
   output(): string
   readonly ended: Promise<Ran>
 }
@@ -55,7 +55,7 @@ export function startShoal(args: readonly string[], options: CommandOptions): Ru
   const stderr: Buffer[] = []
   child.stdout.on('data', (chunk: Buffer) => stdout.push(chunk))
   child.stderr.on('data', (chunk: Buffer) => stderr.push(chunk))
-  // Whoever does not read its input is no failure of the test.
+  // A command need not read its input, so ignore EPIPE.
   child.stdin.on('error', () => {})
   child.stdin.end(input)
   const finish = async (): Promise<Ran> => {

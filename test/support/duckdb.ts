@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { DuckDBInstance, type DuckDBConnection } from '@duckdb/node-api'
 import type { createLocal } from '../../src/sql/index.ts'
 
-/** DuckDB beside Shoal: what one writes, the other reads. Files lie in a folder that is gone when the tests are. */
+/** A standalone DuckDB, as an oracle and to exchange files with. Its temporary folder is removed on disposal. */
 export class Duck implements AsyncDisposable {
   readonly folder: string
   readonly #connection: DuckDBConnection
@@ -19,7 +19,7 @@ export class Duck implements AsyncDisposable {
     const folder = await mkdtemp(join(tmpdir(), 'shoal-duckdb-'))
     const instance = await DuckDBInstance.create(':memory:', { threads: '1' })
     const connection = await instance.connect()
-    // The machine's zone is nothing that a file has.
+    // Results must not depend on the machine's time zone.
     await connection.run(`set timezone = 'UTC'`)
     return new Duck(folder, connection)
   }

@@ -1,6 +1,6 @@
 import { attach } from '../../src/node/index.ts'
 
-/** A program that has a job which never ends: for tests that kill it. Peers and key in its arguments. */
+/** A client with an endless job, for tests that kill it. Its arguments are the peers, the key and the job's name. */
 const [peers = '', key = '', name = ''] = process.argv.slice(2)
 const mesh = await attach({ peers: peers.split(' '), meshKey: Buffer.from(key, 'hex') })
 process.once('disconnect', () => process.exit(0))

@@ -8,8 +8,8 @@ export type FsOperation = Exclude<keyof StoreFs | keyof StoreFile, symbol>
 export type FaultRule = (operation: FsOperation, path: string) => boolean
 
 /**
- * The real file system, but for the operations that a rule makes fail. Rules can be set and taken back at any time. Syncs only
- * count: the power does not fail here, and a test would spend most of its time on them.
+ * The real file system with fault injection. Rules can be added and removed at any time. Syncs are only recorded: no
+ * test cuts the power, and they would take most of its time.
  */
 export class FaultyFs implements StoreFs {
   /** Operations so far, with the names of their files. */
@@ -23,7 +23,7 @@ export class FaultyFs implements StoreFs {
     return () => this.#rules.delete(rule)
   }
 
-  /** What `statfs` says is free; undefined for the truth. */
+  /** Overrides the free space that `statfs` reports; undefined restores the real value. */
   setFree(bytes: number | undefined): void {
     this.#freeBytes = bytes
   }

@@ -4,7 +4,10 @@ import { join } from 'node:path'
 import { createPeer, type Peer, type PeerOptions } from '../../src/node/index.ts'
 import { readMeshKey } from '../../src/net/client.ts'
 
-/** Whole peers in this very process, with real worker threads and connections; they go with their folder. */
+/**
+ * Complete peers in the test's process, with real worker threads and connections. Disposal stops them and removes their
+ * data.
+ */
 export class InProcessMesh implements AsyncDisposable {
   readonly peers: Peer[] = []
   readonly #directory: string
@@ -13,7 +16,7 @@ export class InProcessMesh implements AsyncDisposable {
     this.#directory = directory
   }
 
-  /** Resolves when all of them are members, and have the voters that so many ask for. */
+  /** Resolves when all peers are members and the mesh has its target number of voters. */
   static async start(
     count: number,
     options: Omit<PeerOptions, 'dataDirectory'> = {},

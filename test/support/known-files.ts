@@ -5,7 +5,7 @@ import { gatherBytes } from './file-bytes.ts'
 
 const PIECE_BYTES = 64 * 1024
 
-/** Files that were acknowledged, and what they have to read as. */
+/** Acknowledged files and their expected content. */
 export class KnownFiles {
   readonly #hashes = new Map<string, string>()
   readonly #random: Random
@@ -18,7 +18,7 @@ export class KnownFiles {
     return [...this.#hashes.keys()]
   }
 
-  /** @param sizeBytes of bytes by chance. Known from when it is acknowledged. */
+  /** Writes random bytes, and records the file once the write is acknowledged. */
   async put(
     mesh: Mesh,
     path: string,
@@ -43,7 +43,7 @@ export class KnownFiles {
     }
   }
 
-  /** One word by chance after another: as good as any for being different from each other. */
+  /** Random words, so that all files differ. */
   #bytes(sizeBytes: number): Buffer {
     const bytes = Buffer.alloc(sizeBytes + 4)
     for (let at = 0; at < sizeBytes; at += 4) bytes.writeUInt32LE(below(this.#random, 2 ** 32), at)

@@ -2,9 +2,9 @@
 export interface LinkFault {
   /** Delay in milliseconds. The order is kept. @default 0 */
   delayMs?: number
-  /** Further random delay of at most so many milliseconds. @default 0 */
+  /** The maximum additional random delay. @default 0 */
   jitterMs?: number
-  /** Nothing arrives while this is true, and no end is told. Everything arrives afterwards. @default false */
+  /** Holds back all bytes, and the end of the stream, until it is false again. @default false */
   stall?: boolean
   /** Bytes per second. @default unlimited */
   bytesPerSecond?: number

@@ -41,7 +41,7 @@ export class LinkedTransports implements AsyncDisposable {
     return this.#stack.use(transport)
   }
 
-  /** A further way to a transport, which faults know by this name. */
+  /** Adds a proxy in front of a transport. Faults refer to it by this name. */
   async proxy(name: string, target: () => { host: string; port: number }): Promise<TcpProxy> {
     const nameOf = (address: string): string | undefined => this.#names.get(address)
     const proxy = await TcpProxy.listen({ host: '127.0.0.1', target, name, nameOf, faults: this.links })

@@ -16,23 +16,23 @@ import { waitFor } from './wait-for.ts'
 export type ClusterSettings = Partial<
   Omit<PeerSettings, 'name' | 'dataDirectory' | 'join' | 'meshKeyHex'>
 > & {
-  /** Peers reach each other through proxies, so that `cluster.links` can make the network between them worse. */
+  /** Peers connect through proxies, so that `cluster.links` can inject network faults. */
   throughProxies?: boolean
   /** Each peer runs in one of these. */
   namespaces?: Namespaces
 }
 
-/** The whole one of each peer would be most of what a test writes. */
+/** Writing the default reserve would be most of a test's disk I/O. */
 const SMALL_RESERVE = { reserveBytes: 1024 * 1024 }
 
 /** Each namespace has its own ports. */
 const NAMESPACE_PORT = 4_001
 
-/** Peers as processes on this machine, in a temporary folder that goes with them. */
+/** Peers as processes on this machine, in a temporary folder that is removed on disposal. */
 export class LocalCluster implements AsyncDisposable {
   readonly directory = mkdtempSync(join(tmpdir(), 'shoal-e2e-'))
   readonly peers: PeerProcess[] = []
-  /** Faults of the ways between peers, by their names, and `client`; only of a cluster that was started `throughProxies`. */
+  /** Faults of the links between peers, by peer name or `client`. Requires `throughProxies`. */
   readonly links = new LinkTable()
   readonly #settings: Omit<ClusterSettings, 'throughProxies' | 'namespaces'>
   readonly #throughProxies: boolean
@@ -52,7 +52,7 @@ export class LocalCluster implements AsyncDisposable {
     process.once('exit', this.#removeNow)
   }
 
-  /** Resolves when all peers are members and the mesh has the voters its size asks for. */
+  /** Resolves when all peers are members and the mesh has its target number of voters. */
   static async start(peers: number, settings: ClusterSettings = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster({ workers: 1, metadataSpace: SMALL_RESERVE, ...settings })
     try {
@@ -67,7 +67,7 @@ export class LocalCluster implements AsyncDisposable {
     }
   }
 
-  /** Like `start`, but for the programs of all peers, the first one's too, being started at the same moment. */
+  /** Like `start`, but spawns all peers at the same time, including the founder. */
   static async startAtOnce(peers: number, timeoutMs: number, onServing: () => void): Promise<LocalCluster> {
     const cluster = new LocalCluster({ workers: 1, metadataSpace: SMALL_RESERVE })
     try {
@@ -165,7 +165,7 @@ export class LocalCluster implements AsyncDisposable {
     return await this.connectWith({}, ...chosen)
   }
 
-  /** @param options `waitMs: 0`: a client that passes on what its peer says, instead of asking again quietly. */
+  /** @param options With `waitMs: 0`, the client reports its peer's error instead of retrying. */
   async connectWith(
     options: Partial<Parameters<typeof attach>[0]>,
     ...chosen: readonly (PeerProcess | undefined)[]
@@ -191,7 +191,7 @@ export class LocalCluster implements AsyncDisposable {
     )
   }
 
-  /** The peer that most running peers take for the leader, when it runs and agrees. */
+  /** Waits for a running peer that reports itself as the leader. */
   async leader(): Promise<PeerProcess> {
     return await waitFor('a leader that serves', async () => {
       for (const peer of this.running()) {
@@ -209,8 +209,8 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Peers that were killed or paused run again, and the mesh agrees; those that never served are left alone.
-   * @throws when a peer had ended by itself, after it runs again.
+   * Restarts killed peers, resumes paused ones, and waits until the mesh agrees. Ignores peers that never started.
+   * @throws if a peer had crashed, after restarting it.
    */
   async heal(): Promise<void> {
     this.links.heal()
@@ -265,7 +265,6 @@ export class LocalCluster implements AsyncDisposable {
   }
 }
 
-/** One that nobody listens on at the moment. */
 async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')

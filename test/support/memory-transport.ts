@@ -19,7 +19,7 @@ export interface MemoryNetworkOptions {
   bodyIdleTimeoutMs?: number
 }
 
-/** What is under way over one pair of peers; `lost` ends all of it. */
+/** The calls in flight between two peers; `lost` aborts them all. */
 interface Link {
   ends: readonly [PeerId, PeerId]
   pending: Set<() => void>
@@ -51,7 +51,7 @@ export class MemoryNetwork {
     return transport
   }
 
-  /** As SIGKILL: nothing it says or hears any more; the others notice at once. */
+  /** Like SIGKILL: the peer neither sends nor receives, and the others notice at once. */
   kill(name: string): void {
     const id = asPeerId(name)
     this.#transports.delete(id)
@@ -96,7 +96,7 @@ export class MemoryNetwork {
     return link
   }
 
-  /** @internal Gossip reaches whoever is connected to the author by a chain of peers that can talk. */
+  /** @internal Gossip reaches every peer that has a path to the author. */
   gossip(from: MemoryTransport, topic: string, data: Uint8Array): void {
     const reached = new Set([from])
     for (const hop of reached) {
@@ -178,7 +178,7 @@ export class MemoryTransport implements Transport {
       const { self: from, role } = this
       const fromClient = role === 'client'
       const { signal } = new AbortController()
-      // One-way: a refusal or failure is the receiver's affair.
+      // One-way: the sender does not learn of a failure.
       target.dispatcher
         .dispatch({ type: type.name, head: packed, from, fromClient, body: bodyOf(), signal })
         .catch(() => undefined)

@@ -15,7 +15,7 @@ import type { NamespaceLoadOptions } from '../../src/chaos/namespace-load.ts'
 import { attach } from '../../src/node/index.ts'
 import type { LocalCluster } from './local-cluster.ts'
 
-/** Histories of all rounds are kept there, a file for each. @default nowhere */
+/** A folder for the histories, with one file per round. @default none */
 const HISTORIES = process.env['SHOAL_HISTORIES']
 const ATTACH_TIMEOUT_MS = 4_000
 
@@ -24,7 +24,7 @@ export interface ClusterLoadOptions extends Omit<NamespaceLoadOptions, 'recorder
   name: string
 }
 
-/** Clients that change and read one directory through all peers of a cluster, and the history of what they were told. */
+/** Clients that change and read one directory through all peers of a cluster, and the history of their operations. */
 export class ClusterLoad implements AsyncDisposable {
   readonly recorder: HistoryRecorder
   readonly #cluster: LocalCluster
@@ -50,8 +50,8 @@ export class ClusterLoad implements AsyncDisposable {
   }
 
   /**
-   * Looks at every file after all is over, and checks the whole.
-   * @throws with what was wrong: files that were acknowledged and are not there, or no order that explains all answers.
+   * Reads every file after the run, and checks the history.
+   * @throws if an acknowledged file is missing, or the history is not linearizable.
    */
   async audit(): Promise<void> {
     const mesh = await this.#cluster.connect()

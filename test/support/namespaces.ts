@@ -22,7 +22,7 @@ export class Namespaces implements Disposable {
     this.#subnet = `${NET}.${id}`
   }
 
-  /** Whether this machine lets us; tries it. */
+  /** Tries to create a namespace. */
   static arePossible(): boolean {
     if (process.platform !== 'linux' || process.getuid?.() !== 0) return false
     try {

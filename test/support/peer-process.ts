@@ -14,7 +14,7 @@ const START_TIMEOUT_MS = 60_000
 const END_TIMEOUT_MS = 20_000
 const STATUS_TIMEOUT_MS = 5_000
 
-/** Every process that still runs: killed when this one ends in whatever way it can notice; else they notice themselves. */
+/** Running peers, to kill on exit. If this process is killed instead, they exit when their IPC channel closes. */
 const running = new Set<ChildProcess>()
 process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL')
@@ -30,13 +30,13 @@ export class PeerStartError extends Error {
   }
 }
 
-/** Where a peer listens, and where others are told that it does. */
+/** The addresses that a peer listens on, announces and dials from. */
 export type PeerPlace = Pick<PeerSettings, 'listen' | 'announce' | 'dialFrom'> & {
   /** Network namespace that it runs in. */
   within?: string
 }
 
-/** A real process that runs one peer, on a directory and, from the second start on, a port of its own. */
+/** A process that runs one peer. Restarts reuse its data directory and port. */
 export class PeerProcess {
   readonly name: string
   readonly logFile: string
@@ -133,7 +133,7 @@ export class PeerProcess {
     return address === undefined ? {} : { listen: [address.replace(/\/p2p\/.*$/, '')] }
   }
 
-  /** SIGKILL: no good-bye, no flush. Resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
     await this.#end('SIGKILL')
   }
@@ -165,14 +165,14 @@ export class PeerProcess {
     if (code !== 0) throw new Error(`${this.name} left with exit code ${code}\n${this.logTail(20)}`)
   }
 
-  /** How it ended when nobody had asked it to, once. */
+  /** Returns and clears the description of an unexpected exit. */
   takeCrash(): string | undefined {
     const crash = this.#crash
     this.#crash = undefined
     return crash
   }
 
-  /** SIGSTOP: it stands still, with all its connections open. */
+  /** Sends SIGSTOP. The peer's connections stay open. */
   pause(): void {
     this.#child?.kill('SIGSTOP')
     this.#paused = true
@@ -184,13 +184,13 @@ export class PeerProcess {
     this.#paused = false
   }
 
-  /** Sets its wall clock so far ahead of this machine's, or behind: now, and for later starts. */
+  /** Offsets its wall clock from this machine's, now and after restarts. */
   setClock(offsetMs: number): void {
     this.#clockOffsetMs = offsetMs
     this.#tell({ type: 'clock', offsetMs })
   }
 
-  /** Until it is started anew its disk fails to sync what lies in these folders of its data directory. */
+  /** Makes fsync fail in these folders of its data directory, until it restarts. */
   failSyncs(...folders: readonly string[]): void {
     this.#tell({ type: 'fail-syncs', paths: folders.map(folder => join(this.dataDirectory, folder)) })
   }

@@ -6,23 +6,22 @@ export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'mesh
   meshKeyHex?: string
   /** @default 'info' */
   logLevel?: string
-  /** Its wall clock is so far ahead of the machine's; negative: behind. @default 0 */
+  /** The offset of its wall clock from the machine's. @default 0 */
   clockOffsetMs?: number
 }
 
-/** What a peer process says to whoever started it. */
+/** A message from a peer process to its parent. */
 export type PeerReport =
   | { type: 'serving'; id: string; addresses: string[] }
   | { type: 'failed'; code: string; message: string }
   | { type: 'status'; seq: number; status: PeerStatus }
 
-/** What it is asked. */
 export interface StatusQuestion {
   type: 'status'
   seq: number
 }
 
-/** What it is told: somebody sets its wall clock, or its disk no longer makes durable what lies below such paths. */
+/** Injects a fault: a clock offset, or failing fsync below the paths. */
 export type FaultOrder =
   | { type: 'clock'; offsetMs: number }
   | { type: 'fail-syncs'; paths: readonly string[] }

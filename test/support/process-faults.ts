@@ -3,16 +3,16 @@ import { syncBuiltinESMExports } from 'node:module'
 import { WRITE_THROUGH, type StoreFile } from '../../src/dht/store/store-fs.ts'
 import { systemFs } from '../../src/dht/store/system-fs.ts'
 
-/** Of what lies below these, syncs fail. */
+/** Syncs fail below these paths. */
 let failing: readonly string[] = []
 let clockOffsetMs = 0
 
 const RealDate = Date
 
 /**
- * Lets this process be given a disk that does not keep what it was told to keep, and a wall clock that somebody sets. Call it
- * before anything else: what was opened or read earlier is right. Monotonic clocks, file times and worker threads stay right.
- * Syncs that do not fail do nothing: tests kill processes, which lose nothing that the system has, and no machine.
+ * Patches this process so that tests can make fsync fail and offset the wall clock. Call it first: files that are
+ * already open are unaffected, as are monotonic clocks, file times and worker threads. Successful syncs are skipped,
+ * because killing a process does not lose the page cache.
  */
 export function allowFaults(): void {
   const open = fs.open
@@ -20,11 +20,11 @@ export function allowFaults(): void {
   const openOfStore = systemFs.open.bind(systemFs)
   systemFs.open = async (path, flags) =>
     withFaults(await openOfStore(path, flags === WRITE_THROUGH ? 'wx' : flags), path)
-  // What others have imported by name.
+  // Updates the named imports of other modules.
   syncBuiltinESMExports()
   globalThis.Date = class extends RealDate {
     constructor(...parts: unknown[]) {
-      // With parts it is a date somebody names, without any it is now.
+      // Only a call without arguments reads the clock.
       super(...((parts.length === 0 ? [now()] : parts) as [number]))
     }
 
@@ -38,12 +38,12 @@ function now(): number {
   return RealDate.now() + clockOffsetMs
 }
 
-/** Sets the wall clock of this process so far forward, or back. */
+/** Offsets the wall clock of this process. */
 export function setClock(offsetMs: number): void {
   clockOffsetMs = offsetMs
 }
 
-/** From now on nothing below these paths gets durable: every sync of it ends with EIO. */
+/** From now on, every sync below these paths fails with EIO. */
 export function failSyncs(paths: readonly string[]): void {
   failing = paths
 }

@@ -46,8 +46,8 @@ export function byPartition(attempts: readonly Attempt[], stage: string): Map<nu
 }
 
 /**
- * Attempts at a stage that those who live made beyond the first of each partition. A dead peer's partitions run again, others do
- * not; but on a starved machine one or two that take long get a second attempt.
+ * Counts the repeated attempts of a stage on surviving peers. Only a dead peer's partitions should run again, but an
+ * overloaded machine may cause one or two speculative attempts.
  */
 export function repeatsElsewhere(path: string, stage: string, dead: number): number {
   const living = [...byPartition(readAttempts(path), stage).values()].map(

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 
-/** Values and rows for tests of file formats: what formats treat in a special way comes often. */
+/** Values and rows for tests of file formats, biased towards edge cases. */
 
 export type Row = Record<string, unknown>
 
@@ -18,7 +18,7 @@ export const NUMBER = fc
   .oneof(fc.double(), fc.integer(), fc.double({ min: 2 ** 53, max: 1e22 }).map(Math.round))
   .map(value => (value === 0 ? 0 : value))
 export const LONG = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
-/** No number holds them: what JSON reads as bigints again. */
+/** Too large for a number, so they are read back from JSON as bigints. */
 const BEYOND_NUMBERS = fc.bigInt({ min: 2n ** 53n + 1n, max: 2n ** 80n })
 export const DATE = fc.date({ noInvalidDate: true, min: new Date(0), max: new Date('9999-01-01') })
 export const JSON_VALUE = fc.letrec(tie => ({

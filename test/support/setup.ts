@@ -3,7 +3,7 @@ import * as fc from 'fast-check'
 import { beforeAll, expect } from 'vitest'
 import { isFull } from './thorough.ts'
 
-// A contributor's run plays the same cases each time. The full one looks for new ones, and prints the seed of a failure.
+// `npm test` always runs the same cases. The full run draws new ones, and prints the seed of a failure.
 if (!isFull) fc.configureGlobal({ seed: 1 })
 
 // Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.

@@ -8,17 +8,17 @@ import type {
 } from '../../src/node/executor/pool/task-host.ts'
 import { noMetrics } from '../../src/rdd/plan/task.ts'
 
-/** Some tasks end by themselves, some only when they are told to, and some not even then. */
+/** A task completes, stops when it is cancelled, or has to be killed. */
 export type TaskEnd = 'done' | 'stopped' | 'killed'
 
-/** A worker of which a test decides what it does next. What it says arrives later, in order, as from another process. */
+/** A worker that a test advances step by step. Its messages arrive later and in order, as from another process. */
 export class SimulatedWorker implements TaskHost {
   readonly isLarge: boolean
   readonly #workers: SimulatedWorkers
   readonly #events: TaskHostEvents
-  /** Said and not yet heard. */
+  /** Messages in flight. */
   readonly #said: (() => void)[] = []
-  /** The answer to `takeBack` comes by a way of its own. */
+  /** The reply to a request for queued tasks, which uses a separate channel. */
   #answer: (() => void) | undefined
   #tasks: readonly RunningTask[] = []
   #isOpen = false
@@ -119,7 +119,7 @@ export class SimulatedWorker implements TaskHost {
     })
   }
 
-  /** One thing that it said arrives; by which way does not matter to the order on the other. */
+  /** Delivers one message. The two channels are not ordered relative to each other. */
   hear(isAnswerFirst: boolean): boolean {
     const answer = this.#answer
     const next = (isAnswerFirst ? answer : undefined) ?? this.#said.shift() ?? answer

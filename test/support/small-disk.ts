@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 
-/** A file system of so many bytes at a path: really full when it is. Needs root. */
+/** A small mounted file system, which tests can really fill. Needs root. */
 export class SmallDisk implements Disposable {
   readonly path: string
   /** Also when the tests are interrupted: nothing stays mounted. */

@@ -63,7 +63,7 @@ interface HostsOptions {
   services?: Partial<WorkerServices>
 }
 
-/** What a worker asks of its peer, where there is none: nothing is there but what a test gives. */
+/** Stubs for the services that a peer gives its workers. They find nothing, unless the test overrides them. */
 export function servicesOf(given: Partial<WorkerServices> = {}): WorkerServices {
   return { ...services, ...given }
 }
@@ -80,7 +80,7 @@ function optionsOf({ workers = 1, oldSpaceMb = 64, services: given = {} }: Hosts
   }
 }
 
-/** Worker threads that have no peer: what they ask for is not there, but for what a test gives them. */
+/** Worker threads with stubbed services instead of a peer. */
 export function threadsOf(options: HostsOptions = {}): WorkerThreads {
   return new WorkerThreads(optionsOf(options))
 }

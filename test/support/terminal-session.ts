@@ -10,7 +10,7 @@ export const KEYS = { enter: '\r', ctrlC: '\x03', ctrlD: '\x04', tab: '\t', up: 
 export class TerminalSession implements AsyncDisposable {
   readonly #pty: IPty
   #output = ''
-  /** Up to where `expect` has looked. */
+  /** The offset up to which `expect` has consumed the output. */
   #seen = 0
   #exitCode: number | undefined
 

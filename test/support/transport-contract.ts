@@ -78,7 +78,7 @@ async function until(condition: () => boolean, timeoutMs = 5_000): Promise<void>
   }
 }
 
-/** What every transport keeps; run by the in-memory one and by the one over libp2p. */
+/** The contract of a transport, which the in-memory one and the libp2p one both pass. */
 export function transportContract(name: string, open: () => Promise<TransportPair>): void {
   describe(`${name}: transport contract`, () => {
     test('a call is answered, and the handler knows who asked', async () => {

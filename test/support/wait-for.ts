@@ -3,8 +3,8 @@ import { setTimeout as wait } from 'node:timers/promises'
 const POLL_MS = 50
 
 /**
- * Asks again and again until the condition gives something; what it throws counts as "not yet".
- * @throws naming what was waited for and why it was not there the last time.
+ * Polls until the condition returns something other than undefined or false. An exception counts as "not yet".
+ * @throws on timeout, with the last exception as the cause.
  */
 export async function waitFor<T>(
   what: string,

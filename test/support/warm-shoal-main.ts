@@ -3,7 +3,7 @@ import v8 from 'node:v8'
 import { main } from '../../src/cli/main.ts'
 import type { WarmAnswer, WarmQuestion } from './warm-shoal.ts'
 
-/** Runs commands one after the other in this process, each with what it would have in one of its own. */
+/** Runs commands one at a time in this process, each with its own output, exit code and working directory. */
 
 /** A command listens to these until its process ends. */
 const LEFT_BEHIND = ['uncaughtException', 'warning', 'SIGINT', 'SIGTERM']
@@ -26,7 +26,7 @@ for (const name of ['stdout', 'stderr'] as const) {
   }
 }
 
-// Without a code it is a command that is over and has let its connections close for long enough: here they may go on.
+// A finished command calls exit() without a code when its connections are slow to close. Here they may stay open.
 process.exit = ((code?: number): void => {
   if (code !== undefined) onExit(code)
 }) as typeof process.exit

@@ -19,15 +19,15 @@ export interface WarmAnswer {
 const MAIN = fileURLToPath(new URL('warm-shoal-main.ts', import.meta.url))
 
 /**
- * The command line, loaded once for many commands: most of what a short one costs is its start. For those that neither read
- * standard input nor wait for signals nor start processes; `cli-process.ts` is for the others.
+ * One process that runs many commands, because start-up is most of the cost of a short one. Commands that read standard
+ * input, wait for signals or start processes need `cli-process.ts`.
  */
 export class WarmShoal implements Disposable {
   readonly #asked = new Map<number, PromiseWithResolvers<Ran>>()
   #child: ChildProcess | undefined
   #seq = 0
 
-  /** `shoal …` to its end. Those that are given at once run one after the other. */
+  /** Runs `shoal …` to completion. Concurrent calls are queued. */
   async run(args: readonly string[], cwd: string): Promise<Ran> {
     const child = (this.#child ??= this.#start())
     const seq = ++this.#seq

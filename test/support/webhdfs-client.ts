@@ -1,6 +1,6 @@
 import { request, type ClientRequest } from 'node:http'
 
-/** Asks one door over WebHDFS. A `query` begins with the name of the operation: `OPEN&offset=5`. */
+/** A WebHDFS client for one HTTP server. A `query` begins with the name of the operation: `OPEN&offset=5`. */
 export class WebHdfsClient {
   readonly url: string
   readonly token: string
