@@ -55,7 +55,7 @@ export class ZstdFrames {
         const magic = this.#head.readUInt32LE()
         const isSkippable = (magic & ~0xf) >>> 0 === SKIPPABLE_MAGIC
         if (!isSkippable && magic !== FRAME_MAGIC)
-          throw new ZstdFrameError('bytes that are no zstd stand behind a frame')
+          throw new ZstdFrameError('a frame is followed by bytes that are not zstd')
         this.#part = isSkippable ? 'skippable size' : 'descriptor'
         break
       }

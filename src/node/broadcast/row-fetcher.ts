@@ -71,7 +71,7 @@ export class RowFetcher {
     })
   }
 
-  /** The verified bytes of a block. @throws UNREACHABLE when nobody sends them, the signal's reason */
+  /** The verified bytes of a block. @throws UNREACHABLE if no source sends them, the signal's reason */
   async *read(blockId: string, holders: readonly string[], signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const count = Math.ceil(parseProgramBlock(blockId).sizeBytes / ROWS.pieceBytes)
     const untried = new Set(this.#liveHolders(holders))

@@ -161,7 +161,7 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
       using signal = withDeadline('removing checkpoints', JOB_CLIENT.closeTimeoutMs)
       await Promise.all(paths.map(path => this.fs.rm(path, { recursive: true, signal })))
     } catch (error) {
-      this.#log.debug({ paths, error: toWire(error) }, 'checkpoints stay')
+      this.#log.debug({ paths, error: toWire(error) }, 'could not remove checkpoints')
     }
   }
 

@@ -51,7 +51,7 @@ export class DrainMonitor implements Disposable {
       log.info({}, 'the drain is complete: this peer leaves the mesh')
       this.#ports.onDrained()
     } catch (error) {
-      if (!this.#stop.signal.aborted) log.debug({ error: toWire(error) }, 'the drain waits')
+      if (!this.#stop.signal.aborted) log.debug({ error: toWire(error) }, 'could not check the drain')
     } finally {
       this.#checking = false
     }

@@ -78,7 +78,7 @@ export class MemberReconciler {
     this.#inFlight.add(command.peerId)
     try {
       await this.#ports.propose(command)
-      this.#ports.log.info({ peer: command.peerId, command: command.type }, 'the log has a member change')
+      this.#ports.log.info({ peer: command.peerId, command: command.type }, 'committed a membership change')
     } catch (error) {
       this.#ports.log.debug({ error: toWire(error) }, 'a member change was not committed')
     } finally {

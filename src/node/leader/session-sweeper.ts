@@ -50,11 +50,10 @@ export class SessionSweeper {
         this.#unknown.set(name, sweeps)
         if (sweeps < SESSION_FILES.sweepsMin) continue
         await files.rm(path, { recursive: true, skipTrash: true })
-        log.info({ session: name }, 'files of a session that is gone are removed')
+        log.info({ session: name }, 'removed the files of an expired session')
       }
     } catch (error) {
-      if (!hasCode(error, 'NOT_FOUND'))
-        log.debug({ error: toWire(error) }, 'files of sessions were not looked at')
+      if (!hasCode(error, 'NOT_FOUND')) log.debug({ error: toWire(error) }, 'could not sweep session files')
     } finally {
       this.#busy = false
     }

@@ -209,7 +209,7 @@ export class MeshLog implements AsyncDisposable {
       throw new ShoalError(
         'UNKNOWN_OUTCOME',
         { what },
-        `the leader was lost while it carried out ${what}: it may have taken effect or not; look before repeating it`,
+        `the leader was lost while it carried out ${what}: it may have taken effect or not; check before repeating it`,
         { cause: error },
       )
     }

@@ -43,7 +43,7 @@ export class FaultInjector implements Disposable {
 
   start(transport: Transport & { refuse(peers: readonly PeerId[]): void }, log: Logger): void {
     transport.handle(chaosCut, ({ head }) => {
-      log.warn(head, 'cut off from other peers, as ordered')
+      log.warn(head, 'injected a network partition')
       clearTimeout(this.#cutTimer)
       transport.refuse(head.peers.map(asPeerId).filter(peer => peer !== transport.self))
       this.#cutTimer = setTimeout(() => transport.refuse([]), head.forMs)
@@ -51,7 +51,7 @@ export class FaultInjector implements Disposable {
       return {}
     })
     transport.handle(chaosFill, ({ head }) => {
-      log.warn(head, 'the disk counts as full, as ordered')
+      log.warn(head, 'injected a full disk')
       this.#fullUntilMs = performance.now() + head.forMs
       return {}
     })

@@ -28,7 +28,7 @@ export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsPar
           return true
         } catch (error) {
           if (!signal.aborted)
-            log.warn({ address, error: toWire(error).message }, 'the peer to join does not take this one')
+            log.warn({ address, error: toWire(error).message }, 'could not connect to a seed')
           return hasCode(error, 'CONFIG_INVALID') || hasCode(error, 'MESH_MISMATCH')
         }
       }),

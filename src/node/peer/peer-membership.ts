@@ -175,7 +175,7 @@ export class PeerMembership {
       )
     } catch (error) {
       // The leader will learn of it through gossip.
-      this.#log.debug({ error: toWire(error) }, 'the log does not say yet that this peer has left')
+      this.#log.debug({ error: toWire(error) }, 'could not log that this peer has left')
     }
   }
 

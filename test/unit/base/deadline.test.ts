@@ -41,7 +41,7 @@ describe('deadlines', () => {
     }
   })
 
-  it('end a source that is silent, and tell it to stop', async () => {
+  it('end a source that is silent, and close it', async () => {
     const stop = new AbortController()
     let stopped = false
     const source: AsyncIterable<number> = {
@@ -60,7 +60,7 @@ describe('deadlines', () => {
     expect(stopped).toBe(true)
   })
 
-  it('do not tell a source to stop that has ended or failed by itself', async () => {
+  it('do not close a source that has ended or failed by itself', async () => {
     let stopped = 0
     const failing: AsyncIterable<number> = {
       [Symbol.asyncIterator]: () => ({

@@ -21,7 +21,7 @@ test.each([
   expect(workers.map((_, index) => defaultWorkers(machine, { peers, index }))).toEqual(workers)
 })
 
-test('a peer that is told to live with little memory has fewer workers', () => {
+test('a peer with a small memory budget has fewer workers', () => {
   const machine = { cores: 8, memoryBytes: 16 * GIB }
   const counts = [0.0625, 0.5, 1, 4].map(gib => defaultWorkers(machine, { memoryBytes: gib * GIB }))
   expect(counts).toEqual([1, 4, 8, 8])

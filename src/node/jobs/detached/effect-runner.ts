@@ -57,7 +57,7 @@ export class EffectRunner {
       }
     } catch (error) {
       if (stopped.aborted) return
-      this.#log.debug({ duty: key, error: toWire(error) }, 'will be tried again')
+      this.#log.debug({ effect: key, error: toWire(error) }, 'will retry an effect of a detached job')
       // A quorum, or a holder, takes a moment to come back.
       await sleep(DETACHED_DRIVER.retryMs, { signal: stopped }).catch(() => {})
     } finally {

@@ -41,7 +41,7 @@ export class JobRecorder {
         await this.#ports.record({ type: 'jobs', changes })
       } catch (error) {
         const jobs = changes.map(({ jobId }) => jobId)
-        log.debug({ jobs, error: toWire(error) }, 'jobs could not be listed')
+        log.debug({ jobs, error: toWire(error) }, 'could not record jobs in the log')
       }
     }
     this.#inFlight = []

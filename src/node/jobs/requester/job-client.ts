@@ -216,7 +216,7 @@ export class JobClient implements JobRunner {
       if (!this.#jobs.has(job.jobId)) return
       // A leader permanently rejects the jobs of a cancelled query.
       if (hasCode(error, 'NO_QUORUM') || hasCode(error, 'JOB_CANCELLED')) job.failed.abort(error)
-      else this.#log.debug({ error: toWire(error) }, 'the new leader could not be told of a job')
+      else this.#log.debug({ error: toWire(error) }, 'could not resubmit a job')
     }
   }
 
@@ -245,7 +245,7 @@ export class JobClient implements JobRunner {
 
   forget(fingerprints: readonly string[]): void {
     this.#access.callLeader(unpersist, { fingerprints: [...fingerprints] }).catch((error: unknown) => {
-      this.#log.debug({ error: toWire(error) }, 'cached partitions stay until their place is needed')
+      this.#log.debug({ error: toWire(error) }, 'could not unpersist; the partitions stay until evicted')
     })
   }
 

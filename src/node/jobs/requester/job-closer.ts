@@ -70,7 +70,7 @@ export class JobCloser {
     const settled = request.then(
       () => undefined,
       (error: unknown) => {
-        this.#log.debug({ jobId, error: toWire(error) }, 'the leader could not be told that a job is over')
+        this.#log.debug({ jobId, error: toWire(error) }, 'could not report a closed job')
       },
     )
     this.#inFlight.add(settled)

@@ -65,7 +65,7 @@ export class ResultFetcher {
       }
       const result = await unlessFailed(job, fetched())
       this.#access.callPeer(executor, acceptResult, { jobId, partition }).catch((error: unknown) => {
-        this.#log.debug({ error: toWire(error) }, 'an executor could not be told that its result was taken')
+        this.#log.debug({ error: toWire(error) }, 'could not acknowledge a result')
       })
       return result
     } catch (error) {
@@ -88,7 +88,7 @@ export class ResultFetcher {
       for (const { partition, executor } of job.results.lost())
         await this.#access.callLeader(resultLost, { jobId, partition, executor }, { signal })
     } catch (error) {
-      this.#log.debug({ jobId, error: toWire(error) }, 'the leader could not be told of a lost result')
+      this.#log.debug({ jobId, error: toWire(error) }, 'could not report a lost result')
     }
   }
 }

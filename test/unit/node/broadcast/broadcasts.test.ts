@@ -205,7 +205,7 @@ describe('the store', () => {
     return new Uint8Array(new SharedArrayBuffer(1_000)).fill(seed)
   }
 
-  test('keeps what does not fit into memory on disk, gives the same bytes back, and loses what has rotted', async () => {
+  test('spills above its memory budget, reads the same bytes back, and drops corrupt files', async () => {
     const store = new BroadcastStore({ directory, memoryBytesMax: 1_500, peer: 'p' })
     const stored = [1, 2, 3].map(seed => ({
       bytes: shared(seed),

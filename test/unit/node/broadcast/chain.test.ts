@@ -82,7 +82,7 @@ test('a tracker that has its client on the same host does not end up serving eve
   expect(sent.get('p1')).toBeLessThan(1.2 * SIZE)
 })
 
-test('a peer is told the nearest source that it has not failed to read from', () => {
+test('a peer is assigned the nearest source that it has not failed to read from', () => {
   const chain = new BroadcastChain('p1', SIZE, 0, 0)
   const ask = (peer: string, ...failed: string[]): string => chain.step({ peer, receivedBytes: 0, failed }, 0)
   expect([ask('p2'), ask('p3'), ask('p4')]).toEqual(['p1', 'p2', 'p3'])

@@ -46,7 +46,7 @@ function planOf(sizes: readonly number[]): Plan {
   }
 }
 
-/** What the leader tells the task of a partition. */
+/** What the leader sends with the task of a partition. */
 function holdersOf(plan: Plan, partition: number): Record<string, string[]> {
   const holders = programBlockHolders(plan)
   return Object.fromEntries(partitionInputs(plan, 0, partition).blocks.map(id => [id, holders.get(id)!]))

@@ -15,7 +15,7 @@ export interface TestPeer {
   broadcasts: Broadcasts
   /** Of reply bodies. */
   receivedBytes: number
-  /** As the tracker last told it. */
+  /** From the last reply of the tracker. */
   movedBytes: number
   read(ref: BroadcastRef): Promise<Uint8Array>
 }
@@ -64,7 +64,7 @@ export class TestMesh {
     return this.#sentBytes.get(name) ?? 0
   }
 
-  /** The client's bytes stop when it has sent so many in all. @returns a function that lets them go on */
+  /** Pauses the client's upload at this offset. @returns a function that resumes it */
   holdUploadAt(atBytes: number): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
     const hold = (this.#hold = { atBytes, over: promise })

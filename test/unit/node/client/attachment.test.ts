@@ -9,7 +9,7 @@ const GIVEN = asPeerId('given')
 const OTHER = asPeerId('other')
 const addressOf = (peer: PeerId): string => `/memory/p2p/${peer}`
 
-/** What the peer says when it is asked who there is: so many times in vain, and then these. */
+/** The peer's replies to discovery: a number of failures, and then these members. */
 let inVain: number
 let told: PeerId[]
 let questions: number

@@ -9,7 +9,7 @@ import { passingIdentity } from '../../../../src/net/security/identity.ts'
 
 const put = message({ name: 'test.put', from: 'everyone', request: z.object({}), reply: z.number() })
 
-test('a program that stood still until its peer dropped it can still write', async () => {
+test('a program that was paused until its peer dropped it can still write', async () => {
   const secret = randomBytes(32)
   const { key } = passingIdentity()
   await using peer = await PeerTransport.open({ key, secret, name: 'peer', logger: silentLogger })

@@ -38,7 +38,7 @@ function answering(...errors: ShoalError[]): { access: MeshAccess; tries: () => 
 
 const noQuorum = (): ShoalError => new ShoalError('NO_QUORUM', { term: 3, voters: ['a'] })
 
-test('a call that no leader heard is put again until one does, and says once that it waits', async () => {
+test('a call that reached no leader is retried, and reports once that it waits', async () => {
   const { access, tries } = answering(noQuorum(), noQuorum())
   let told = 0
   const calm = withLeaderRetry(access, { onWaiting: () => told++ })
@@ -51,13 +51,13 @@ test('a call that no leader heard is put again until one does, and says once tha
 
 const unknown = (): ShoalError => new ShoalError('UNKNOWN_OUTCOME', { what: 'mkdir' })
 
-test('a call whose leader was lost with it is put again until a leader says what became of it', async () => {
+test('a call whose leader was lost with it is retried until a leader reports its outcome', async () => {
   const { access, tries } = answering(unknown(), noQuorum(), unknown())
   expect((await withLeaderRetry(access).callAttached(ask, {})).head).toEqual({ tries: 4 })
   expect(tries()).toBe(4)
 })
 
-test('when patience ends after a call that may have had an effect, the last word is not that nothing was changed', async () => {
+test('after a call that may have taken effect, the final error does not claim that nothing changed', async () => {
   const { access } = answering(unknown(), ...Array.from({ length: 100 }, noQuorum))
   await expect(withLeaderRetry(access, { waitMs: 150 }).callAttached(ask, {})).rejects.toMatchObject({
     code: 'UNKNOWN_OUTCOME',
@@ -70,7 +70,7 @@ test('a refusal is the answer', async () => {
   expect(tries()).toBe(1)
 })
 
-test('a call with a stream is not put again, for its beginning may be gone, nor is any without patience', async () => {
+test('a call with a stream is not retried, nor is any call when waitMs is 0', async () => {
   const { access, tries } = answering(noQuorum(), noQuorum())
   const body = (async function* () {})()
   await expect(withLeaderRetry(access).callAttached(ask, {}, { body })).rejects.toMatchObject({

@@ -39,7 +39,7 @@ function setUp(says: (peer: PeerId) => object, options: Partial<AttachmentOption
   return { attachment, connected, dialled }
 }
 
-test('a client moves to a peer that hears the leader, although its own takes that one for dead', async () => {
+test('a client fails over to a peer that reaches the leader, although its own considers that one dead', async () => {
   const { attachment, connected, dialled } = setUp(peer => (peer === C ? HEARS : CUT_OFF))
   await Promise.all([attachment.findLeader(), attachment.findLeader()])
   expect(attachment.current()).toEqual({ peer: C, epoch: 1 })
@@ -70,7 +70,7 @@ test('it stays when an election ends during the search', async () => {
   expect(connected).toEqual(new Set([A]))
 })
 
-test('it dials nobody when its peer has a leader, or when it is told to stay', async () => {
+test('it dials nobody when its peer has a leader, or when failover is disabled', async () => {
   for (const { attachment, dialled } of [
     setUp(() => HEARS),
     setUp(() => CUT_OFF, { staysWithoutLeader: true }),

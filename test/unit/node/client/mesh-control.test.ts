@@ -17,7 +17,7 @@ const PROGRESS = {
   done: false,
 }
 
-/** A mesh in which each order meets these errors first; what it was asked is kept. */
+/** A mesh in which each request fails with these errors first. It records the requests. */
 function meshWith(...errors: ShoalError[]): { access: MeshAccess; asked: unknown[] } {
   const asked: unknown[] = []
   const never = (): never => {

@@ -94,7 +94,7 @@ describe('data directory', () => {
     }
   })
 
-  test('a lock of a living pid that began at another time is stale', async () => {
+  test('a lock of a live pid that began at another time is stale', async () => {
     await (await DataDirectory.open(path))[Symbol.asyncDispose]()
     await writeFile(join(path, `lock.${process.ppid}.1`), '')
     await using _mine = await DataDirectory.open(path)

@@ -61,7 +61,7 @@ describe('recover', () => {
     return file
   }
 
-  test('inspecting tells what is there and changes nothing', async () => {
+  test('inspecting reports the state and changes nothing', async () => {
     await survivor(directory)
     const copy = `${directory}-copy`
     await cp(directory, copy, { recursive: true })
@@ -124,7 +124,7 @@ describe('recover', () => {
     expect((await logNow()).state.entries.slice(0, -1)).toEqual(entries.slice(0, lastIndex))
   })
 
-  test('the generation before is refused, and is told why', async () => {
+  test('the previous generation is refused, with the reason', async () => {
     await survivor(directory)
     const { meshId } = await recoverMesh(directory)
     expect(meshId).not.toBe(MESH)

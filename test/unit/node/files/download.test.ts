@@ -45,7 +45,7 @@ it('fetches the small files of a folder with one request, and counts their bytes
   expect(bytes).toBe(Object.values(FILES).join('').length)
 })
 
-it('replaces a local file only when told to, and leaves no draft', async () => {
+it('replaces a local file only with overwrite, and leaves no draft', async () => {
   await using folder = await tempFolder('download')
   await writeFile(join(folder.path, 'd'), 'mine')
   const failed: unknown[] = []

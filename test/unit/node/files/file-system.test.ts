@@ -124,7 +124,7 @@ describe('text', () => {
 })
 
 describe('copies inside the mesh', () => {
-  it('are cut and kept as the original, unless told otherwise', async () => {
+  it('are partitioned and replicated like the original by default', async () => {
     await put('/from', 'a\nb\nc\n', { partitionBytes: 2, format: 'csv', replication: 2 })
     await fs.cp('/from', '/to')
     expect(await fs.stat('/to')).toMatchObject({ partitions: 3, format: 'csv', replication: 2 })
@@ -146,7 +146,7 @@ describe('copies inside the mesh', () => {
 })
 
 describe('following a file', () => {
-  it('tells of another file of that name, and of none', async () => {
+  it('reports that the file was replaced or removed', async () => {
     await put('/log', 'one\n')
     const stop = new AbortController()
     const seen: string[] = []

@@ -53,7 +53,7 @@ test('into a folder a file goes under its own name', async () => {
   expect(await targetIn(join(folder.path, 'y.txt'), 'x.txt')).toBe(join(folder.path, 'y.txt'))
 })
 
-test('a file that is written anew while it is read is refused; what is added to it is left out', async () => {
+test('a file that is rewritten while it is read is refused; what is added to it is left out', async () => {
   await using folder = await tempFolder('local')
   const path = join(folder.path, 'log')
   const text = 'x'.repeat(600_000)

@@ -72,7 +72,7 @@ describe('the log', () => {
     expect(redeem(state, 25 * HOUR_MS, 1, 'a')).toBe('unknown')
   })
 
-  test('holds a bounded number, and drops only expired ones for room', () => {
+  test('holds a bounded number, and drops only expired ones when full', () => {
     const state = new ReplicatedState()
     const context = { index: 1, term: 1, timeMs: 0 }
     for (let number = 1; number <= INVITATIONS_MAX; number++)

@@ -23,7 +23,7 @@ test('an answer leaves with the last result that its requester lacks', async () 
   expect(answers.take(ready(3, SMALL))).toBe(false)
 })
 
-test('one that is let go takes what there is, and later results go by themselves', async () => {
+test('a released reply carries the results so far, and later ones are sent separately', async () => {
   const answers = new DeferredReplies()
   const answer = answers.hold('s/1', [1, 2])
   answers.take(ready(1, SMALL))

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/rdd/index.ts'
 
 /** Waits for what happens in turns of the event loop, not for time; generous for a busy machine. */
-const PATIENCE = { timeout: 20_000 }
+const WAIT = { timeout: 20_000 }
 
 const FILES: DetachedOutput = { kind: 'files', path: '/out', overwrite: false }
 const LOST = new ShoalError('UNKNOWN_OUTCOME', { what: 'the leader died' })
@@ -28,7 +28,7 @@ class World {
   readonly renewed: string[][] = []
   readonly released: string[] = []
   epochMs = 1_000
-  /** Carried out, but nobody hears of it: as when the leader dies at that moment. */
+  /** Executed, but the reply is lost, as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
   /** Not carried out: as without a leader. */
   refuses: (what: string) => boolean = () => false
@@ -148,17 +148,17 @@ afterEach(() => {
 })
 
 async function statusIs(jobId: string, status: string): Promise<void> {
-  await vi.waitFor(() => expect(world.jobs.get(jobId)?.status).toBe(status), PATIENCE)
+  await vi.waitFor(() => expect(world.jobs.get(jobId)?.status).toBe(status), WAIT)
 }
 
 describe('a detached job', () => {
-  test('is taken up with the parts that are durable, and what lands later counts even if nobody reports it', async () => {
+  test('is adopted with the parts that are durable, and what lands later counts even if nobody reports it', async () => {
     world.prepare('a/1')
     world.finishPart('a/1', 1)
     world.detach('a/1')
     const driver = world.driver()
     driver.reconcile()
-    await vi.waitFor(() => expect(world.taken).toEqual([{ jobId: 'a/1', done: [1] }]), PATIENCE)
+    await vi.waitFor(() => expect(world.taken).toEqual([{ jobId: 'a/1', done: [1] }]), WAIT)
     world.finishPart('a/1', 0)
     driver.onFile(`${partsDirectory({ jobId: 'a/1' })}/part-00000`)
     driver.onFile('/somewhere/part-00000')
@@ -186,7 +186,7 @@ describe('a detached job', () => {
         return true
       }
       first.reconcile()
-      await vi.waitFor(() => expect(lost).toBe(1), PATIENCE)
+      await vi.waitFor(() => expect(lost).toBe(1), WAIT)
       world.loses = () => false
       if (moment === 'commit') expect(world.namespace.exists('/out/_SUCCESS')).toBe(true)
       world.driver().reconcile()
@@ -198,7 +198,7 @@ describe('a detached job', () => {
         'part-00001',
       ])
       expect(world.taken.filter(({ done }) => done.length < 2)).toEqual([])
-      await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
+      await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), WAIT)
     },
   )
 
@@ -230,7 +230,7 @@ describe('a detached job', () => {
     world.detach('a/1')
     const driver = world.driver()
     driver.reconcile()
-    await vi.waitFor(() => expect(world.taken).toHaveLength(1), PATIENCE)
+    await vi.waitFor(() => expect(world.taken).toHaveLength(1), WAIT)
     let tries = 0
     world.refuses = what => what === 'jobs' && ++tries <= 2
     driver.failed('a/1', toWire(new ShoalError('PLAN_INVALID', { reason: 'bad' }, 'a bad plan')), 2)
@@ -238,10 +238,10 @@ describe('a detached job', () => {
     await statusIs('a/1', 'failed')
     expect(tries).toBe(3)
     expect(world.jobs.get('a/1')).toMatchObject({ code: 'PLAN_INVALID', reason: 'a bad plan', tasks: 2 })
-    await vi.waitFor(() => expect(world.released).toEqual(['a/1']), PATIENCE)
+    await vi.waitFor(() => expect(world.released).toEqual(['a/1']), WAIT)
   })
 
-  test('that is cancelled has its end in the log before that is answered, whoever leads next', async () => {
+  test('that is cancelled has its end in the log before that is answered, whichever peer leads next', async () => {
     world.prepare('a/1')
     world.detach('a/1')
     const driver = world.driver()
@@ -249,7 +249,7 @@ describe('a detached job', () => {
     expect(world.jobs.get('a/1')).toMatchObject({ status: 'cancelled', reason: 'no more' })
     expect(await driver.cancel('a/1', 'again')).toBe(false)
     expect(await driver.cancel('s/7', 'an attached one')).toBe(false)
-    await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
+    await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), WAIT)
     expect(world.taken).toEqual([])
   })
 
@@ -266,11 +266,11 @@ describe('a detached job', () => {
     await statusIs('b/1', 'done')
     await driver.resultFetched('a/1')
     const left = (): string[] => world.namespace.list('/.jobs').map(({ name }) => name)
-    await vi.waitFor(() => expect(left()).toEqual(['b-1']), PATIENCE)
+    await vi.waitFor(() => expect(left()).toEqual(['b-1']), WAIT)
     expect(world.namespace.list(partsDirectory({ jobId: 'b/1' }))).toHaveLength(2)
     world.epochMs += 5_000
     driver.tick(500)
-    await vi.waitFor(() => expect(left()).toEqual([]), PATIENCE)
+    await vi.waitFor(() => expect(left()).toEqual([]), WAIT)
   })
 
   test('keeps its result while the mesh is down, and then counts the time of earlier terms', async () => {
@@ -303,7 +303,7 @@ test('a directory that no job claims goes in the end, and not while its client m
   expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
   world.epochMs += 1
   driver.tick(500)
-  await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
+  await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), WAIT)
 })
 
 test('a leader that lags behind the log leaves the old directory of a job that it has not seen yet', async () => {
@@ -311,6 +311,6 @@ test('a leader that lags behind the log leaves the old directory of a job that i
   world.epochMs += DETACHED_DRIVER.orphanMs
   world.catchUp = () => world.detach('a/1')
   world.driver().reconcile()
-  await vi.waitFor(() => expect(world.taken).toHaveLength(1), PATIENCE)
+  await vi.waitFor(() => expect(world.taken).toHaveLength(1), WAIT)
   expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
 })

@@ -42,7 +42,7 @@ async function seqsOf(
   return parseJobEvents(text).map(({ seq }) => seq)
 }
 
-test('what was told is read back, of this job alone, also by the process after this one', async () => {
+test('appended events are read back, of this job alone, also by the process after this one', async () => {
   const log = await openLog()
   log.append([started('abc/1', 0), started('abc/2', 0), started('abc/1', 1)])
   log.append([ended('abc/1', 2)])
@@ -82,7 +82,7 @@ test('only what comes after is read, from memory or from disk, in pieces when it
   expect(seen).toEqual(Array.from({ length: last + 1 }, (_, seq) => seq))
 })
 
-test('a long log is packed when its job ends, and read all the same; another term is added to it', async () => {
+test('a long log is compressed when its job ends, and read all the same; another term is added to it', async () => {
   await using log = await openLog()
   const many = Array.from({ length: 2_000 }, (_, seq) => started('abc/1', seq))
   log.append([...many, ended('abc/1', 2_000)])
@@ -151,7 +151,7 @@ test('whatever a client calls its job, the log stays in its directory', async ()
   expect(await readdir(join(directory, 'events'))).toHaveLength(5)
 })
 
-test('who waits is woken by what is told, and not by another job', async () => {
+test('a waiting reader is woken only by events of its job', async () => {
   await using log = await openLog()
   log.append([started('abc/1', 0)])
   const controller = new AbortController()
@@ -180,7 +180,7 @@ test('a disk that refuses costs events, and nothing else', async () => {
   expect(await readFile(join(directory, 'events'), 'utf8')).toContain('a file')
 })
 
-test('a job that another peer leads now is written out and let go of', async () => {
+test('a job that another peer leads now is flushed and released', async () => {
   await using log = await openLog()
   log.append([started('abc/1', 0)])
   log.releaseJobs()

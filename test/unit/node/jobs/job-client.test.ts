@@ -21,7 +21,7 @@ import {
 import { stillHeld } from '../../../support/garbage.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
-const PATIENCE = { timeout: 10_000 }
+const WAIT = { timeout: 10_000 }
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] })
@@ -89,10 +89,10 @@ function started(mesh: FakeMesh): {
 }
 
 async function submitted(mesh: FakeMesh): Promise<void> {
-  await vi.waitFor(() => expect(mesh.asked).toContain(submitJob.name), PATIENCE)
+  await vi.waitFor(() => expect(mesh.asked).toContain(submitJob.name), WAIT)
 }
 
-test('a job whose requester reaches no leader for a whole lease fails with what it was told', async () => {
+test('a job whose requester reaches no leader for a whole lease fails with the last error', async () => {
   const mesh = new FakeMesh()
   const { first } = started(mesh)
   await submitted(mesh)
@@ -182,7 +182,7 @@ async function runWhole(client: JobClient): Promise<void> {
   for await (const { bytes } of client.run(PLAN, { ordered: true })) expect([...bytes]).toEqual([1, 2, 3])
 }
 
-test('a job that was over at once costs one question; the next one says that it is over', async () => {
+test('a small job costs one request, and the next submission closes it', async () => {
   const mesh = new FakeMesh()
   mesh.leader = answeredWhole
   const client = new JobClient(mesh.access, silentLogger)
@@ -191,8 +191,8 @@ test('a job that was over at once costs one question; the next one says that it 
   await runWhole(client)
   expect(mesh.asked).toEqual([submitJob.name, submitJob.name])
   expect(mesh.heads[1]).toMatchObject({ over: [`${client.session}/1`] })
-  // Nobody asks again: the leader hears of the last one by itself.
-  await vi.waitFor(() => expect(mesh.asked.slice(2)).toEqual([closeJob.name]), PATIENCE)
+  // No submission follows, so the last job is closed separately.
+  await vi.waitFor(() => expect(mesh.asked.slice(2)).toEqual([closeJob.name]), WAIT)
   expect(mesh.heads[2]).toEqual({ jobId: `${client.session}/2` })
 })
 

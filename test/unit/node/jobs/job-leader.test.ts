@@ -19,7 +19,7 @@ import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-tra
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
-const PATIENCE = { timeout: 10_000 }
+const WAIT = { timeout: 10_000 }
 
 const PLAN = encodePlan({
   version: 1,
@@ -96,7 +96,7 @@ function submit(accepted: number[] = []): void {
   void leader.submit({ jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted }, PLAN)
 }
 
-test('a job whose lease is not renewed ends, but not because its leader stood still', async () => {
+test('a job whose lease is not renewed ends, but not because its leader was paused', async () => {
   leader.start()
   submit()
   nowMs += 10 * SCHEDULER.leaseMs
@@ -106,7 +106,7 @@ test('a job whose lease is not renewed ends, but not because its leader stood st
   expect(leader.list()).toEqual([])
 })
 
-test('what begins right after the leader stood still takes no negative time, which readers of events would refuse', async () => {
+test('what begins right after the leader was paused takes no negative time, which readers of events would refuse', async () => {
   leader.start()
   nowMs += 10 * JOB_LEADER.stallMs
   submit()
@@ -140,7 +140,7 @@ test('the end of a job never reaches the log before its start, however slow the 
   void leader.close('s/1')
   await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
   slow.resolve()
-  await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start', 'job-end']), PATIENCE)
+  await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start', 'job-end']), WAIT)
 })
 
 test('a job that an earlier leader listed and whose requester never came back is listed as cancelled', async () => {
@@ -150,7 +150,7 @@ test('a job that an earlier leader listed and whose requester never came back is
   expect(recorded).toEqual([])
   await pass(2 * JOB_LEADER.tickMs)
   const end = { type: 'job-end', jobId: 's/1', status: 'cancelled', reason: 'its requester is gone' }
-  await vi.waitFor(() => expect(recorded).toContainEqual(expect.objectContaining(end)), PATIENCE)
+  await vi.waitFor(() => expect(recorded).toContainEqual(expect.objectContaining(end)), WAIT)
 })
 
 test('a job that runs, or whose requester came back in time, is not taken for abandoned', async () => {
@@ -162,10 +162,10 @@ test('a job that runs, or whose requester came back in time, is not taken for ab
     leader.renew('s', ['s/1'], 1)
     await pass(SCHEDULER.leaseMs / 3)
   }
-  await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start']), PATIENCE)
+  await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start']), WAIT)
 })
 
-/** An executor that says what it has and notes what it is told. */
+/** An executor that reports its inventory and records its commands. */
 function executor(
   name: string,
   has: Partial<Inventory>,
@@ -204,7 +204,7 @@ test('an executor with more outputs than a message head can list is asked for th
   leader = leaderOf(network.join('second'), ['b'])
   leader.start()
   submit()
-  await vi.waitFor(() => expect(told.handed).toEqual([0]), PATIENCE)
+  await vi.waitFor(() => expect(told.handed).toEqual([0]), WAIT)
 })
 
 test('an inventory may take longer than its timeout, as long as bytes arrive', async () => {
@@ -232,7 +232,7 @@ test.each(['before', 'after'])(
     meshVersion = 2
     if (when === 'before') void leader.executors.refresh()
     submit()
-    await vi.waitFor(() => expect(upgraded.handed).toEqual([0]), PATIENCE)
+    await vi.waitFor(() => expect(upgraded.handed).toEqual([0]), WAIT)
     expect(outdated.handed).toEqual([])
   },
 )
@@ -242,16 +242,16 @@ test('a job that ended without this leader leaves nothing at the executors', asy
   leader = leaderOf(network.join('second'), ['b'])
   leader.start()
   submit()
-  await vi.waitFor(() => expect(told.handed).toEqual([0]), PATIENCE)
+  await vi.waitFor(() => expect(told.handed).toEqual([0]), WAIT)
   void leader.close('of-an-earlier-leader/1')
   expect(() => leader.cancel('of-an-earlier-leader/2', 'stop')).toThrow('no job')
   await vi.waitFor(
     () => expect(told.forgotten).toEqual(['of-an-earlier-leader/1', 'of-an-earlier-leader/2']),
-    PATIENCE,
+    WAIT,
   )
 })
 
-test('a far executor is told which buckets its tasks will read', async () => {
+test('a distant executor is sent which buckets its tasks will read', async () => {
   const local = createLocal()
   const run = vi.spyOn(local.runner, 'run')
   await local.range(0, 1, 1, 1).keyBy(String).partitionBy(4).coalesce(2).collect()
@@ -275,7 +275,7 @@ test('a far executor is told which buckets its tasks will read', async () => {
   vi.spyOn(transport, 'linkTo').mockReturnValue({ rttMs: 150 })
   leader = leaderOf(transport, ['far'])
   leader.start()
-  await vi.waitFor(() => expect(leader.executors.has('far')).toBe(true), PATIENCE)
+  await vi.waitFor(() => expect(leader.executors.has('far')).toBe(true), WAIT)
   await pass(JOB_LEADER.tickMs)
   const requester = { client: 'client', relay: 'relay', epoch: 0 }
   const submission = { jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted: [] }
@@ -286,7 +286,7 @@ test('a far executor is told which buckets its tasks will read', async () => {
         [0, 1],
         [2, 3],
       ]),
-    PATIENCE,
+    WAIT,
   )
 })
 
@@ -320,5 +320,5 @@ test('the exchanges of a query go ten minutes after the last job that needed the
   nowMs += 100_000
   await pass(JOB_LEADER.tickMs)
   const { fingerprint } = plan.nodes.find(({ op }) => op === 'shuffle')!
-  await vi.waitFor(() => expect(dropped).toEqual([`s/${fingerprint}`]), PATIENCE)
+  await vi.waitFor(() => expect(dropped).toEqual([`s/${fingerprint}`]), WAIT)
 })

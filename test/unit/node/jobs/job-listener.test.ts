@@ -71,7 +71,7 @@ test('no progress follows the end of a job', async () => {
   ])
 })
 
-test('who has seen no progress is told of the end only if a stage was skewed', () => {
+test('a requester that has seen no progress is sent the end only if a stage was skewed', () => {
   listener.event(REATTACHED)
   listener.done(TOTALS, progress(3))
   expect(sent).toEqual([])

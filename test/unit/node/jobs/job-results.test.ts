@@ -52,7 +52,7 @@ class Scene {
   readonly leader = this.network.join('leader')
   readonly executor = this.network.join('executor')
   readonly self = this.network.join('self')
-  /** What the leader was told, in order. */
+  /** The requests to the leader, in order. */
   readonly told: { type: string; head: Record<string, unknown> }[] = []
   readonly accepted: number[] = []
   readonly sealed = new Map<number, Uint8Array>()
@@ -114,7 +114,7 @@ class Scene {
     this.#onLeaderChange()
   }
 
-  /** Heads of what the leader was told, by type; waits for so many. */
+  /** Waits for a number of requests of one type to the leader, and returns their heads. */
   async heard(type: { name: string }, count = 1): Promise<Record<string, unknown>[]> {
     const heads = (): Record<string, unknown>[] =>
       this.told.flatMap(each => (each.type === type.name ? [each.head] : []))
@@ -176,7 +176,7 @@ const shown = (result: IteratorResult<PartialResult>): string =>
   result.done === true ? 'end' : `${result.value.partition} ${Buffer.from(result.value.bytes).toString()}`
 
 describe('results', () => {
-  test('the leader gets the plan, results are handed over in order, and the leader hears of the end', async () => {
+  test('the leader gets the plan, results are handed over in order, and the job is closed', async () => {
     const { run, first } = await begun(3)
     const [submission] = await scene.heard(submitJob)
     expect(submission).toMatchObject({ accepted: [], plan: Buffer.from(encodePlan(planOf(3))) })
@@ -353,7 +353,7 @@ describe('leaders', () => {
 })
 
 describe('the end', () => {
-  test('an aborted job rejects with the reason, and the leader is told to cancel it', async () => {
+  test('an aborted job rejects with the reason, and the leader is asked to cancel it', async () => {
     const abort = new AbortController()
     const { first } = await begun(1, true, abort.signal)
     const reason = new Error('enough')

@@ -28,7 +28,7 @@ beforeAll(async () => {
 })
 afterAll(() => peers[Symbol.asyncDispose]())
 
-/** Puts the next queries in a new job group. @returns a function that waits until so many of them have this status */
+/** Puts the next queries in a new job group. @returns a function that waits until `count` of them have this status */
 function newGroup(): (status: string, count?: number) => Promise<QueryDetails[]> {
   const group = `group ${++groups}`
   mesh.setJobGroup(group)

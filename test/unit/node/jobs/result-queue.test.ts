@@ -72,7 +72,7 @@ test('a sealed one that is lost is waited for, unless another attempt has offere
   expect(await queue.next()).toMatchObject({ executor: 'c' })
 })
 
-test('small results beyond what may wait stay where they were made, until there is room', async () => {
+test('small results stay on their executor while the buffer is full', async () => {
   const queue = new ResultQueue([0, 1, 2], true)
   const large = new Uint8Array(40 * 1024 * 1024)
   expect(queue.offer(offer(1, large))).toBe(true)

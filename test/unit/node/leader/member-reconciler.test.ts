@@ -20,7 +20,7 @@ const record = (name: string, state: MemberRecord['state'], agoMs: number): Memb
 test('a peer that left is removed from the log when it was listed long enough; one that is down stays', () => {
   const long = MEMBER_RECONCILER.leftListedMs + 1_000
   const proposed: MemberCommand[] = []
-  const keeper = new MemberReconciler({
+  const reconciler = new MemberReconciler({
     self: asPeerId('self'),
     records: () => [
       record('gone', 'left', long),
@@ -37,7 +37,7 @@ test('a peer that left is removed from the log when it was listed long enough; o
     },
     log: silentLogger,
   })
-  keeper.start()
-  keeper.stop()
+  reconciler.start()
+  reconciler.stop()
   expect(proposed).toEqual([{ type: 'peer-remove', peerId: 'gone' }])
 })

@@ -14,7 +14,7 @@ function sweeperOf(folders: Set<string>, known: Set<string>, leads: () => boolea
   })
 }
 
-test('the folder of a session that nobody knows goes after some looks, others stay', async () => {
+test('the folder of an unknown session is removed after several sweeps, others stay', async () => {
   const folders = new Set(['alive', 'dead'])
   const sweeper = sweeperOf(folders, new Set(['alive']), () => true)
   for (let i = 1; i < SESSION_FILES.sweepsMin; i++) await sweeper.sweep()
@@ -23,7 +23,7 @@ test('the folder of a session that nobody knows goes after some looks, others st
   expect([...folders]).toEqual(['alive'])
 })
 
-test('looks count from the term in which this peer leads, and from when the session was last known', async () => {
+test('sweeps count from the term in which this peer leads, and from when the session was last known', async () => {
   const folders = new Set(['slow'])
   const known = new Set<string>()
   let leads = true

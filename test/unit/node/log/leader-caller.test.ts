@@ -24,7 +24,7 @@ function mesh(leader: () => PeerId | undefined, listeners = new Set<() => void>(
     random: seededRandom(1),
     view: {
       leader,
-      // Like the log: told at once, too.
+      // Like the log, it also calls the listener at once.
       onLeader: listener => {
         listeners.add(listener)
         listener()
@@ -57,7 +57,7 @@ test('a leader that is gone and has no successor is NO_QUORUM, not UNREACHABLE',
   await expect(caller.call(ask, {}, { waitMs: 150 })).rejects.toMatchObject({ code: 'NO_QUORUM' })
 })
 
-test('a leader that may have heard the question is not NO_QUORUM: nobody knows the outcome', async () => {
+test('a leader that may have seen the request is not NO_QUORUM: the outcome is unknown', async () => {
   const { caller, network, other } = mesh(() => other.self)
   other.handle(ask, () => {
     setImmediate(() => network.kill('b'))
@@ -88,7 +88,7 @@ test('the hint of a peer that does not lead is followed', async () => {
   expect(await caller.call(ask, {}, { waitMs: 2_000 })).toEqual({ by: 'c' })
 })
 
-test('a leader that stands still is not waited for once another one leads, and the next call goes there at once', async () => {
+test('a hung leader is not waited for once another one leads, and the next call goes there at once', async () => {
   const listeners = new Set<() => void>()
   let leader = 'b' as PeerId
   const { caller, other, third } = mesh(() => leader, listeners)

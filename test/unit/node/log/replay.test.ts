@@ -75,7 +75,7 @@ describe('a snapshot made in another thread', () => {
     expect(base.byteLength).toBe(0)
   })
 
-  test('is given up when it is no longer wanted, and its failure is told', async () => {
+  test('can be aborted, and reports its failure', async () => {
     const ended = AbortSignal.timeout(1)
     await expect(replay(undefined, log(2_000), ended)).rejects.toThrow()
     const garbage = new Uint8Array(64).fill(0xc1)
@@ -84,7 +84,7 @@ describe('a snapshot made in another thread', () => {
 })
 
 describe('a state that is restored in steps', () => {
-  test('is the old one to whoever looks between them, and then the new one as a whole', () => {
+  test('is the old one between the steps, and then the new one as a whole', () => {
     const source = applied(log(1_500))
     const state = applied(log(3))
     const old = packParts(state.snapshot())

@@ -11,7 +11,7 @@ const HOME = '/ip4/10.0.0.2/tcp/4001'
 const OFFICE = '/ip4/10.1.0.2/tcp/4001'
 const labels = { host: 'h', zone: '' }
 
-/** A keeper whose peer and one other member are both at HOME. */
+/** A tracker whose peer and one other member are both at HOME. */
 function setUp() {
   vi.useFakeTimers()
   const member = (peerId = SELF): Member => ({
@@ -38,7 +38,7 @@ function setUp() {
     book: new Set<string>(),
     hasLeader: true,
   }
-  const keeper = new AddressTracker({
+  const tracker = new AddressTracker({
     transport: {
       self: SELF,
       addresses: () => world.interfaces,
@@ -57,9 +57,9 @@ function setUp() {
     },
     log: silentLogger,
   })
-  keeper.start()
-  keeper.admitted()
-  return { world, keeper }
+  tracker.start()
+  tracker.admitted()
+  return { world, tracker }
 }
 
 const check = (): Promise<unknown> => vi.advanceTimersByTimeAsync(PEER.addressCheckMs)
@@ -92,20 +92,20 @@ test('a member that has left does not join again by moving', async () => {
 })
 
 test('the old address of a member is forgotten although the log lags, and one that the user gave stays', () => {
-  const { world, keeper } = setUp()
+  const { world, tracker } = setUp()
   const given = '/dns/name.example/tcp/4001'
   world.book.add(given)
-  keeper.refresh(OTHER)
+  tracker.refresh(OTHER)
   expect([...world.book]).toEqual([given, HOME])
   world.gossip.other.addresses = [OFFICE]
-  keeper.refresh(OTHER)
+  tracker.refresh(OTHER)
   expect([...world.book]).toEqual([given, OFFICE])
 })
 
 test('a dead member is looked for where gossip and where the log last saw it', () => {
-  const { world, keeper } = setUp()
+  const { world, tracker } = setUp()
   world.gossip.other.state = 'dead'
   world.log.other.addresses = [OFFICE]
-  keeper.refresh(OTHER)
+  tracker.refresh(OTHER)
   expect([...world.book]).toEqual([HOME, OFFICE])
 })

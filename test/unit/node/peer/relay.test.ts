@@ -118,7 +118,7 @@ test('only what is meant for clients is relayed', async () => {
     await expect(asked).rejects.toMatchObject({ code: 'UNKNOWN_MESSAGE' })
 })
 
-test('what the mesh tells a requester reaches it through its relay, from that peer itself and from any other', async () => {
+test('a message for a requester reaches it through its relay, from that peer itself and from any other', async () => {
   const heard: string[] = []
   scene.client.handle(jobUpdate, ({ from, head }) => {
     heard.push(`${head.state} from ${from}`)
@@ -131,7 +131,7 @@ test('what the mesh tells a requester reaches it through its relay, from that pe
   expect(heard).toEqual(['done from relay', 'done from relay'])
 })
 
-test('a client that is gone is an error to whoever has something for it', async () => {
+test('a client that is gone is an error to the sender', async () => {
   scene.network.kill('client')
   const to = { client: 'client', relay: 'relay', epoch: 0 }
   const update = { jobId: 's/1', epoch: 0, term: 1, state: 'done' } as const
@@ -142,7 +142,7 @@ test('a client that is gone is an error to whoever has something for it', async 
   }
 })
 
-test('a body over the limit is refused before it is kept', async () => {
+test('a body over the limit is refused before it is buffered', async () => {
   let pulled = 0
   const endless = (async function* () {
     for (;;) {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { asPeerId, type Link } from '../../../../src/base/index.ts'
 import { degradedLinks } from '../../../../src/node/status/degraded-links.ts'
 
-describe('the poor links of a peer', () => {
+describe('the degraded links of a peer', () => {
   const of = (links: Record<string, Link | 'unreachable' | 'unneeded'>): unknown =>
     degradedLinks(
       {
