@@ -11,6 +11,7 @@ import { refOf } from '../../../../src/rdd/shared/broadcast.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { SESSION, TestMesh, type TestPeer } from './test-mesh.ts'
 
+const DEFAULTS = { ...BROADCAST }
 const PIECE = BROADCAST.pieceBytesMin
 
 let directory: string
@@ -24,6 +25,7 @@ beforeEach(() => {
 afterEach(async () => {
   vi.restoreAllMocks()
   await mesh.close()
+  Object.assign(BROADCAST, DEFAULTS)
   await rm(directory, { recursive: true, force: true })
 })
 
@@ -187,6 +189,7 @@ describe('a broadcast of a 0.2.0 client', () => {
   })
 
   test('is asked for when it does not come', async () => {
+    Object.assign(BROADCAST, { arrivalWaitMs: 100 })
     const [, second] = mesh.peers(2)
     const wanted = Promise.withResolvers<void>()
     mesh.client.handle(wantBroadcast, () => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { asPeerId, pack, ShoalError, silentLogger, sleep } from '../../../../src/base/index.ts'
+import { asPeerId, pack, ShoalError, silentLogger } from '../../../../src/base/index.ts'
 import { JOB_LEADER } from '../../../../src/node/config.ts'
 import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
@@ -208,10 +208,12 @@ test('an executor with more outputs than a message head can list is asked for th
 })
 
 test('an inventory may take longer than its timeout, as long as bytes arrive', async () => {
+  vi.useRealTimers()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
   const bytes = pack({ sessions: [], kept: [], running: [], outputs: [] })
   async function* slowly(): AsyncGenerator<Uint8Array> {
     for (const byte of bytes) {
-      await sleep((1.1 * JOB_LEADER.inventoryTimeoutMs) / bytes.length)
+      await vi.advanceTimersByTimeAsync((1.1 * JOB_LEADER.inventoryTimeoutMs) / bytes.length)
       yield Uint8Array.of(byte)
     }
   }

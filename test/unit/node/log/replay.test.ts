@@ -77,7 +77,7 @@ describe('a snapshot made in another thread', () => {
 
   test('can be aborted, and reports its failure', async () => {
     const ended = AbortSignal.timeout(1)
-    await expect(replay(undefined, log(2_000), ended)).rejects.toThrow()
+    await expect(replay(undefined, log(100), ended)).rejects.toThrow()
     const garbage = new Uint8Array(64).fill(0xc1)
     await expect(replay(garbage, [], never)).rejects.toThrow()
   })
