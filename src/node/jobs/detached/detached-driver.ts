@@ -87,7 +87,7 @@ export class DetachedDriver {
     const result = await this.#ports.record({ type: 'resume', ...request }, { signal: this.#stopped.signal })
     this.reconcile()
     const job = this.#jobs.recordOf(request.jobId)
-    if (job !== undefined) await this.#runner.attemptAt({ type: 'take-up', job })
+    if (job !== undefined) await this.#runner.attemptAt({ type: 'adopt', job })
     return result
   }
 
@@ -243,7 +243,7 @@ export class DetachedDriver {
 
   async #perform(effect: DetachedEffect, signal: StallTimeout): Promise<void> {
     switch (effect.type) {
-      case 'take-up':
+      case 'adopt':
         await this.#adopt(effect.job, signal)
         break
       case 'commit':
@@ -256,8 +256,8 @@ export class DetachedDriver {
         await this.#ports.record({ type: 'jobs', changes: [effect.end] }, { signal })
         this.#pendingEnds.delete(runIdOf(effect.end))
         break
-      case 'let-go':
-        this.#release(effect.runId)
+      case 'forget':
+        this.#forget(effect.runId)
         break
       case 'release':
         // A cancellation, unlike `result-gone`, also ends a run that has begun meanwhile.
@@ -281,14 +281,14 @@ export class DetachedDriver {
     }
   }
 
-  #release(runId: string): void {
+  #forget(runId: string): void {
     this.#aborters.delete(runId)
     this.#complete.delete(runId)
     this.#pendingEnds.delete(runId)
     if (!this.#adopted.delete(runId)) return
     const job = this.#jobs.recordOf(jobIdOf(runId))
     const { code = 'JOB_CANCELLED', reason: message = 'a new run takes its place' } = job ?? {}
-    this.#scheduling.release(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
+    this.#scheduling.forget(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
   }
 
   async #adopt(job: JobRecord, signal: StallTimeout): Promise<void> {

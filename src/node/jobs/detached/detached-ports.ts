@@ -37,7 +37,7 @@ export interface DetachedScheduling {
   adopt(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
   accept(runId: string, partitions: readonly number[]): void
   /** @param error absent when the job is done */
-  release(runId: string, error?: WireError): void
+  forget(runId: string, error?: WireError): void
   /** Renews the leases of these jobs' sessions, which have no client. */
   renew(runIds: readonly string[]): void
 }

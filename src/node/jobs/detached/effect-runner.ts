@@ -70,13 +70,13 @@ export class EffectRunner {
 
 function nameOf(effect: DetachedEffect): string {
   switch (effect.type) {
-    case 'take-up':
+    case 'adopt':
     case 'commit':
       return `${effect.type} ${runIdOf(effect.job)}`
     case 'end':
       return `end ${effect.end.jobId}`
-    case 'let-go':
-      return `let-go ${effect.runId}`
+    case 'forget':
+      return `forget ${effect.runId}`
     case 'release':
     case 'expire':
       return `${effect.type} ${effect.jobId}`

@@ -36,12 +36,12 @@ export interface DetachedView {
 
 export type DetachedEffect =
   /** Adopt the job: read its plan, count its finished parts, and schedule the others. */
-  | { type: 'take-up'; job: JobRecord }
+  | { type: 'adopt'; job: JobRecord }
   /** Make the output visible. An earlier leader may have done so already. */
   | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
   | { type: 'end'; end: JobEnd }
   /** Forget a run that is over. */
-  | { type: 'let-go'; runId: string }
+  | { type: 'forget'; runId: string }
   /** The parts of a failed save are gone, so nothing is left to resume. */
   | { type: 'release'; jobId: string }
   /** Log that the mesh has run until now. */
@@ -58,7 +58,7 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   const effects: DetachedEffect[] = []
   const current = new Set(view.jobs.filter(({ status }) => status === 'running').map(runIdOf))
   for (const runId of new Set([...view.adopted, ...view.pendingEnds.keys()]))
-    if (!current.has(runId)) effects.push({ type: 'let-go', runId })
+    if (!current.has(runId)) effects.push({ type: 'forget', runId })
   const claimed = new Set<string>()
   const known = new Set<string>()
   for (const job of view.jobs) {
@@ -119,7 +119,7 @@ function effectsOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
     if (saves) return [{ type: 'commit', job, ...totals }]
     return [{ type: 'end', end: endOf(job, { status: 'done', ...totals }) }]
   }
-  return view.adopted.has(runId) ? [] : [{ type: 'take-up', job }]
+  return view.adopted.has(runId) ? [] : [{ type: 'adopt', job }]
 }
 
 /** The log change that ends the job's current run. A first run has no number. */

@@ -30,7 +30,7 @@ export function driveDetached(ports: DetachedPorts, leader: Leader): DetachedDri
     },
     accept: (jobId, partitions) =>
       leader.step([{ type: 'result-accepted', jobId, partitions: [...partitions] }]),
-    release: (jobId, error) => {
+    forget: (jobId, error) => {
       if (ports.jobs().some(job => job.jobId === jobIdOf(jobId) && job.status === 'running'))
         leader.history.supersede(jobId)
       leader.step([

@@ -26,7 +26,7 @@ class World {
   readonly taken: { jobId: string; done: number[] }[] = []
   readonly accepted: number[][] = []
   readonly renewed: string[][] = []
-  readonly released: string[] = []
+  readonly forgotten: string[] = []
   epochMs = 1_000
   /** Executed, but the reply is lost, as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
@@ -124,7 +124,7 @@ class World {
           if (done.length === 2) driver.completed(jobId, { tasks: 2, retried: 0 })
         },
         accept: (_jobId, partitions) => this.accepted.push([...partitions]),
-        release: jobId => this.released.push(jobId),
+        forget: jobId => this.forgotten.push(jobId),
         renew: jobIds => this.renewed.push([...jobIds]),
       },
     )
@@ -238,7 +238,7 @@ describe('a detached job', () => {
     await statusIs('a/1', 'failed')
     expect(tries).toBe(3)
     expect(world.jobs.get('a/1')).toMatchObject({ code: 'PLAN_INVALID', reason: 'a bad plan', tasks: 2 })
-    await vi.waitFor(() => expect(world.released).toEqual(['a/1']), WAIT)
+    await vi.waitFor(() => expect(world.forgotten).toEqual(['a/1']), WAIT)
   })
 
   test('that is cancelled has its end in the log before that is answered, whichever peer leads next', async () => {

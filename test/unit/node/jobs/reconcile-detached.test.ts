@@ -39,10 +39,10 @@ function view(fields: Partial<DetachedView>): DetachedView {
   }
 }
 
-test('a job goes through take-up, commit and end, wherever a new leader finds it', () => {
+test('a job goes through adopt, commit and end, wherever a new leader finds it', () => {
   const jobs = [record('a/1')]
   const [job] = jobs
-  expect(reconcileDetached(view({ jobs }))).toEqual([{ type: 'take-up', job }])
+  expect(reconcileDetached(view({ jobs }))).toEqual([{ type: 'adopt', job }])
   expect(reconcileDetached(view({ jobs, adopted: new Set(['a/1']) }))).toEqual([])
   const complete = new Map([['a/1', { tasks: 2, retried: 0 }]])
   expect(reconcileDetached(view({ jobs, adopted: new Set(['a/1']), complete }))).toEqual([
@@ -77,7 +77,7 @@ test('directories go when nobody needs them: at once after the end, late when no
   directories.push({ name: 'orphan-1', modifiedMs: 900 })
   const effects = reconcileDetached(view({ jobs, directories, adopted: new Set(['runs/1', 'over/1']) }))
   expect(effects).toEqual([
-    { type: 'let-go', runId: 'over/1' },
+    { type: 'forget', runId: 'over/1' },
     { type: 'remove', directory: '/.jobs/over-1' },
     { type: 'remove', directory: '/.jobs/orphan-1' },
   ])
