@@ -4,32 +4,28 @@
  */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'
-import { jobCommand } from './commands/job.ts'
-import { cancelCommand, jobsCommand } from './commands/jobs.ts'
-import { completionCommand } from './commands/completion.ts'
-import { helpCommand, versionCommand } from './commands/help.ts'
+import {
+  drainCommand,
+  forgetCommand,
+  keyCommand,
+  planCommand,
+  recoverCommand,
+  weighCommand,
+} from './commands/admin.ts'
 import { chaosCommand } from './commands/chaos.ts'
-import { downCommand } from './commands/down.ts'
-import { drainCommand, forgetCommand, weighCommand } from './commands/drain.ts'
 import { fsCommand } from './commands/fs.ts'
+import { completionCommand, helpCommand, versionCommand } from './commands/help.ts'
 import { inviteCommand, joinCommand } from './commands/invite.ts'
-import { keyCommand } from './commands/key.ts'
-import { leaderCommand } from './commands/leader.ts'
+import { cancelCommand, jobCommand, jobsCommand } from './commands/job.ts'
+import { downCommand, startCommand, stopCommand, upCommand } from './commands/lifecycle.ts'
+import { leaderCommand, logsCommand, reportCommand, statusCommand } from './commands/monitor.ts'
 import { jupyterCommand, notebookCommand } from './commands/notebook.ts'
 import { openCommand, tokenCommand } from './commands/open.ts'
-import { startCommand, stopCommand } from './commands/one-peer.ts'
-import { logsCommand } from './commands/logs.ts'
 import { peerCommand } from './commands/peer.ts'
-import { planCommand } from './commands/plan.ts'
-import { recoverCommand } from './commands/recover.ts'
-import { reportCommand } from './commands/report.ts'
-import { replCommand } from './commands/repl.ts'
-import { runCommand } from './commands/run.ts'
+import { replCommand, runCommand } from './commands/run.ts'
 import { sqlCommand } from './commands/sql.ts'
-import { statusCommand } from './commands/status.ts'
-import { upCommand } from './commands/up.ts'
-import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
 import { settingsOf, type Settings } from './settings.ts'
+import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
 import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
 
 /** How long open connections may keep the process alive after the command is done. */

@@ -8,14 +8,21 @@ import type { AddressInfo, Socket } from 'node:net'
 import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import type { Mesh } from '../node/index.ts'
 import { AccessControl } from './access-control.ts'
+import { apiRoutes } from './api/api-routes.ts'
+import { pageRoutes } from './api/page-routes.ts'
+import { ClientErrorHandler } from './client-error-handler.ts'
 import { HTTP_SERVER } from './config.ts'
 import { loginTicket } from './door-token.ts'
+import { healthRoutes } from './health.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
-import { Router } from './router.ts'
-import { allRoutes } from './routes.ts'
-import { QueryPool } from './sql/query-pool.ts'
-import { ClientErrorHandler } from './client-error-handler.ts'
+import { metricsRoutes } from './metrics/metrics-routes.ts'
+import { previewRoutes } from './preview-routes.ts'
 import { RequestHandler } from './request-handler.ts'
+import type { Route, RouteParts } from './route.ts'
+import { Router } from './router.ts'
+import { QueryPool } from './sql/query-pool.ts'
+import { sqlRoutes, type SqlParts } from './sql/sql-routes.ts'
+import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 
 export interface DoorOptions {
   mesh: Mesh
@@ -152,4 +159,16 @@ async function listen(server: Server, host: string, port: number): Promise<boole
   } finally {
     server.off('error', onError).off('listening', onListening)
   }
+}
+
+export function allRoutes(parts: RouteParts & SqlParts): Route[] {
+  return [
+    ...healthRoutes(parts),
+    ...metricsRoutes(parts),
+    ...webHdfsRoutes(parts),
+    ...apiRoutes(parts),
+    ...sqlRoutes(parts),
+    ...previewRoutes(parts),
+    ...pageRoutes(),
+  ]
 }

@@ -1,9 +1,9 @@
-import { Command, InvalidArgumentError, type Command as CommandType } from 'commander'
-import { settingsOf, shared, wholeNumber } from '../settings.ts'
+import { Command, InvalidArgumentError } from 'commander'
 import { FAULTS, MODELS, type FaultName, type ModelName } from '../chaos/names.ts'
 import type { ChaosOptions } from '../chaos/run-chaos.ts'
+import { settingsOf, shared, wholeNumber } from '../settings.ts'
 
-export function chaosCommand(): CommandType {
+export function chaosCommand(): Command {
   const command = new Command('chaos')
     .description(
       'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
@@ -30,19 +30,19 @@ export function chaosCommand(): CommandType {
     'shoal up --peers 5 --allow-chaos',
     'shoal chaos --actions kill,kill-worker,pause,cut,corrupt,fill --rounds 10 --history chaos.jsonl',
     'shoal chaos check chaos.jsonl',
-  ).action(async (options: ChaosOptions, self: CommandType) => {
+  ).action(async (options: ChaosOptions, self: Command) => {
     const { runChaos } = await import('../chaos/run-chaos.ts')
     await runChaos(options, settingsOf(self))
   })
 }
 
-function checkCommand(): CommandType {
+function checkCommand(): Command {
   const command = new Command('check')
     .description('Check a recorded history for linearizability.')
     .argument('<file>', 'JSON lines written by --history')
     .option('--model <name>', `model to check against: ${MODELS.join(', ')}`, parseModel, 'namespace')
   return shared(command, 'shoal chaos check chaos.jsonl').action(
-    async (file: string, options: { model: ModelName }, self: CommandType) => {
+    async (file: string, options: { model: ModelName }, self: Command) => {
       const { checkHistory } = await import('../chaos/check-history.ts')
       await checkHistory(file, options.model, settingsOf(self))
     },

@@ -1,4 +1,4 @@
-import { Command, type Command as CommandType } from 'commander'
+import { Command } from 'commander'
 import { adminCommands } from './fs/admin.ts'
 import { changeCommands } from './fs/changes.ts'
 import { healthCommands } from './fs/health.ts'
@@ -7,7 +7,7 @@ import { readingCommands } from './fs/readers.ts'
 import { transferCommands } from './fs/transfers.ts'
 
 /** `shoal fs …`. The subcommands are named after those of `hdfs dfs`. */
-export function fsCommand(): CommandType {
+export function fsCommand(): Command {
   const fs = new Command('fs').description('Work with files, as with `hdfs dfs`.')
   const all = [
     ...transferCommands(),

@@ -1,8 +1,7 @@
-import { Command, type Command as CommandType } from 'commander'
+import { Command } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
-import { cancelCommand } from './jobs.ts'
 
-export function jobCommand(): CommandType {
+export function jobCommand(): Command {
   const command = new Command('job')
     .description(
       'Show the history or result of a job. The history has its stages, peers, slowest tasks, failures and skew. A query shows its text and steps.',
@@ -20,7 +19,7 @@ export function jobCommand(): CommandType {
         timeline = false,
         events = false,
       }: Partial<Record<'follow' | 'timeline' | 'events', boolean>>,
-      self: CommandType,
+      self: Command,
     ) => {
       const { showJob } = await import('../mesh/show-job.ts')
       await showJob(job, { follow, timeline, events }, settingsOf(self))
@@ -28,21 +27,21 @@ export function jobCommand(): CommandType {
   )
 }
 
-function resumeCommand(): CommandType {
+function resumeCommand(): Command {
   const command = new Command('resume')
     .description(
       'Resume a failed detached save. Computes only the missing parts, and exits once the job runs again.',
     )
     .argument('<job>', 'job id from `shoal jobs`')
   return shared(command, 'shoal job resume 1f0c9a2b3d4e/1').action(
-    async (job: string, _options: unknown, self: CommandType) => {
+    async (job: string, _options: unknown, self: Command) => {
       const { resumeJob } = await import('../job/resume-job.ts')
       await resumeJob(job, settingsOf(self))
     },
   )
 }
 
-function resultCommand(): CommandType {
+function resultCommand(): Command {
   const command = new Command('result')
     .description(
       'Wait for a detached job and print its result. Prints one element per line, then deletes the result from the mesh.',
@@ -50,9 +49,36 @@ function resultCommand(): CommandType {
     .argument('<job>', 'job id from `shoal run --detach` or `shoal jobs`')
     .option('--keep', 'leave the result in the mesh until it expires')
   return shared(command, 'shoal job result 1f0c9a2b3d4e/1').action(
-    async (job: string, { keep = false }: { keep?: boolean }, self: CommandType) => {
+    async (job: string, { keep = false }: { keep?: boolean }, self: Command) => {
       const { showResult } = await import('../job/job-result.ts')
       await showResult(job, keep, settingsOf(self))
+    },
+  )
+}
+
+export function jobsCommand(): Command {
+  const command = new Command('jobs').description(
+    'List running and recent jobs and queries. The newest comes last.',
+  )
+  return shared(command, 'shoal jobs', 'shoal jobs --json').action(
+    async (_options: unknown, self: Command) => {
+      const { showJobs } = await import('../mesh/mesh-jobs.ts')
+      await showJobs(settingsOf(self))
+    },
+  )
+}
+
+export function cancelCommand(): Command {
+  const command = new Command('cancel')
+    .description(
+      'Cancel a running job or query. Any client may have submitted it. For a failed detached save, removes the finished parts.',
+    )
+    .argument('<job>', 'job or query id from `shoal jobs`')
+    .option('--reason <text>', 'reason reported to clients that wait for the job')
+  return shared(command, 'shoal cancel 1f0c9a2b3d4e/7').action(
+    async (job: string, options: { reason?: string }, self: Command) => {
+      const { cancelRunning } = await import('../mesh/mesh-jobs.ts')
+      await cancelRunning(job, options.reason, settingsOf(self))
     },
   )
 }

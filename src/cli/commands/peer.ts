@@ -1,14 +1,14 @@
-import { Command, Option, type Command as CommandType } from 'commander'
+import { Command, Option } from 'commander'
 import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
-import { byteCount, settingsOf, several, shared, wholeNumber, numberFrom } from '../settings.ts'
 import { givenOptions } from '../option-sources.ts'
 import type { PeerProcessOptions } from '../peer/peer-process.ts'
+import { byteCount, numberFrom, settingsOf, several, shared, wholeNumber } from '../settings.ts'
 
 /** A smaller log would not hold a peer's start-up messages. */
 const LOG_BYTES_MIN = 64 * 1024
 
-export function peerCommand(): CommandType {
+export function peerCommand(): Command {
   const command = new Command('peer')
     .description('Run one peer in the foreground. Ctrl-C stops it.')
     .option('--data <dir>', 'data directory; peers cannot share one', '.shoal/peers/NAME')
@@ -115,7 +115,7 @@ export function peerCommand(): CommandType {
     'shoal peer --name p1 --listen 10.0.0.1:4001',
     'shoal peer --name p2 --join 10.0.0.1:4001 --mesh-key mesh.key --listen 0.0.0.0:4001',
     'shoal peer --config /etc/shoal/peer.conf',
-  ).action(async ({ config }: { config?: string }, self: CommandType) => {
+  ).action(async ({ config }: { config?: string }, self: Command) => {
     const options: PeerProcessOptions = givenOptions(self, own, config)
     const { runPeer } = await import('../peer/peer-process.ts')
     await runPeer(options, settingsOf(self))

@@ -1,7 +1,7 @@
-import { Command, type Command as CommandType } from 'commander'
+import { Command } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
 
-export function runCommand(): CommandType {
+export function runCommand(): Command {
   const command = new Command('run')
     .description(
       'Run a TypeScript or JavaScript job. If its default export is a function, it is called with the mesh ' +
@@ -26,7 +26,7 @@ export function runCommand(): CommandType {
       file: string,
       args: string[],
       options: { detach?: true; save?: string; print?: true },
-      self: CommandType,
+      self: Command,
     ) => {
       if (options.detach === true) {
         const { detachJob } = await import('../job/detach-job.ts')
@@ -35,6 +35,18 @@ export function runCommand(): CommandType {
       }
       const { runJob } = await import('../job/run-job.ts')
       await runJob(file, args, options, settingsOf(self))
+    },
+  )
+}
+
+export function replCommand(): Command {
+  const command = new Command('repl').description(
+    'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits.',
+  )
+  return shared(command, 'shoal repl', 'shoal repl --peer p3').action(
+    async (_options: unknown, self: Command) => {
+      const { runRepl } = await import('../repl/repl.ts')
+      await runRepl(settingsOf(self))
     },
   )
 }

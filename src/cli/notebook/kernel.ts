@@ -1,16 +1,17 @@
+import { getHeapStatistics } from 'node:v8'
 import { z } from 'zod'
 import { sleep } from '../../base/deadline.ts'
+import { collectGarbage } from '../../base/garbage.ts'
 import { CellQueue, publishStatus } from './cell-queue.ts'
-import { Cell } from './cell/cell.ts'
 import { CellRunner } from './cell/cell-runner.ts'
 import { completenessOf, isCode } from './cell/cell-source.ts'
+import { Cell } from './cell/cell.ts'
 import { cellName, failureOf, type Failure } from './cell/traceback.ts'
 import type { Request } from './channels.ts'
 import type { SendToGuard } from './children/blocking-child.ts'
 import { NOTEBOOK } from './config.ts'
 import { CodeAssist } from './help/code-assist.ts'
 import { History } from './history.ts'
-import { shrinkWhenIdle } from './idle-memory.ts'
 import { PROTOCOL_VERSION, type Content } from './protocol/wire.ts'
 
 const execution = z.object({
@@ -181,4 +182,20 @@ function kernelInfo(version: string): Content {
     help_links: [],
     debugger: false,
   }
+}
+
+const IDLE_MS = 5_000
+/** A larger heap holds the user's data. Collecting it would delay the next cell. */
+const HEAP_BYTES_MAX = 256 * 2 ** 20
+
+/**
+ * Returns memory to the OS when the kernel is idle. Users leave many notebooks open, and V8 retains the heap that
+ * start-up and the last cell needed.
+ * @returns the timer, to be refreshed after each cell
+ */
+function shrinkWhenIdle(isIdle: () => boolean): NodeJS.Timeout {
+  return setTimeout(() => {
+    if (!isIdle() || getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return
+    collectGarbage('all')
+  }, IDLE_MS).unref()
 }

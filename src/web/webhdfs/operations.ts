@@ -2,17 +2,16 @@ import { ShoalError } from '../../base/index.ts'
 import { againIfReplaced } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import { WEBHDFS } from '../config.ts'
-import type { Reply, Route, RequestContext } from '../route.ts'
+import type { Reply, RequestContext, Route } from '../route.ts'
 import { getBlockLocations, getFileBlockLocations } from './block-locations.ts'
 import { callOf, type Operation } from './call.ts'
-import * as changes from './changes.ts'
-import * as lookups from './lookups.ts'
+import { isDataRequest } from './data-redirect.ts'
 import { invalidParameter } from './parameters.ts'
 import { getFileChecksum, open } from './reads.ts'
 import { remoteException } from './remote-exception.ts'
-import { isDataRequest } from './data-redirect.ts'
-import { concat, truncate } from './splices.ts'
 import { append, create } from './writes.ts'
+import * as changes from './changes.ts'
+import * as lookups from './lookups.ts'
 
 /** No mutation may be listed under GET, which `--http-open read` allows without a token. */
 const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = {
@@ -47,7 +46,7 @@ const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = 
     CREATESNAPSHOT: changes.createSnapshot,
     RENAMESNAPSHOT: changes.renameSnapshot,
   },
-  POST: { APPEND: append, CONCAT: concat, TRUNCATE: truncate },
+  POST: { APPEND: append, CONCAT: changes.concat, TRUNCATE: changes.truncate },
   DELETE: { DELETE: changes.remove, DELETESNAPSHOT: changes.deleteSnapshot },
 }
 

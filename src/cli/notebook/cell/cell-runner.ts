@@ -1,11 +1,15 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { raceAbort } from '../../../base/deadline.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { Evaluator, INTERRUPTED, type Prepared } from '../../repl/evaluator.ts'
+import { quoted } from '../../terminal/shell-quote.ts'
 import type { SendToGuard } from '../children/blocking-child.ts'
 import { bundleOf } from '../display/bundle.ts'
 import type { Bundle } from '../display/showable.ts'
+import { PROGRAM } from '../own-program.ts'
 import { adoptChildren } from './cell-children.ts'
 import { captureOutput, installCellGlobals } from './cell-globals.ts'
-import { runShell } from './cell-shell.ts'
 import { sourceOf } from './cell-source.ts'
 import type { Cell } from './cell.ts'
 import { dotCommand } from './dot-commands.ts'
@@ -97,4 +101,25 @@ async function evaluate(cell: Cell, evaluator: Evaluator, prepared: Prepared): P
 async function shown(cell: Cell, value: unknown): Promise<Bundle | undefined> {
   await cell.displayed()
   return value === undefined ? undefined : await bundleOf(value, cell.signal)
+}
+
+const IS_WINDOWS = process.platform === 'win32'
+
+/** Runs one line of the shell. Like any child of a cell, it writes to the cell and ends with it. @throws COMMAND_FAILED, or the interrupt */
+async function runShell(command: string, cell: Cell): Promise<void> {
+  cell.signal.throwIfAborted()
+  const child = cell.within(() =>
+    spawn(withOwnShoal(command), { shell: true, stdio: ['ignore', 'inherit', 'inherit'] }),
+  )
+  await once(child, 'close')
+  cell.signal.throwIfAborted()
+  if (child.exitCode === 0) return
+  const reason = `ended with ${child.signalCode ?? `exit code ${child.exitCode}`}`
+  throw new ShoalError('COMMAND_FAILED', { command, reason }, `\`${command}\` ${reason}`)
+}
+
+/** Makes `shoal` mean this installation, which need not be on the PATH. */
+function withOwnShoal(command: string): string {
+  if (IS_WINDOWS) return command.replace(/^shoal(?=\s|$)/, () => `"${process.execPath}" "${PROGRAM}"`)
+  return `shoal() { ${quoted(process.execPath)} ${quoted(PROGRAM)} "$@"; }; ${command}`
 }

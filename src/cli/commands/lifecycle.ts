@@ -1,10 +1,12 @@
-import { Command, Option, type Command as CommandType } from 'commander'
+import { Command, Option } from 'commander'
 import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
-import { byteCount, settingsOf, shared, wholeNumber } from '../settings.ts'
 import type { UpOptions } from '../mesh/mesh-up.ts'
+import { byteCount, settingsOf, shared, wholeNumber } from '../settings.ts'
 
-export function upCommand(): CommandType {
+const DIR = 'directory that contains .shoal (default: search upwards from here)'
+
+export function upCommand(): Command {
   const command = new Command('up')
     .description(
       'Start a mesh on this machine. If one exists, start its stopped peers. Without --listen, each peer counts as a separate host for replica placement.',
@@ -71,8 +73,45 @@ export function upCommand(): CommandType {
     'shoal up --peers 5',
     'shoal up --peers 2 --memory 512mb',
     'shoal up --listen 0.0.0.0',
-  ).action(async (options: UpOptions, self: CommandType) => {
+  ).action(async (options: UpOptions, self: Command) => {
     const { up } = await import('../mesh/mesh-up.ts')
     await up(options, settingsOf(self))
   })
+}
+
+export function downCommand(): Command {
+  const command = new Command('down')
+    .description('Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
+    .option('--dir <dir>', DIR)
+  return shared(command, 'shoal down').action(async (options: { dir?: string }, self: Command) => {
+    const { down } = await import('../mesh/mesh-down.ts')
+    await down(options, settingsOf(self))
+  })
+}
+
+export function stopCommand(): Command {
+  const command = new Command('stop')
+    .description('Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
+    .argument('<peer>', 'peer name')
+    .option('--kill', 'kill the process at once, to simulate a crash')
+    .option('--dir <dir>', DIR)
+  return shared(command, 'shoal stop p2', 'shoal stop p2 --kill').action(
+    async (peer: string, options: { dir?: string; kill?: boolean }, self: Command) => {
+      const { stopOne } = await import('../peer/one-peer.ts')
+      await stopOne(peer, options, settingsOf(self))
+    },
+  )
+}
+
+export function startCommand(): Command {
+  const command = new Command('start')
+    .description('Restart one local peer. It uses the options of its last start.')
+    .argument('<peer>', 'peer name')
+    .option('--dir <dir>', DIR)
+  return shared(command, 'shoal start p2').action(
+    async (peer: string, options: { dir?: string }, self: Command) => {
+      const { startOne } = await import('../peer/one-peer.ts')
+      await startOne(peer, options, settingsOf(self))
+    },
+  )
 }
