@@ -1,8 +1,8 @@
 import type { AsOf } from '../dht/index.ts'
 import type { ControlConnectOptions, MeshOperations } from '../node/control.ts'
 import type { Mesh } from '../node/index.ts'
-import { interruptible } from './terminal/interrupt.ts'
 import type { Settings } from './settings.ts'
+import { interruptible } from './terminal/interrupt.ts'
 import { note } from './terminal/terminal.ts'
 import { humanMs } from './terminal/units.ts'
 
@@ -72,4 +72,14 @@ function once(work: () => void): () => void {
     if (!isDone) work()
     isDone = true
   }
+}
+
+/** Maps peer ids to names. A former member is shown by the end of its id. */
+export async function peerNames(
+  mesh: MeshOperations,
+  signal: AbortSignal,
+): Promise<(peer: string) => string> {
+  const { members } = await mesh.status({ signal })
+  const names = new Map(members.map(({ peerId, name }) => [peerId, name]))
+  return peer => names.get(peer) ?? peer.slice(-6)
 }

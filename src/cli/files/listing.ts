@@ -1,6 +1,5 @@
 import type { FileEntry } from '../../dht/index.ts'
-import type { MeshOperations } from '../../node/control.ts'
-import { attached } from '../attached.ts'
+import { attached, peerNames } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table, type Column } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
@@ -256,7 +255,7 @@ export async function countEntries(
 export async function showLocations(path: string, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const located = await mesh.fs.locate(path, { signal, ...consistency(settings) })
-    const name = await namesOf(mesh, signal)
+    const name = await peerNames(mesh, signal)
     if (settings.json) {
       const partitions = located.partitions.map(place => ({ ...place, holders: place.holders.map(name) }))
       printJson({ path, fileId: located.fileId, sizeBytes: located.sizeBytes, partitions })
@@ -279,10 +278,4 @@ export async function showLocations(path: string, settings: Settings): Promise<v
       )
     }
   })
-}
-
-async function namesOf(mesh: MeshOperations, signal: AbortSignal): Promise<(peer: string) => string> {
-  const { members } = await mesh.status({ signal })
-  const names = new Map(members.map(({ peerId, name }) => [peerId, name]))
-  return peer => names.get(peer) ?? peer.slice(-6)
 }

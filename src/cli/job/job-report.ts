@@ -1,11 +1,11 @@
 import { stripVTControlCharacters } from 'node:util'
 import type { JobEvent, JobView, StageView } from '../../node/control.ts'
-import { table, type Column } from '../terminal/table.ts'
+import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs, humanTime } from '../terminal/units.ts'
+import { timeline } from './job-timeline.ts'
 import { skewLine } from './skew-line.ts'
 import { STATUS_COLORS } from './status-colors.ts'
-import { timeline } from './job-timeline.ts'
 
 export interface ReportOptions {
   nameOf: (peer: string) => string
@@ -91,7 +91,7 @@ function stageTable(view: JobView, { nowMs }: ReportOptions): string {
     some(durationOf(stage, nowMs), humanMs),
     stage.label,
   ])
-  return shownColumns(
+  return compactTable(
     [
       { title: 'STAGE', align: 'right' },
       { title: 'STATE' },
@@ -127,7 +127,7 @@ function stateOf({ state, kept, tasks }: StageView): string {
 
 function peerTable(view: JobView, nameOf: (peer: string) => string): string {
   const peers = view.peers.toSorted((a, b) => (nameOf(a.peer) < nameOf(b.peer) ? -1 : 1))
-  return shownColumns(
+  return compactTable(
     [
       { title: 'PEER' },
       { title: 'TASKS', align: 'right' },
@@ -156,7 +156,7 @@ function peerTable(view: JobView, nameOf: (peer: string) => string): string {
 }
 
 function slowestTable(view: JobView, nameOf: (peer: string) => string): string {
-  return shownColumns(
+  return compactTable(
     [
       { title: 'SLOWEST' },
       { title: 'PEER' },
@@ -267,15 +267,6 @@ function missingLines(view: JobView, { silent, nameOf }: ReportOptions): string[
     lines.push(`  of term ${term}, events ${after + 1} to ${before - 1} are missing`)
   if (view.dropped > 0) lines.push(`  ${grouped(view.dropped)} events of single tasks were dropped`)
   return lines
-}
-
-/** Shows the table without its empty columns. */
-function shownColumns(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const shown = columns.map((_, index) => rows.some(row => row[index] !== ''))
-  return table(
-    columns.filter((_, index) => shown[index]),
-    rows.map(row => row.filter((_, index) => shown[index])),
-  )
 }
 
 function titled(title: string, lines: readonly string[]): string {

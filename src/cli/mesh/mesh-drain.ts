@@ -3,7 +3,7 @@ import { sleep, systemClock } from '../../base/index.ts'
 import type { DrainProgress } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import { withAdvice } from '../files/advice.ts'
-import type { Settings } from '../settings.ts'
+import { numberFrom, type Settings } from '../settings.ts'
 import { isTerminal, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../terminal/units.ts'
 
@@ -123,11 +123,7 @@ export async function forget(peer: string, settings: Settings): Promise<void> {
 
 /** `shoal weigh`. */
 export async function weigh(peer: string, text: string, settings: Settings): Promise<void> {
-  const weight = Number(text)
-  if (text.trim() === '' || !(weight >= 0 && weight <= 1_000)) {
-    const reason = `it must be a number from 0 to 1000, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option: 'weight', reason }, `weight: ${reason}`)
-  }
+  const weight = numberFrom('weight', 0, 1_000)(text)
   await attached(settings, async (mesh, signal) => {
     await withAdvice(mesh.weigh(peer, weight, { signal }), retryAdvice(`shoal weigh ${peer} ${text}`))
     if (settings.json) printJson({ peer, weight })

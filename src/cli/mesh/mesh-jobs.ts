@@ -8,12 +8,12 @@ import {
   type MeshOperations,
 } from '../../node/control.ts'
 import { attached } from '../attached.ts'
+import { STATUS_COLORS } from '../job/status-colors.ts'
 import type { Settings } from '../settings.ts'
 import { printable } from '../sql/show-rows.ts'
-import { table, type Column } from '../terminal/table.ts'
+import { compactTable, type Column } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { humanMs, humanTime } from '../terminal/units.ts'
-import { STATUS_COLORS } from '../job/status-colors.ts'
 
 /** `shoal jobs`. */
 export async function showJobs(settings: Settings): Promise<void> {
@@ -87,11 +87,7 @@ export function jobTable(
     // `shoal job ID` shows the full reason.
     { title: 'NAME', mayBeCut: true },
   ]
-  const isUsed = columns.map((_, at) => at === 0 || rows.some(row => row[at] !== ''))
-  return table(
-    columns.filter((_, at) => isUsed[at]),
-    rows.map(row => row.filter((_, at) => isUsed[at])),
-  )
+  return compactTable(columns, rows)
 }
 
 function progressOf({ stages }: Pick<JobView, 'stages'>): {

@@ -9,7 +9,7 @@ import {
   type JobView,
   type MeshOperations,
 } from '../../node/control.ts'
-import { attached } from '../attached.ts'
+import { attached, peerNames } from '../attached.ts'
 import { withFailedSave } from '../job/failed-save.ts'
 import { describeJob, noteLine } from '../job/job-report.ts'
 import type { Settings } from '../settings.ts'
@@ -63,7 +63,7 @@ export async function jobText(
     if (withTimeline) for (const job of query.jobs) parts.push(await jobText(mesh, job.jobId, true, signal))
     return parts.join('\n\n')
   }
-  const [history, nameOf] = await Promise.all([mesh.jobHistory(jobId, { signal }), names(mesh, signal)])
+  const [history, nameOf] = await Promise.all([mesh.jobHistory(jobId, { signal }), peerNames(mesh, signal)])
   const view = await withFailedSave(mesh, viewJob(jobId, history.events), signal)
   return report(view, nameOf, history.silent, withTimeline)
 }
@@ -104,7 +104,7 @@ async function followJob(
   settings: Settings,
   signal: AbortSignal,
 ): Promise<void> {
-  const nameOf = await names(mesh, signal)
+  const nameOf = await peerNames(mesh, signal)
   const viewer = new JobViewer(jobId)
   for await (const event of mesh.jobEvents(jobId, { follow: true, signal })) {
     viewer.add(event)
@@ -129,12 +129,6 @@ function report(
 ): string {
   const width = process.stdout.columns ?? WIDTH
   return describeJob(view, { nameOf, nowMs: Date.now(), width, timeline: withTimeline, silent })
-}
-
-async function names(mesh: MeshOperations, signal: AbortSignal): Promise<(peer: string) => string> {
-  const { members } = await mesh.status({ signal })
-  const known = new Map(members.map(({ peerId, name }) => [peerId, name]))
-  return peer => known.get(peer) ?? peer.slice(-6)
 }
 
 function printLine(event: JobEvent): void {

@@ -1,7 +1,9 @@
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { ShoalError } from '../../base/errors.ts'
 import { collectGarbage } from '../../base/garbage.ts'
 import type { Resources } from '../../base/resources.ts'
@@ -18,12 +20,12 @@ import {
   type Peer,
   type TaskPlace,
 } from '../../node/index.ts'
-import { Interrupted, EXIT_INTERRUPTED } from '../terminal/interrupt.ts'
 import { openPeerLog } from '../log/peer-log.ts'
+import type { Settings } from '../settings.ts'
+import { EXIT_INTERRUPTED, Interrupted } from '../terminal/interrupt.ts'
+import { print } from '../terminal/terminal.ts'
 import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import { checkPeerName } from './peer-name.ts'
-import type { Settings } from '../settings.ts'
-import { print } from '../terminal/terminal.ts'
 
 export interface PeerProcessOptions extends HttpSettings {
   data?: string
@@ -126,7 +128,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   } finally {
     await server?.close()
     await home.local?.unregister(home.name)
-    await Promise.race([peer.stop(), stopTimeout()])
+    await Promise.race([peer.stop(), setTimeout(STOP_TIMEOUT_MS, undefined, { ref: false })])
     log.info({}, 'stopped')
   }
 }
@@ -211,13 +213,5 @@ function printAddresses(peer: Peer, { data, local }: Home, { json }: Settings): 
 
 async function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return
-  const { promise, resolve } = Promise.withResolvers<void>()
-  signal.addEventListener('abort', () => resolve(), { once: true })
-  await promise
-}
-
-async function stopTimeout(): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  setTimeout(resolve, STOP_TIMEOUT_MS).unref()
-  await promise
+  await once(signal, 'abort')
 }

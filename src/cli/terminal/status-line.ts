@@ -1,4 +1,4 @@
-import { isTerminal, note } from './terminal.ts'
+import { isTerminal } from './terminal.ts'
 
 /** One line on stderr that changes in place on a terminal; elsewhere nothing. */
 export class StatusLine implements Disposable {
@@ -9,12 +9,6 @@ export class StatusLine implements Disposable {
     this.#shown = text
     const width = process.stderr.columns || 80
     process.stderr.write(`\r\x1b[2K${text.length < width ? text : `${text.slice(0, width - 2)}…`}`)
-  }
-
-  /** Prints a permanent line. */
-  say(text: string): void {
-    this[Symbol.dispose]()
-    note(text)
   }
 
   [Symbol.dispose](): void {

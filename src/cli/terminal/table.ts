@@ -57,6 +57,15 @@ export function table(
     .join('\n\n')
 }
 
+/** A table without its empty columns. */
+export function compactTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
+  const shown = columns.map((_, index) => rows.some(row => row[index] !== ''))
+  return table(
+    columns.filter((_, index) => shown[index]),
+    rows.map(row => row.filter((_, index) => shown[index])),
+  )
+}
+
 function cut(text: string, width: number): string {
   const plain = stripVTControlCharacters(text)
   return plain.length <= width ? text : `${plain.slice(0, Math.max(0, width - 1))}…`
