@@ -5,10 +5,11 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { jupyterEnvironment } from '../../scripts/lecture/run-notebook.ts'
+import { isCi } from '../support/ci-tools.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { PROGRAM, shoal, startShoal } from '../support/cli-process.ts'
 import { tempFolder } from '../support/temp-folder.ts'
-import { isCi, isFull } from '../support/thorough.ts'
+import { isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/jupyter/kernel_samples.py', import.meta.url))

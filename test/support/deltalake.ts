@@ -1,15 +1,12 @@
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { LocalFiles } from '../../src/rdd/local/local-files.ts'
-import { isCi } from './thorough.ts'
+import { ciToolPath, isCi } from './ci-tools.ts'
 
 /** A Python with deltalake, pyarrow, pandas and requests. */
-const PYTHON =
-  process.env['DELTALAKE_PYTHON'] ??
-  fileURLToPath(new URL('../../node_modules/.cache/deltalake/bin/python', import.meta.url))
+const PYTHON = process.env['DELTALAKE_PYTHON'] ?? ciToolPath('deltalake', 'python')
 
 export const hasDeltalake = isCi || existsSync(PYTHON)
 if (!hasDeltalake)

@@ -8,7 +8,7 @@ import type { PeerStatus } from '../../src/node/index.ts'
 import { QUICK_IMPORTS } from './cli-process.ts'
 import type { FaultOrder, PeerReport, PeerSettings, StatusQuestion } from './peer-settings.ts'
 
-const MAIN = fileURLToPath(new URL('peer-main.ts', import.meta.url))
+const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))
 /** A cold start on a busy machine; a healthy one takes a second or two. */
 const START_TIMEOUT_MS = 60_000
 const END_TIMEOUT_MS = 20_000

@@ -3,7 +3,7 @@ import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { findChromium, launchChromium } from '../../scripts/chromium.ts'
-import { isCi } from './thorough.ts'
+import { isCi } from './ci-tools.ts'
 
 export const hasBrowser = isCi || findChromium() !== undefined
 

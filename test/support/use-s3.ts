@@ -11,15 +11,12 @@ import {
 import type { AddressInfo } from 'node:net'
 import { devNull } from 'node:os'
 import { buffer } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import { S3 } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import { REMOTE } from '../../src/rdd/io/remote/config.ts'
-import { isCi } from './thorough.ts'
+import { ciToolPath, isCi } from './ci-tools.ts'
 
-const MOTO =
-  process.env['MOTO_SERVER'] ??
-  fileURLToPath(new URL('../../node_modules/.cache/moto/bin/moto_server', import.meta.url))
+const MOTO = process.env['MOTO_SERVER'] ?? ciToolPath('moto', 'moto_server')
 
 export const hasS3 = isCi || existsSync(MOTO)
 if (!hasS3)

@@ -16,7 +16,7 @@ export interface WarmAnswer {
   stderr: string
 }
 
-const MAIN = fileURLToPath(new URL('warm-shoal-main.ts', import.meta.url))
+const MAIN = fileURLToPath(new URL('./warm-shoal-main.ts', import.meta.url))
 
 /**
  * One process that runs many commands, because start-up is most of the cost of a short one. Commands that read standard
