@@ -119,7 +119,7 @@ async function leave(
   took('a peer has left', performance.now() - startMs)
 }
 
-/** Reads all files again and again through whoever is there; a read that fails rejects. @returns how many were read. */
+/** Reads all files again and again through any running peer; a read that fails rejects. @returns how many were read. */
 async function read(
   cluster: LocalCluster,
   files: KnownFiles,

@@ -53,7 +53,7 @@ test('wall clocks jump by hours and days: nobody notices', async () => {
       await slow
       const elapsedMs = performance.now() - startMs
       took('acknowledged changes per second', ((load.acknowledged() - before) * 1_000) / elapsedMs)
-      // Nobody had a reason to vote, or to doubt anybody.
+      // Nobody had a reason to vote, or to suspect a peer.
       const statuses = await Promise.all(cluster().peers.map(peer => peer.status()))
       expect(statuses.map(status => status.term)).toEqual(statuses.map(() => term))
       expect(statuses.every(({ members }) => members.every(({ liveness }) => liveness === 'alive'))).toBe(
@@ -69,7 +69,7 @@ test('wall clocks jump by hours and days: nobody notices', async () => {
       expect(await mesh.fs.undelete(removed)).toMatchObject({ path: removed })
       await files.check(mesh)
 
-      // Peers that start with clocks a day or a month apart, among them the one that leads next and whoever dials it.
+      // Peers that start with clocks a day or a month apart, among them the one that leads next and the peers that dial it.
       for (const peer of cluster().peers) peer.setClock(pick(random, OFFSETS_MS)! + below(random, 1_000))
       leader.setClock(DAY_MS)
       follower.setClock(-DAY_MS)

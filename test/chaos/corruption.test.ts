@@ -17,7 +17,7 @@ const FILE_BYTES = 300 * KIB
 const PARTITION_BYTES = 160 * KIB
 /** The scrub looks at a block again when that was last done longer ago than seven days. */
 const LONG_AGO_MS = 8 * 86_400_000
-/** Of bytes flipped, so many are in the checksums beside the data. */
+/** The flips that are in the checksums beside the data. */
 const IN_CHECKSUMS = 0.1
 
 const cluster = useCluster(5)
@@ -31,7 +31,7 @@ interface Replica {
   dataPath: string
 }
 
-test(`${FLIPS} bytes are flipped in replicas: each is found and mended, and no wrong byte is read`, async () => {
+test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no wrong byte is read`, async () => {
   const failures = await report.run(
     'flip bytes in replicas',
     ROUNDS,

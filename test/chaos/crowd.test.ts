@@ -53,7 +53,7 @@ test(`shoal up starts ${PEERS} peers, however few the cores are`, async () => {
 })
 
 async function serves(peer: PeerProcess, cluster: LocalCluster): Promise<void> {
-  // So many peers saturate two processors for a while after they agree, and a handshake can time out.
+  // This many peers saturate two processors for a while after they agree, and a handshake can time out.
   const mesh = await waitFor('a client to attach', () => cluster.connect(peer), START_TIMEOUT_MS)
   const sum = await waitFor(
     'a job over all peers',

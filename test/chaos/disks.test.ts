@@ -26,7 +26,7 @@ const report = new ChaosRounds()
 afterAll(() => console.log(`\n${report.table()}`))
 
 /** A full disk of one peer of five: a small one where we may mount, else one whose every byte is reserved. */
-test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes on when there is room', async () => {
+test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes on when there is space', async () => {
   const failures = await report.run(
     'full disk of one of five',
     Math.ceil(ROUNDS / 5),
@@ -66,7 +66,7 @@ test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes
         const roomMs = performance.now()
         await waitFor('it to have room again', async () => (await small.status()).space !== 'full')
         await cluster.ready()
-        took('all agree after there is room', performance.now() - roomMs)
+        took('all agree after there is space', performance.now() - roomMs)
       }
       await files.check(there)
       await load.stop()
@@ -78,7 +78,7 @@ test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes
   expect(failures).toEqual([])
 })
 
-/** Writes until there is no room for another byte. */
+/** Writes until there is no space for another byte. */
 async function fill(path: string): Promise<void> {
   const { bavail, bsize } = await statfs(join(path, '..'))
   // What the peer writes at the same time may be in the way of the last bytes; a full disk is what is wanted.

@@ -66,7 +66,7 @@ async function answer(datasets: SqlContext, salt: number, waitMs: number): Promi
   return encodeRows(rows)
 }
 
-/** On a machine that is starved, a peer may need more than one wait for its start; whoever has ended by itself is a failure. */
+/** On a machine that is starved, a peer may need more than one wait for its start; a crash is a failure. */
 async function patiently(): Promise<void> {
   await heal().catch(async error => {
     if (!hasCode(error, 'TIMEOUT')) throw error

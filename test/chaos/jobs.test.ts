@@ -69,11 +69,11 @@ afterAll(() => {
   console.log(`\n${report.table()}\nundisturbed job: ${undisturbedMs.toFixed(0)} ms`)
 })
 
-/** Runs the job, does harm in the middle of it, and wants the right answer all the same. */
-async function underFire(
+/** Runs the job, injects a fault while it runs, and checks its result. */
+async function runWithFault(
   { took, random }: Round,
   attached: PeerProcess,
-  harm: (mesh: Mesh) => Promise<void>,
+  injectFault: (mesh: Mesh) => Promise<void>,
 ): Promise<void> {
   const mesh = await cluster().connect(attached)
   try {
@@ -81,7 +81,7 @@ async function underFire(
     const job = histogram(mesh)
     job.catch(() => {})
     await wait(random.next() * undisturbedMs * 0.9)
-    await harm(mesh)
+    await injectFault(mesh)
     expect(await job).toEqual(ORACLE)
     took('job', performance.now() - startMs)
   } finally {
@@ -97,7 +97,7 @@ test('an executor is killed at a random moment of a job', async () => {
     ROUNDS,
     async round => {
       const [attached, victim] = shuffled(round.random, await cluster().followers())
-      await underFire(round, attached!, () => victim!.kill())
+      await runWithFault(round, attached!, () => victim!.kill())
     },
     heal,
   )
@@ -111,7 +111,7 @@ test('the leader is killed at a random moment of a job', async () => {
     async round => {
       const leader = await cluster().leader()
       const [attached] = shuffled(round.random, await cluster().followers())
-      await underFire(round, attached!, async mesh => {
+      await runWithFault(round, attached!, async mesh => {
         await leader.kill()
         const startMs = performance.now()
         await mesh.fs.mkdir(`/led/${round.round}-${startMs}`, { parents: true })
@@ -123,13 +123,13 @@ test('the leader is killed at a random moment of a job', async () => {
   expect(failures).toEqual([])
 })
 
-test('two peers, whoever they are, are killed one after the other during a job', async () => {
+test('any two peers are killed one after the other during a job', async () => {
   const failures = await report.run(
     'kill two peers',
     ROUNDS,
     async round => {
       const [attached, first, second] = shuffled(round.random, cluster().running())
-      await underFire(round, attached!, async () => {
+      await runWithFault(round, attached!, async () => {
         await first!.kill()
         await wait(below(round.random, undisturbedMs))
         await second!.kill()
@@ -148,7 +148,7 @@ test('the leader stands still for ten seconds during a job and comes back as a f
       const leader = await cluster().leader()
       const [attached] = shuffled(round.random, await cluster().followers())
       const before = await attached!.status()
-      await underFire(round, attached!, async mesh => {
+      await runWithFault(round, attached!, async mesh => {
         leader.pause()
         const startMs = performance.now()
         await mesh.fs.mkdir(`/stood/${round.round}-${startMs}`, { parents: true })

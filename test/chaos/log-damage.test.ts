@@ -20,7 +20,7 @@ let operations = 0
 
 afterAll(() => console.log(`\n${report.table()}\n${operations} operations in checked histories`))
 
-test('a peer whose log was damaged while it was down goes on or begins anew, and nothing is lost', async () => {
+test('a peer whose log was damaged while it was down goes on or starts empty, and nothing is lost', async () => {
   const failures = await report.run(
     'log of one peer damaged',
     ROUNDS,
@@ -37,7 +37,7 @@ test('a peer whose log was damaged while it was down goes on or begins anew, and
       const { damagedLogs } = await victim.status()
       const isAside = damagedLogs.some(({ atMs }) => atMs >= startedMs)
       took('percent set aside', isAside ? 100 : 0)
-      // Begun anew, it has no vote before the others have settled what it may have said in the life that it forgot.
+      // With an empty log, it cannot vote until the others have reconciled what it may have acknowledged before.
       await waitFor('it to be trusted again', async () => !(await victim.status()).forgot)
       if (isAside) took('trusted again', performance.now() - startMs)
       await waitFor('it to have applied what the leader has', async () => {

@@ -13,7 +13,7 @@ const TROUBLE_MS = 10_000
 /** Creates per second that are asked for; what was reached is in the table. */
 const CREATES_PER_S = 200
 const CREATORS = 20
-/** So many that no two creates meet. */
+/** Enough that no two creates collide. */
 const FILES_MANY = 2 ** 31
 
 // Without relays, which would bridge the non-transitive partition before Raft sees it.

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { useCluster } from '../support/use-cluster.ts'
 import { isFull, runs } from '../support/thorough.ts'
 
-/** Each ends its worker, or would never end by itself. The peer, other jobs and what is kept go on. */
+/** Each ends its worker, or would never end by itself. The peer, other jobs and cached partitions survive. */
 
 type Deed = () => unknown
 
-const CRASHES: [name: string, deed: Deed, code: string, says: RegExp][] = [
+const CRASHES: [name: string, crash: Deed, code: string, says: RegExp][] = [
   ['an array that V8 cannot make', () => 'x'.repeat(150e6).split(''), 'TASK_POISON', /V8 cannot make/],
   ['process.abort()', () => process.abort(), 'TASK_POISON', /SIGABRT/],
   ['process.exit()', () => process.exit(7), 'TASK_FAILED', /process\.exit\(7\)/],
@@ -41,7 +41,7 @@ const RARER: typeof CRASHES = [
   ['a closed pipe', () => process.getBuiltinModule('node:fs').closeSync(3), 'TASK_POISON', /descriptor 3/],
 ]
 
-const LOOPS: [name: string, deed: Deed][] = [
+const LOOPS: [name: string, crash: Deed][] = [
   [
     'over indexOf',
     () => {
@@ -62,19 +62,19 @@ describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processe
   const cluster = useCluster(runs(2, 3), { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
 
   test('a function that ends its worker fails its own job and nothing else', async () => {
-    const [careless, careful] = await cluster().clients(2)
-    const kept = careful!
+    const [crashing, bystander] = await cluster().clients(2)
+    const cached = bystander!
       .range(0, 60_000, 1, 6)
       .map(number => number * 2)
       .cache()
-    const sum = await kept.sum()
-    for (const [name, deed, code, says] of isFull ? [...CRASHES, ...RARER] : CRASHES) {
+    const sum = await cached.sum()
+    for (const [name, crash, code, says] of isFull ? [...CRASHES, ...RARER] : CRASHES) {
       const isOver = { yet: false }
       const others = (async () => {
-        do expect(await kept.map(number => number).sum()).toBe(sum)
+        do expect(await cached.map(number => number).sum()).toBe(sum)
         while (!isOver.yet)
       })()
-      const failed = careless!.range(0, 1, 1, 1).map(deed).count()
+      const failed = crashing!.range(0, 1, 1, 1).map(crash).count()
       await expect(failed, name).rejects.toMatchObject({ code, message: expect.stringMatching(says) })
       isOver.yet = true
       await others
@@ -83,10 +83,10 @@ describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processe
     expect(cluster().running()).toEqual(cluster().peers)
   })
 
-  test.each(isFull ? LOOPS : LOOPS.slice(0, 1))('an endless loop %s ends with its job', async (_, deed) => {
+  test.each(isFull ? LOOPS : LOOPS.slice(0, 1))('an endless loop %s ends with its job', async (_, crash) => {
     const [mesh] = await cluster().clients(1)
     const abort = new AbortController()
-    const looping = mesh!.range(0, 6, 1, 6).map(deed).count({ signal: abort.signal })
+    const looping = mesh!.range(0, 6, 1, 6).map(crash).count({ signal: abort.signal })
     setTimeout(() => abort.abort(), 500)
     await expect(looping).rejects.toBeDefined()
     // Their workers are free again, or this would wait for ever.

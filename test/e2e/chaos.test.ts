@@ -15,7 +15,7 @@ vi.setConfig({ testTimeout: 2 * at.timeoutMs })
 beforeAll(async () => void (await mesh.up('--peers', '3', '--workers', '1', '--allow-chaos')))
 afterAll(() => mesh[Symbol.asyncDispose]())
 
-test('shoal chaos harms the mesh, which keeps its promises, and writes a history that can be checked', async () => {
+test('shoal chaos injects faults, finds no violation, and writes a history that can be checked', async () => {
   const args = ['--rounds', String(ROUNDS), '--clients', '3', '--seed', '11', '--actions', 'kill,cut,corrupt']
   const ran = await shoal(['chaos', ...args, '--history', 'h.jsonl', '--yes', '--json'], at)
   expect(ran.stderr).toContain(`seed 11: ${ROUNDS} rounds of kill, cut, corrupt on 3 peers`)
@@ -34,7 +34,7 @@ test('shoal chaos harms the mesh, which keeps its promises, and writes a history
   expect(checked.stdout).toMatch(/^linearizable: \d+ operations/)
   expect(checked.code).toBe(0)
 
-  // The same history with one answer changed into a lie.
+  // The same history with one answer falsified.
   const lines = (await readFile(join(mesh.cwd, 'h.jsonl'), 'utf8')).split('\n')
   const lie = lines.findIndex(line => line.includes('"op":"read"') && line.includes('"output":{"ok":'))
   lines[lie] = lines[lie]!.replace(/"output":\{"ok":"[^"]*"\}/, '"output":{"ok":"a lie"}')

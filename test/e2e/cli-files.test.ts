@@ -318,7 +318,7 @@ describe('uploads that are interrupted', () => {
 
   beforeAll(() => writeFile(join(cwd, 'big.bin'), bytes))
 
-  /** Waits until so many partitions of an upload are recorded. */
+  /** Waits until this many partitions of an upload are recorded. */
   async function stored(path: string, partitions: number): Promise<void> {
     await waitFor(`${partitions} partitions of ${path}`, async () => {
       for (const { token } of await client.fs.openWrites(path)) {
@@ -363,7 +363,7 @@ describe('uploads that are interrupted', () => {
   )
 })
 
-test('wrong on purpose: each is one calm line that says what to do', async () => {
+test('wrong on purpose: each is one line that says what to do', async () => {
   await mkdir(join(cwd, 'afolder'), { recursive: true })
   await writeFile(join(cwd, 'small'), 'small\n')
   const folder = ownPath('folder')

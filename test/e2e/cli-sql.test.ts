@@ -55,7 +55,7 @@ test('values behind the sample are checked in every block, and the program hears
   expect(warned.stderr).toMatch(/it has empty rows/)
 })
 
-test('a stored workbook joins a local one, and a doubt about a value is a warning', async () => {
+test('a stored workbook joins a local one, and an ambiguous value is a warning', async () => {
   const sheets = [
     {
       rows: [

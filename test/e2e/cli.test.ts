@@ -225,7 +225,7 @@ test('wrong jobs: each says what, where, and ends with 1', async () => {
   }
 })
 
-test('wrong paths, peers, keys, ports and directories: each is one calm line', async () => {
+test('wrong paths, peers, keys, ports and directories: each is one line without a stack', async () => {
   await writeFile(join(cwd, 'small.txt'), 'small\n')
   await writeFile(join(cwd, 'other.key'), `${'5e'.repeat(32)}\n`)
   await mesh.run('fs', 'put', 'small.txt', '/small.txt')

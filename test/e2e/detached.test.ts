@@ -14,7 +14,7 @@ import { isFull, runs } from '../support/thorough.ts'
 
 const own = useOwnPaths()
 const cluster = useCluster(runs(2, 3))
-// Whoever an earlier test has killed.
+// Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
 const FINISH = { timeoutMs: 90_000 }
@@ -166,7 +166,7 @@ export default (mesh: Mesh, [last = '0']: string[]) => mesh.range(1, Number(last
   },
 )
 
-test('a failure, a cancellation and an output that is there are told to whoever asks, and leave nothing behind', async () => {
+test('a failure, a cancellation and an existing output are reported to any client, and leave nothing behind', async () => {
   const [mesh] = await cluster().clients(1)
   const broken = await mesh!
     .range(0, 4, 1, 2)

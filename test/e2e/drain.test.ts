@@ -84,7 +84,7 @@ test('a drained peer, be it the leader, gives everything away, is voted out, lea
     expect(holders).not.toContain(drained.id)
   }
   expect(Buffer.from(await gatherBytes(mesh.fs.get('/f'))).equals(BYTES)).toBe(true)
-  // Whoever did not hear that it is done may ask for it again.
+  // A caller that missed the reply may retry.
   expect(await mesh.drain(drained.name)).toMatchObject({ name: drained.name, state: 'left' })
 })
 

@@ -8,7 +8,7 @@ const cluster = useCluster(3, { throughProxies: true })
 const ROWS = 6_000
 const KEYS = 97
 
-/** Delay makes executors queue tasks and prefetch buckets, and so many rows stay with the client. */
+/** Delay makes executors queue tasks and prefetch buckets, and this many rows stay with the client. */
 test.runIf(isFull)(
   'a shuffle of large rows between far peers is right when the attached peer dies during its reduce stage',
   async () => {

@@ -49,7 +49,7 @@ function expectSums(sums: Pair<number, number>[]): void {
   expect(sums).toHaveLength(KEYS)
 }
 
-/** A stage that ran anew would show in each of its partitions. */
+/** A stage that ran again would show in each of its partitions. */
 const REPEATS_MAX = PARTITIONS / 6
 
 /** A client on a follower, and a follower that is not it. */
@@ -58,7 +58,7 @@ async function attachedAndVictim(): Promise<{ mesh: Mesh; victim: PeerProcess }>
   return { mesh: await cluster().connect(attached), victim: victim! }
 }
 
-/** Whoever was killed comes back before the next test, also after a failure. */
+/** Killed peers restart before the next test, also after a failure. */
 afterEach(async () => {
   await cluster().heal()
 })
@@ -174,7 +174,7 @@ test.runIf(isFull)(
   },
 )
 
-test.runIf(isFull)('a peer without room on its disk refuses copies and the others take them', async () => {
+test.runIf(isFull)('a peer with a full disk refuses copies and the others take them', async () => {
   const { mesh } = await attachedAndVictim()
   const full = await cluster().add({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
   await cluster().ready()

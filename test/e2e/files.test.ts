@@ -12,7 +12,7 @@ const MIB = 1024 * KIB
 /** Repair begins a second after a death is declared, not after half a minute. */
 const own = useOwnPaths()
 const cluster = useCluster(4, { repair: { graceMs: 1_000 } })
-// Whoever an earlier test has killed.
+// Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
 function sha256(bytes: Uint8Array): string {

@@ -79,7 +79,7 @@ test('random programs give on three peers what they give on one, to the last ele
   }
 })
 
-test('a second action on a cached dataset reads what the first one kept', async () => {
+test('a second action on a cached dataset reads what the first one cached', async () => {
   const { mesh } = started.peers[0]!
   const random = mesh.range(0, 40, 1, 6).map(n => n + Math.random())
   const [once, again] = [await random.collect(), await random.collect()]

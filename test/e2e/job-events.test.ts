@@ -37,7 +37,7 @@ test('the events of a job say what its stages, tasks and peers did; a second one
   let runs = 0
   // The leader writes the end of a job half a second after its result, heard of all tasks or not: a starved peer may say
   // later that its task has ended, or get a second attempt beside it.
-  // Each run computes anew, as its functions differ.
+  // Each run computes again, as its functions differ.
   const { groups, jobId, events } = await waitFor(
     'a job whose tasks were all heard of, and ran once',
     async () => {
@@ -76,7 +76,7 @@ test('the events of a job say what its stages, tasks and peers did; a second one
   const ids = new Set(cluster().peers.map(({ id }) => id))
   expect(view.peers.every(({ peer }) => ids.has(peer))).toBe(true)
   expect(view.peers.reduce((sum, { done }) => sum + done, 0)).toBe(11)
-  // One key has 50,000 of the values: its partition is named, to whoever listens too.
+  // One key has 50,000 of the values: its partition is named, to listeners too.
   expect(reduces!.skew).toMatchObject([{ of: 'records', largestGroup: 50_000, largestKey: String(-runs) }])
   await waitFor('the requester to be told of the skew', () =>
     heard.find(event => event.type === 'stage-ended' && event.skew !== undefined),
@@ -137,7 +137,7 @@ test('events say which file a stage reads, where and when a task ran, and at whi
 })
 
 test.runIf(isFull)(
-  'an executor and the leader are killed: whoever follows sees all of it, and the events of the dead leader outlive it',
+  'an executor and the leader are killed: a listener sees all of it, and the events of the dead leader outlive it',
   async () => {
     const leader = await cluster().leader()
     const { members } = await leader.status()

@@ -115,7 +115,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
   // What follows does not depend on how many there are.
   if (workers > 1) return
 
-  test('a partition larger than the memory of its task and of the cache is computed through, or kept on disk', async () => {
+  test('a partition larger than the memory of its task and of the cache is computed through, or cached on disk', async () => {
     const mesh = await cluster().connect()
     // 16 MB in one partition.
     const large = mesh.range(0, 2_000_000, 1, 1).map(n => n + 0.5)
@@ -142,7 +142,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
   })
 
   test.runIf(isFull)(
-    'a new leader knows what is kept where, and a damaged file is computed again',
+    'a new leader knows what is cached where, and a damaged file is computed again',
     async () => {
       const leader = await cluster().leader()
       const [attached] = await cluster().followers()

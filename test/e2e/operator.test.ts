@@ -93,7 +93,7 @@ test('fsck of a healthy mesh ends with 0 and names where everything is when aske
   expect(await run('fs', 'fsck', '/nothing')).toMatchObject({ code: 1, stdout: '' })
 })
 
-test('verify names the corrupt copy and its peer, has it mended, and finds all good the next time', async () => {
+test('verify names the corrupt copy and its peer, has it repaired, and finds all good the next time', async () => {
   const [file] = await checked('/data/0')
   const block = file!.blocks![0]!
   const { name } = block.holders[1]!

@@ -11,7 +11,7 @@ describe.each([
 ])('on $peers peers with $workers workers each', ({ peers, workers }) => {
   const cluster = workers === 1 ? useSharedCluster() : useCluster(peers, { workers })
 
-  test('samples are the same on a mesh as in one process, whoever draws them', async () => {
+  test('samples are the same on a mesh as in one process, whichever peer draws them', async () => {
     const [mesh] = await cluster().clients(1)
     const local = createLocal()
     const results = await Promise.all(

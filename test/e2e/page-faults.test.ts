@@ -64,7 +64,7 @@ test.runIf(isFull && hasBrowser)(
     await expectAccessible(page, 'job after two deaths')
 
     await page.getByRole('link', { name: 'Mesh', exact: true }).click()
-    // Three peers are left, so the mended mesh has every partition on each.
+    // Three peers are left, so the repaired mesh has every partition on each.
     await page
       .locator('.card.up .copy')
       .nth(3 * (await mesh.status()).files.blocks - 1)

@@ -82,7 +82,7 @@ async function idOf(name: string): Promise<string> {
 }
 
 describe('the API', () => {
-  test('tells where partitions lie, as locate does, and how a file begins', async () => {
+  test('reports where partitions are, as locate does, and how a file begins', async () => {
     const path = ownPath('placed')
     await mesh.fs.put(path, '€ä€\n'.repeat(20_000), { partitionBytes: 65_536 })
     const { partitions } = await mesh.fs.locate(path)

@@ -23,7 +23,7 @@ beforeEach(async () => {
   await cluster().heal()
 })
 
-test('a flipped byte is found by a reader of the very peer that has it, who reads the right ones; it is mended', async () => {
+test('a flipped byte is found by a reader of the very peer that has it, who reads the right ones; it is repaired', async () => {
   const files = new KnownFiles(seededRandom(SEED))
   const writer = await cluster().connect()
   const path = ownPath('flipped')

@@ -196,7 +196,7 @@ describe.runIf(isFull)('in full', () => {
     expect(await other.jsonLines(path).collect()).toEqual(Array.from({ length: 20 }, () => 20 * 19))
   })
 
-  test('the files that travel with a job outlive its program, a failure and a restart', async () => {
+  test('the files that are sent with a job outlive its program, a failure and a restart', async () => {
     const program = await cluster().connectWith({ runtimeEnv: { files: ['LICENSE'] } })
     const rows = program
       .range(0, 2, 1, 2)

@@ -61,18 +61,15 @@ test.runIf(isFull)(
   },
 )
 
-test.runIf(isFull)(
-  'a peer without room on its disk refuses a file with DISK_FULL and goes on serving',
-  async () => {
-    await start(1, { diskReserveBytes: Number.MAX_SAFE_INTEGER })
-    const mesh = await cluster!.connect()
-    const refused = await mesh.fs.put('/big.txt', bytesOf('some bytes\n')).catch((error: unknown) => error)
-    expect(String(refused)).toMatch(/DISK_FULL|no space|free/i)
-    await expect(mesh.fs.stat('/big.txt')).rejects.toMatchObject({ code: 'NOT_FOUND' })
-    await mesh.fs.mkdir('/metadata-goes-on')
-    expect(await mesh.range(10).sum()).toBe(45)
-  },
-)
+test.runIf(isFull)('a peer with a full disk refuses a file with DISK_FULL and goes on serving', async () => {
+  await start(1, { diskReserveBytes: Number.MAX_SAFE_INTEGER })
+  const mesh = await cluster!.connect()
+  const refused = await mesh.fs.put('/big.txt', bytesOf('some bytes\n')).catch((error: unknown) => error)
+  expect(String(refused)).toMatch(/DISK_FULL|no space|free/i)
+  await expect(mesh.fs.stat('/big.txt')).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  await mesh.fs.mkdir('/metadata-goes-on')
+  expect(await mesh.range(10).sum()).toBe(45)
+})
 
 test.runIf(isFull)(
   'a data directory in use is DATA_DIR_LOCKED and a taken port PORT_TAKEN, and both name the culprit',

@@ -7,7 +7,7 @@ import { jsonLines, rowCodec } from './rows.ts'
 import type { FuzzTarget } from './target.ts'
 import { textCutting, textLines } from './text.ts'
 
-/** All that reads bytes or text of others by code of our own. */
+/** Our own parsers of untrusted input. */
 export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   csvCutting,
   csvRows,

@@ -6,7 +6,7 @@ import { runs } from '../support/thorough.ts'
 const ROUNDS = runs(200, 10_000)
 
 test.each(FUZZ_TARGETS.map(target => [target.name, target] as const))(
-  '%s keeps its promises',
+  '%s survives fuzzing',
   async (name, target) => {
     for (let seed = 1; seed <= ROUNDS; seed++) {
       const failure = await playRound(target, seed)
