@@ -50,7 +50,7 @@ test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no
         await flip(random, replica.dataPath)
         const found = await counted('corruptFound')
         const reader = await cluster().connect(replica.peer)
-        expect(await files.isWhole(reader, replica.path), `${replica.path} on ${replica.peer.name}`).toBe(
+        expect(await files.isIntact(reader, replica.path), `${replica.path} on ${replica.peer.name}`).toBe(
           true,
         )
         await waitFor('the bad copy to be found by the read', async () => {

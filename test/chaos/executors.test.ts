@@ -7,7 +7,7 @@ import { hasCode, pick } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { encodeRows } from '../../src/rdd/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { peerPid } from '../support/run-record.ts'
 import type { RequesterSettings } from '../support/requester-main.ts'
 import { useCluster } from '../support/use-cluster.ts'
@@ -39,7 +39,7 @@ afterAll(() => {
  */
 async function answer(datasets: SqlContext, salt: number, waitMs: number): Promise<Uint8Array> {
   const slowly = <T>(rows: Iterable<T>): Iterable<T> => {
-    if (waitMs > 0) doze(waitMs)
+    if (waitMs > 0) sleepSync(waitMs)
     return rows
   }
   const sums = datasets
@@ -230,7 +230,7 @@ test('a peer on which everything takes far longer holds up no job: others do its
         const pairs = await mesh
           .range(0, 20, 1, 20)
           .map(number => {
-            doze(peerPid() === slowPid ? stragglerMs : taskMs)
+            sleepSync(peerPid() === slowPid ? stragglerMs : taskMs)
             return [number % 5, number / 7] as [number, number]
           })
           .reduceByKey((left, right) => left + right, 4)

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, shuffled } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, percentile, ROUNDS, type Round } from '../support/chaos-rounds.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { bytesOf } from '../support/file-bytes.ts'
 import type { PeerProcess } from '../support/peer-process.ts'
 import { useCluster } from '../support/use-cluster.ts'
@@ -27,7 +27,7 @@ async function histogram(mesh: Mesh): Promise<Map<number, number>> {
   const pairs = await mesh
     .textFile('/chaos.txt')
     .mapPartitions(lines => {
-      doze(100)
+      sleepSync(100)
       return lines
     })
     .flatMap(line => line.split(' '))
@@ -35,7 +35,7 @@ async function histogram(mesh: Mesh): Promise<Map<number, number>> {
     .map(word => [word, 1])
     .reduceByKey((left, right) => left + right, 8)
     .mapPartitions(counted => {
-      doze(100)
+      sleepSync(100)
       return counted
     })
     .map(([, count]) => [count, 1])

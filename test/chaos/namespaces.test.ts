@@ -60,7 +60,7 @@ describe.skipIf(!Namespaces.arePossible())('peers in network namespaces of their
         if (kind === '2/3 split') {
           const minority = [leader, others[0]!]
           const majority = others.slice(1)
-          spaces.part(minority.map(at), majority.map(at))
+          spaces.partition(minority.map(at), majority.map(at))
           await Promise.all([
             leaderAmong(majority).then(() => took('majority is led', performance.now() - startMs)),
             waitFor(
@@ -73,7 +73,7 @@ describe.skipIf(!Namespaces.arePossible())('peers in network namespaces of their
           await leaderAmong(others)
           took('another leads', performance.now() - startMs)
         } else {
-          for (let i = 0; i < PEERS; i++) spaces.part([i], [(i + 1) % PEERS])
+          for (let i = 0; i < PEERS; i++) spaces.partition([i], [(i + 1) % PEERS])
         }
         await sleep(Math.max(0, TROUBLE_MS - (performance.now() - startMs)))
         spaces.heal()

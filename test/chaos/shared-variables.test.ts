@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
-import { doze } from '../support/doze.ts'
-import { byPartition, noteAttempt, peerPid, readAttempts } from '../support/run-record.ts'
+import { sleepSync } from '../support/doze.ts'
+import { byPartition, recordAttempt, peerPid, readAttempts } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -19,10 +19,10 @@ test('a slow task that is tried a second time elsewhere counts once', async () =
   const rows = mesh.range(0, 80, 1, 8).map(n => {
     counted.add(1)
     if (n !== 5) return n
-    noteAttempt(record, 'slow', 0)
+    recordAttempt(record, 'slow', 0)
     // The first attempt waits until there is a second one, and then loses.
-    for (let waits = 0; readAttempts(record).length === 1 && waits < 600; waits++) doze(100)
-    if (readAttempts(record)[0]?.pid === peerPid()) doze(5_000)
+    for (let waits = 0; readAttempts(record).length === 1 && waits < 600; waits++) sleepSync(100)
+    if (readAttempts(record)[0]?.pid === peerPid()) sleepSync(5_000)
     return n
   })
   expect(await rows.count()).toBe(80)
@@ -44,8 +44,8 @@ test('accumulators are exact and broadcasts readable though an executor is kille
     const result = mesh
       .range(0, ROWS, 1, PARTITIONS)
       .mapPartitionsWithIndex((partition, numbers) => {
-        noteAttempt(record, 'map', partition)
-        doze(100)
+        recordAttempt(record, 'map', partition)
+        sleepSync(100)
         return Array.from(numbers, n => {
           mapped.add(1)
           return [n % KEYS, n * factors.value.get(0)!] as const
@@ -53,8 +53,8 @@ test('accumulators are exact and broadcasts readable though an executor is kille
       })
       .reduceByKey((a, b) => a + b, KEYS)
       .mapPartitionsWithIndex((partition, pairs) => {
-        noteAttempt(record, 'reduce', partition)
-        doze(250)
+        recordAttempt(record, 'reduce', partition)
+        sleepSync(250)
         return Array.from(pairs, pair => {
           reduced.add(1n)
           order.add(partition)

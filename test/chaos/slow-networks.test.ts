@@ -4,7 +4,7 @@ import type { Random } from '../../src/base/index.ts'
 import type { LinkFault } from '../support/link-table.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, percentile, ROUNDS } from '../support/chaos-rounds.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { bytesOf } from '../support/file-bytes.ts'
 import { ClusterLoad } from '../support/namespace-load.ts'
 import { useCluster } from '../support/use-cluster.ts'
@@ -42,7 +42,7 @@ async function job(mesh: Mesh): Promise<number> {
   const counts = await mesh
     .textFile('/text', TASKS)
     .mapPartitions(lines => {
-      doze(TASK_MS)
+      sleepSync(TASK_MS)
       return lines
     })
     .flatMap(line => line.split(' '))

@@ -5,12 +5,12 @@ import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../src/index.ts'
 import { callsIn } from '../support/counted-calls.ts'
 import { registry, settings } from '../support/model-registry.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(3, { workers: 1, tasks: 'processes' })
 
 /** A setup that notes the process in which it runs. */

@@ -7,13 +7,13 @@ import { commitOf, metaData, PROTOCOL, removeOf, WrittenLog } from '../support/d
 import { copyOut } from '../support/deltalake.ts'
 import { Duck } from '../support/duckdb.ts'
 import { bytesOf } from '../support/file-bytes.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { WAYS } from '../support/sql/ways.ts'
 import { useSharedCluster } from '../support/use-shared-cluster.ts'
 import { hasS3, useS3, withLimits } from '../support/use-s3.ts'
 import { createLocal } from '../../src/sql/index.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useSharedCluster()
 const ROWS = 30_000
 const SMALL_FILES = 70

@@ -9,10 +9,10 @@ import { LocalCluster } from '../support/local-cluster.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull, runs } from '../support/thorough.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(runs(2, 3))
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())

@@ -2,11 +2,11 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import type { Pair } from '../../src/rdd/index.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { bytesOf, gatherBytes } from '../support/file-bytes.ts'
 import { ownPath } from '../support/own-path.ts'
 import type { PeerProcess } from '../support/peer-process.ts'
-import { noteAttempt, readAttempts, repeatsElsewhere } from '../support/run-record.ts'
+import { recordAttempt, readAttempts, repeatsElsewhere } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { isFull } from '../support/thorough.ts'
@@ -27,14 +27,14 @@ function sumsByKey(mesh: Mesh, record: string): Promise<Pair<number, number>[]> 
   return mesh
     .range(0, PARTITIONS * 100, 1, PARTITIONS)
     .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'map', partition)
-      doze(150)
+      recordAttempt(record, 'map', partition)
+      sleepSync(150)
       return [...numbers].map((number): [number, number] => [number % KEYS, number])
     })
     .reduceByKey((left, right) => left + right, KEYS)
     .mapPartitionsWithIndex((partition, pairs) => {
-      noteAttempt(record, 'reduce', partition)
-      doze(150)
+      recordAttempt(record, 'reduce', partition)
+      sleepSync(150)
       return [...pairs]
     })
     .collect()
@@ -115,7 +115,7 @@ test.runIf(isFull)(
     const stream = mesh
       .range(0, PARTITIONS * 10, 1, PARTITIONS)
       .mapPartitions(numbers => {
-        doze(150)
+        sleepSync(150)
         return numbers
       })
       .toLocalIterator()
@@ -134,7 +134,7 @@ test.runIf(isFull)('the leader killed while results are large: every sealed byte
   const leader = await cluster().leader()
   const { mesh } = await attachedAndVictim()
   const rows = mesh.range(0, 16 * 40, 1, 16).mapPartitionsWithIndex((partition, numbers) => {
-    doze(100)
+    sleepSync(100)
     return [...numbers].map(number => `${partition}:${number}:`.padEnd(10_000, '.'))
   })
   const lengths = new Map<string, number>()
@@ -158,8 +158,8 @@ test.runIf(isFull)(
     const saving = mesh
       .range(0, PARTITIONS * 10, 1, PARTITIONS)
       .mapPartitionsWithIndex((partition, numbers) => {
-        noteAttempt(record, 'save', partition)
-        doze(150)
+        recordAttempt(record, 'save', partition)
+        sleepSync(150)
         return [...numbers].map(number => `n${number}`)
       })
       .saveAsTextFile(path)

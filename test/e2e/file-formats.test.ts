@@ -5,9 +5,9 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { useSharedCluster } from '../support/use-shared-cluster.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useSharedCluster()
 const KIB = 1024
 

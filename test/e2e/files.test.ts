@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { bytesOf, gatherBytes, textOf } from '../support/file-bytes.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull } from '../support/thorough.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
 
 /** Repair begins a second after a death is declared, not after half a minute. */
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(4, { repair: { graceMs: 1_000 } })
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { hasCode } from '../../src/base/index.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { useSharedCluster } from '../support/use-shared-cluster.ts'
@@ -72,7 +72,7 @@ describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
       .map(number => {
         for (;;)
           if (number < 0) return number
-          else doze(10)
+          else sleepSync(10)
       })
       .count({ signal: abort.signal, name: 'endless' })
     const ended = endless.catch((error: unknown) => error)
@@ -93,7 +93,7 @@ describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
       .map(number => {
         for (;;)
           if (number < 3) return number
-          else doze(10)
+          else sleepSync(10)
       })
       .collect({ taskTimeoutMs: 2_000 })
     await expect(endless).rejects.toMatchObject({

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { StorageLevel, type RDD } from '../../src/rdd/index.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import type { PeerProcess } from '../support/peer-process.ts'
-import { noteAttempt, readAttempts } from '../support/run-record.ts'
+import { recordAttempt, readAttempts } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { isFull, runs } from '../support/thorough.ts'
@@ -36,9 +36,9 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const numbers = mesh
       .range(0, 20_000 * partitions, 1, partitions)
       .mapPartitionsWithIndex((partition, elements) => {
-        noteAttempt(record, 'compute', partition)
+        recordAttempt(record, 'compute', partition)
         // So that every peer gets some of them.
-        doze(50)
+        sleepSync(50)
         return elements.map(n => n + 0.5)
       })
     return { numbers, computed: () => readAttempts(record).length }

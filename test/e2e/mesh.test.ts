@@ -3,16 +3,16 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { attach } from '../../src/node/index.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { PeerStartError } from '../support/peer-process.ts'
-import { noteAttempt, readAttempts } from '../support/run-record.ts'
+import { recordAttempt, readAttempts } from '../support/run-record.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(3)
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
@@ -37,8 +37,8 @@ test('the leader is killed mid-job: the result is right, and the peer rejoins wi
   const sums = mesh
     .range(0, 120, 1, 12)
     .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'map', partition)
-      while (!existsSync(gate)) doze(20)
+      recordAttempt(record, 'map', partition)
+      while (!existsSync(gate)) sleepSync(20)
       return numbers.map(number => [number % 2, number] as const)
     })
     .reduceByKey((left, right) => left + right, 2)
@@ -88,7 +88,7 @@ test('without a majority writes and jobs, also one under way, end in NO_QUORUM a
   const begun = busy
     .range(0, 60, 1, 60)
     .map(number => {
-      doze(1_000)
+      sleepSync(1_000)
       return number
     })
     .count()

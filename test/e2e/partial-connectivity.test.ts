@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { checkOf } from '../../src/cli/mesh/mesh-check.ts'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { ownPath } from '../support/own-path.ts'
-import { noteAttempt, readAttempts } from '../support/run-record.ts'
+import { recordAttempt, readAttempts } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -44,8 +44,8 @@ test('a running job moves with its client when the peer loses all others in sile
   const job = mesh
     .range(0, 240, 1, 24)
     .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'only', partition)
-      doze(300)
+      recordAttempt(record, 'only', partition)
+      sleepSync(300)
       return numbers
     })
     .count()

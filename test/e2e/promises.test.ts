@@ -42,7 +42,7 @@ test('a flipped byte is found by a reader of the very peer that has it, who read
   const reader = await cluster().connect(victim)
   await waitFor('the bad copy to be found', async () => {
     // A peer whose disk was slow lately reads other copies first, for some seconds.
-    expect(await files.isWhole(reader, path)).toBe(true)
+    expect(await files.isIntact(reader, path)).toBe(true)
     return (await found()) > before
   })
   await waitFor('three good copies', async () => {

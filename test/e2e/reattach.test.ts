@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
-import { doze } from '../support/doze.ts'
+import { sleepSync } from '../support/doze.ts'
 import { ownPath } from '../support/own-path.ts'
-import { noteAttempt, readAttempts, repeatsElsewhere } from '../support/run-record.ts'
+import { recordAttempt, readAttempts, repeatsElsewhere } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { isFull } from '../support/thorough.ts'
@@ -33,8 +33,8 @@ test.runIf(isFull)(
     const job = mesh
       .range(0, PARTITIONS * 10, 1, PARTITIONS)
       .mapPartitionsWithIndex((partition, numbers) => {
-        noteAttempt(record, 'only', partition)
-        doze(300)
+        recordAttempt(record, 'only', partition)
+        sleepSync(300)
         return numbers
       })
       .collect()
@@ -77,8 +77,8 @@ test('the leader is the peer that one is attached to, and is killed: the job goe
   const job = mesh
     .range(0, PARTITIONS * 10, 1, PARTITIONS)
     .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'only', partition)
-      doze(300)
+      recordAttempt(record, 'only', partition)
+      sleepSync(300)
       return [...numbers].map((number): [number, number] => [number % 3, number])
     })
     .reduceByKey((left, right) => left + right, 3)
@@ -97,8 +97,8 @@ test.runIf(isFull)('it stands still instead: the client leaves it, and the job g
   const job = mesh
     .range(0, PARTITIONS * 10, 1, PARTITIONS)
     .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'only', partition)
-      doze(300)
+      recordAttempt(record, 'only', partition)
+      sleepSync(300)
       return numbers
     })
     .count()

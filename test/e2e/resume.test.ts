@@ -4,12 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { DetachedJob, Mesh, RDD } from '../../src/index.ts'
 import { shoal } from '../support/cli-process.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull, runs } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(runs(1, 3))
 beforeEach(async () => await cluster().heal())
 

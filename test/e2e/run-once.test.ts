@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { callsIn, countedRows, TWO_PASSES } from '../support/counted-calls.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 describe.runIf(isFull)('on three peers', () => {
-  const own = useOwnPaths()
+  const own = useUniquePaths()
   const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 320 * 2 ** 20 })
   let mesh: Mesh
   let file: string

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
-import { useOwnPaths } from '../support/own-path.ts'
+import { useUniquePaths } from '../support/own-path.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-const own = useOwnPaths()
+const own = useUniquePaths()
 const cluster = useCluster(3, { workers: 1 })
 let mesh: Mesh
 

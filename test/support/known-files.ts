@@ -32,14 +32,14 @@ export class KnownFiles {
   }
 
   /** True when the file reads as it was written. */
-  async isWhole(mesh: Mesh, path: string): Promise<boolean> {
+  async isIntact(mesh: Mesh, path: string): Promise<boolean> {
     return hashOf(await gatherBytes(mesh.fs.get(path))) === this.#hashes.get(path)
   }
 
   /** @throws when one cannot be read, or reads as something else. */
   async check(mesh: Mesh, paths: readonly string[] = this.paths): Promise<void> {
     for (const path of paths) {
-      if (!(await this.isWhole(mesh, path))) throw new Error(`${path} reads as what was never written`)
+      if (!(await this.isIntact(mesh, path))) throw new Error(`${path} reads as what was never written`)
     }
   }
 

@@ -9,7 +9,7 @@ import { LinkTable } from './link-table.ts'
 import { TcpProxy } from './tcp-proxy.ts'
 import { attach, readMeshKey, type Mesh, type PeerStatus } from '../../src/node/index.ts'
 import type { Namespaces } from './namespaces.ts'
-import { PeerProcess, type PeerPlace } from './peer-process.ts'
+import { PeerProcess, type PeerEndpoint } from './peer-process.ts'
 import type { PeerSettings } from './peer-settings.ts'
 import { waitFor } from './wait-for.ts'
 
@@ -138,7 +138,7 @@ export class LocalCluster implements AsyncDisposable {
    * Every peer has a loopback address of its own, from which it dials too: so a proxy knows whose connection it has. Its
    * proxy has the same port at another address.
    */
-  async #proxied(name: string): Promise<PeerPlace> {
+  async #proxied(name: string): Promise<PeerEndpoint> {
     const [host, front] = [`127.0.1.${name.slice(1)}`, `127.0.2.${name.slice(1)}`]
     const proxy: TcpProxy = await TcpProxy.listen({
       host: front,

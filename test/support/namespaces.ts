@@ -65,7 +65,7 @@ export class Namespaces implements Disposable {
   }
 
   /** Both directions between each of some and each of others. */
-  part(some: readonly number[], others: readonly number[]): void {
+  partition(some: readonly number[], others: readonly number[]): void {
     for (const a of some) {
       for (const b of others) {
         this.drop(a, b)

@@ -7,7 +7,7 @@ export function ownPath(name: string): string {
 }
 
 /** Returns a function that maps `/in/a.txt` to `/in-1f3a90bc/a.txt`, with a new suffix for each run of each test. */
-export function useOwnPaths(): (path: string) => string {
+export function useUniquePaths(): (path: string) => string {
   let mark = ''
   beforeEach(() => {
     mark = randomUUID().slice(0, 8)

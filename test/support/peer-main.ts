@@ -2,8 +2,8 @@ import { flushCompileCache } from 'node:module'
 import pino from 'pino'
 import { hasCode, toWire } from '../../src/base/index.ts'
 import { createPeer, type Peer } from '../../src/node/index.ts'
-import type { FaultOrder, PeerReport, PeerSettings, StatusQuestion } from './peer-settings.ts'
-import { allowFaults, failSyncs, setClock } from './process-faults.ts'
+import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
+import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
 
 /**
  * One peer as a process of its own, for tests: settings in the first argument, log on standard error, reports over the
@@ -13,7 +13,7 @@ const { meshKeyHex, logLevel, clockOffsetMs, ...options } = JSON.parse(
   process.argv[2] ?? '{}',
 ) as PeerSettings
 
-allowFaults()
+enableFaultInjection()
 setClock(clockOffsetMs ?? 0)
 
 process.once('disconnect', () => process.exit(0))
@@ -31,7 +31,7 @@ async function serve(): Promise<Peer> {
       pino.destination({ fd: 2, sync: true }),
     ),
   })
-  process.on('message', (asked: StatusQuestion | FaultOrder) => {
+  process.on('message', (asked: StatusRequest | FaultCommand) => {
     if (asked.type === 'clock') setClock(asked.offsetMs)
     else if (asked.type === 'fail-syncs') failSyncs(asked.paths)
     else void peer.mesh.status().then(status => report({ type: 'status', seq: asked.seq, status }))

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { raceAbort, withDeadline } from '../../src/base/index.ts'
 import type { PeerStatus } from '../../src/node/index.ts'
 import { QUICK_IMPORTS } from './cli-process.ts'
-import type { FaultOrder, PeerReport, PeerSettings, StatusQuestion } from './peer-settings.ts'
+import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 
 const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))
 /** A cold start on a busy machine; a healthy one takes a second or two. */
@@ -31,7 +31,7 @@ export class PeerStartError extends Error {
 }
 
 /** The addresses that a peer listens on, announces and dials from. */
-export type PeerPlace = Pick<PeerSettings, 'listen' | 'announce' | 'dialFrom'> & {
+export type PeerEndpoint = Pick<PeerSettings, 'listen' | 'announce' | 'dialFrom'> & {
   /** Network namespace that it runs in. */
   within?: string
 }
@@ -41,7 +41,7 @@ export class PeerProcess {
   readonly name: string
   readonly logFile: string
   readonly #settings: PeerSettings
-  #place: PeerPlace | undefined
+  #place: PeerEndpoint | undefined
   #child: ChildProcess | undefined
   #id = ''
   #addresses: string[] = []
@@ -60,7 +60,7 @@ export class PeerProcess {
   }
 
   /** From the next start on. */
-  listenAt(place: PeerPlace): void {
+  listenAt(place: PeerEndpoint): void {
     this.#place = place
   }
 
@@ -127,7 +127,7 @@ export class PeerProcess {
   }
 
   /** The port of the first start again, so that the others' addresses stay right. */
-  #listen(): PeerPlace {
+  #listen(): PeerEndpoint {
     if (this.#place !== undefined) return this.#place
     const [address] = this.#addresses
     return address === undefined ? {} : { listen: [address.replace(/\/p2p\/.*$/, '')] }
@@ -195,7 +195,7 @@ export class PeerProcess {
     this.#tell({ type: 'fail-syncs', paths: folders.map(folder => join(this.dataDirectory, folder)) })
   }
 
-  #tell(order: FaultOrder): void {
+  #tell(order: FaultCommand): void {
     this.#child?.send(order)
   }
 
@@ -206,7 +206,7 @@ export class PeerProcess {
     const seq = ++this.#seq
     const answer = Promise.withResolvers<PeerStatus>()
     this.#questions.set(seq, answer.resolve)
-    const question: StatusQuestion = { type: 'status', seq }
+    const question: StatusRequest = { type: 'status', seq }
     child.send(question, error => {
       if (error !== null) answer.reject(error)
     })

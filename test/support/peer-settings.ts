@@ -16,12 +16,12 @@ export type PeerReport =
   | { type: 'failed'; code: string; message: string }
   | { type: 'status'; seq: number; status: PeerStatus }
 
-export interface StatusQuestion {
+export interface StatusRequest {
   type: 'status'
   seq: number
 }
 
 /** Injects a fault: a clock offset, or failing fsync below the paths. */
-export type FaultOrder =
+export type FaultCommand =
   | { type: 'clock'; offsetMs: number }
   | { type: 'fail-syncs'; paths: readonly string[] }

@@ -14,7 +14,7 @@ const RealDate = Date
  * already open are unaffected, as are monotonic clocks, file times and worker threads. Successful syncs are skipped,
  * because killing a process does not lose the page cache.
  */
-export function allowFaults(): void {
+export function enableFaultInjection(): void {
   const open = fs.open
   fs.open = async (path, ...rest) => withFaults(await open(path, ...rest), String(path))
   const openOfStore = systemFs.open.bind(systemFs)

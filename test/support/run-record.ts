@@ -10,9 +10,9 @@ export interface Attempt {
 
 /**
  * What ran where, from the workers themselves: every attempt appends a line to a file that all peers of a local
- * cluster can write. Call `noteAttempt` inside a closure with the file's path.
+ * cluster can write. Call `recordAttempt` inside a closure with the file's path.
  */
-export function noteAttempt(path: string, stage: string, partition: number): void {
+export function recordAttempt(path: string, stage: string, partition: number): void {
   appendFileSync(path, `${stage} ${partition} ${peerPid()}\n`)
 }
 

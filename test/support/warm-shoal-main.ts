@@ -1,7 +1,7 @@
 import { flushCompileCache, syncBuiltinESMExports } from 'node:module'
 import v8 from 'node:v8'
 import { main } from '../../src/cli/main.ts'
-import type { WarmAnswer, WarmQuestion } from './warm-shoal.ts'
+import type { CommandResponse, CommandRequest } from './warm-shoal.ts'
 
 /** Runs commands one at a time in this process, each with its own output, exit code and working directory. */
 
@@ -31,7 +31,7 @@ process.exit = ((code?: number): void => {
   if (code !== undefined) onExit(code)
 }) as typeof process.exit
 
-async function answer({ seq, args, cwd }: WarmQuestion): Promise<WarmAnswer> {
+async function answer({ seq, args, cwd }: CommandRequest): Promise<CommandResponse> {
   said = { stdout: [], stderr: [] }
   process.exitCode = undefined
   process.chdir(cwd)
@@ -47,7 +47,7 @@ async function answer({ seq, args, cwd }: WarmQuestion): Promise<WarmAnswer> {
 }
 
 let last: Promise<void> = Promise.resolve()
-process.on('message', (question: WarmQuestion) => {
+process.on('message', (question: CommandRequest) => {
   last = last.then(async () => void process.send!(await answer(question)))
 })
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'))

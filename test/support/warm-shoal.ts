@@ -2,13 +2,13 @@ import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { commandEnvironment, QUICK_IMPORTS, type Ran } from './cli-process.ts'
 
-export interface WarmQuestion {
+export interface CommandRequest {
   seq: number
   args: readonly string[]
   cwd: string
 }
 
-export interface WarmAnswer {
+export interface CommandResponse {
   seq: number
   code: number
   /** As base64. */
@@ -33,7 +33,7 @@ export class WarmShoal implements Disposable {
     const seq = ++this.#seq
     const ran = Promise.withResolvers<Ran>()
     this.#asked.set(seq, ran)
-    child.send({ seq, args, cwd } satisfies WarmQuestion)
+    child.send({ seq, args, cwd } satisfies CommandRequest)
     return await ran.promise
   }
 
@@ -43,7 +43,7 @@ export class WarmShoal implements Disposable {
 
   #start(): ChildProcess {
     const child = fork(MAIN, { env: commandEnvironment(), execArgv: [QUICK_IMPORTS] })
-    child.on('message', ({ seq, code, ...said }: WarmAnswer) => {
+    child.on('message', ({ seq, code, ...said }: CommandResponse) => {
       const [stdoutBytes, stderr] = [said.stdout, said.stderr].map(text => Buffer.from(text, 'base64'))
       this.#asked.get(seq)?.resolve({
         code,
