@@ -94,7 +94,7 @@ export default defineConfig({
       project({
         name: 'e2e',
         include: isFull ? ['test/e2e/**/*.test.ts'] : QUICK_E2E,
-        globalSetup: 'test/support/shared-cluster-setup.ts',
+        globalSetup: 'test/support/cluster/shared-cluster-setup.ts',
         testTimeout: SLOW_TEST_MS,
       }),
       project({

@@ -5,11 +5,11 @@ import { afterAll, expect, test } from 'vitest'
 import { asBlockId } from '../../src/base/index.ts'
 import { blockDataPath } from '../../src/dht/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { KnownFiles } from '../support/known-files.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { KnownFiles } from '../support/chaos/known-files.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
 
 const KIB = 1024
 const PEERS = 5

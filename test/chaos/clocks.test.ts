@@ -1,11 +1,11 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 import { below, pick } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { KnownFiles } from '../support/known-files.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { KnownFiles } from '../support/chaos/known-files.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const HOUR_MS = 3_600_000

@@ -3,10 +3,10 @@ import { PassThrough } from 'node:stream'
 import { afterAll, expect, test } from 'vitest'
 import { below, shuffled, sleep, type Random } from '../../src/base/index.ts'
 import { FILE_DEFAULTS } from '../../src/dht/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { gatherBytes } from '../support/file-bytes.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const MIB = 2 ** 20

@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from 'vitest'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { shoal } from '../support/cli-process.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 /** Each needs some 160 MB and a second or two of a processor to start. */

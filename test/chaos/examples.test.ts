@@ -7,7 +7,7 @@ import sharp from 'sharp'
 import { expect, test } from 'vitest'
 import { writePhotos } from '../../scripts/bench/support/photos.ts'
 import { tempFolder } from '../support/temp-folder.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))

@@ -6,11 +6,11 @@ import { afterAll, expect, test } from 'vitest'
 import { hasCode, pick } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { encodeRows } from '../../src/rdd/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { sleepSync } from '../support/doze.ts'
-import { peerPid } from '../support/run-record.ts'
-import type { RequesterSettings } from '../support/requester-main.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { sleepSync } from '../support/sleep-sync.ts'
+import { peerPid } from '../support/rdd/attempt-log.ts'
+import type { RequesterSettings } from '../support/chaos/requester-main.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { createLocal, type SqlContext } from '../../src/sql/index.ts'
 
@@ -18,7 +18,7 @@ import { createLocal, type SqlContext } from '../../src/sql/index.ts'
 const cluster = useCluster(5)
 const report = new ChaosRounds()
 
-const REQUESTER = fileURLToPath(new URL('../support/requester-main.ts', import.meta.url))
+const REQUESTER = fileURLToPath(new URL('../support/chaos/requester-main.ts', import.meta.url))
 /** 60 with the usual 20 rounds. */
 const KILLS = 3 * ROUNDS
 const KILL_EVERY_MS = 5_000

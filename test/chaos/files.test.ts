@@ -5,10 +5,10 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 import { below, hasCode, shuffled } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { gatherBytes } from '../support/file-bytes.ts'
 import { tempFolder } from '../support/temp-folder.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 
 const KIB = 1024
 /** Of one writer in one round; it stops when the peers are killed. */

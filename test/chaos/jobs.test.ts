@@ -2,12 +2,12 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, shuffled } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { ChaosRounds, percentile, ROUNDS, type Round } from '../support/chaos-rounds.ts'
-import { sleepSync } from '../support/doze.ts'
+import { ChaosRounds, percentile, ROUNDS, type Round } from '../support/chaos/chaos-rounds.ts'
+import { sleepSync } from '../support/sleep-sync.ts'
 import { bytesOf } from '../support/file-bytes.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
-import { useCluster } from '../support/use-cluster.ts'
-import { countWords, sampleText } from '../support/word-oracle.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
+import { countWords, sampleText } from '../support/rdd/word-oracle.ts'
 
 /** Five peers, five voters: two may be gone at any time. */
 const cluster = useCluster(5)

@@ -2,9 +2,9 @@ import { readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { below, pick, type Random } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS, SEED } from '../support/chaos-rounds.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ChaosRounds, ROUNDS, SEED } from '../support/chaos/chaos-rounds.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 // Places in the last 64 KiB of a log on a real disk, one after the other, flipped and cut: the unit test with a shorter stride.

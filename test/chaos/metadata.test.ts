@@ -1,11 +1,11 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 import { below, hasCode, ShoalError, shuffled, sleep } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 /** How long a leader stands still, and how long a partition lasts. */

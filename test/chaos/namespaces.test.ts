@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { shuffled, sleep } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import { Namespaces } from '../support/namespaces.ts'
-import type { PeerProcess } from '../support/peer-process.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import { Namespaces } from '../support/net/namespaces.ts'
+import type { PeerProcess } from '../support/cluster/peer-process.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const PEERS = 5

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { afterAll, expect, test } from 'vitest'
 import { below, shuffled } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { gatherBytes } from '../support/file-bytes.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const MIB = 2 ** 20

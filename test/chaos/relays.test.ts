@@ -1,9 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { afterAll, expect, test } from 'vitest'
 import { shuffled } from '../../src/base/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const FILE_BYTES = 12_000_000

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
-import { sleepSync } from '../support/doze.ts'
-import { byPartition, recordAttempt, peerPid, readAttempts } from '../support/run-record.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { sleepSync } from '../support/sleep-sync.ts'
+import { byPartition, recordAttempt, peerPid, readAttempts } from '../support/rdd/attempt-log.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const cluster = useCluster(4)

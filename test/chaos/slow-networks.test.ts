@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Random } from '../../src/base/index.ts'
 import type { LinkFault } from '../support/link-table.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { ChaosRounds, percentile, ROUNDS } from '../support/chaos-rounds.ts'
-import { sleepSync } from '../support/doze.ts'
+import { ChaosRounds, percentile, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { sleepSync } from '../support/sleep-sync.ts'
 import { bytesOf } from '../support/file-bytes.ts'
-import { ClusterLoad } from '../support/namespace-load.ts'
-import { useCluster } from '../support/use-cluster.ts'
-import { countWords } from '../support/word-oracle.ts'
+import { ClusterLoad } from '../support/chaos/cluster-load.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
+import { countWords } from '../support/rdd/word-oracle.ts'
 
 const DELAY_MS = 200
 /** Each way, each time it is drawn, stands still with this probability until it is drawn again. */

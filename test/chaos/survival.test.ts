@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import type { JobListing } from '../../src/node/messages/log-messages.ts'
-import { peerPid } from '../support/run-record.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { peerPid } from '../support/rdd/attempt-log.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const cluster = useCluster(2)
 
-const CLIENT = fileURLToPath(new URL('../support/endless-client.ts', import.meta.url))
+const CLIENT = fileURLToPath(new URL('../support/chaos/endless-client-main.ts', import.meta.url))
 
 test('two jobs at once are shared fairly: a small one behind a large one does not wait for its end', async () => {
   const [mesh, other] = await cluster().clients(2)

@@ -1,8 +1,8 @@
 import { afterAll, expect, test } from 'vitest'
 import { below, hasCode, shuffled, sleep, toWire } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
-import { useCluster } from '../support/use-cluster.ts'
+import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
+import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const WRITERS = 4

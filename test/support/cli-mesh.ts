@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { shoal, type Ran } from './cli-process.ts'
-import { WarmShoal } from './warm-shoal.ts'
+import { WarmShoal } from './cli/warm-shoal.ts'
 
 /**
  * A mesh that `shoal up` starts in a temporary folder. Its peers outlive that command, so this class kills them, also

@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { LinkTable } from './link-table.ts'
 import { TcpProxy } from './tcp-proxy.ts'
 import { attach, readMeshKey, type Mesh, type PeerStatus } from '../../src/node/index.ts'
-import type { Namespaces } from './namespaces.ts'
-import { PeerProcess, type PeerEndpoint } from './peer-process.ts'
-import type { PeerSettings } from './peer-settings.ts'
+import type { Namespaces } from './net/namespaces.ts'
+import { PeerProcess, type PeerEndpoint } from './cluster/peer-process.ts'
+import type { PeerSettings } from './cluster/peer-settings.ts'
 import { waitFor } from './wait-for.ts'
 
 export type ClusterSettings = Partial<

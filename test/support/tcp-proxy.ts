@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer, connect, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { Random } from '../../src/base/index.ts'
 import { systemRandom } from '../../src/base/index.ts'
-import { LinkPipe } from './link-pipe.ts'
+import { LinkPipe } from './net/link-pipe.ts'
 import type { LinkFault, LinkTable } from './link-table.ts'
 
 export interface TcpProxyOptions {

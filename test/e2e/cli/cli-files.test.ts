@@ -1,0 +1,414 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { connect, type Mesh } from '../../../src/node/index.ts'
+import { CliMesh } from '../../support/cli-mesh.ts'
+import { startShoal, type Ran } from '../../support/cli-process.ts'
+import { ownPath } from '../../support/own-path.ts'
+import { waitFor } from '../../support/wait-for.ts'
+import { isFull } from '../../support/thorough.ts'
+
+/**
+ * The file commands on one local mesh of three peers. Those that read, wait for signals or are killed are processes of their
+ * own; the others share one.
+ */
+const mesh = new CliMesh('cli-files')
+const { cwd } = mesh
+let client: Mesh
+
+function run(...args: string[]): Promise<Ran> {
+  return mesh.run('fs', ...args)
+}
+
+async function ok(...args: string[]): Promise<string> {
+  const ran = await run(...args)
+  expect(ran, ran.stderr).toMatchObject({ code: 0 })
+  return ran.stdout
+}
+
+async function json<T>(...args: string[]): Promise<T> {
+  return JSON.parse(await ok(...args, '--json')) as T
+}
+
+/** A new file of the mesh with this text. */
+async function write(path: string, text = '', options?: { parents?: true; overwrite?: true }): Promise<void> {
+  await client.fs.put(path, text, options)
+}
+
+function sha256(bytes: Uint8Array): string {
+  return createHash('sha256').update(bytes).digest('hex')
+}
+
+/** A folder of this machine with 41 files in three folders, and a link. */
+async function localTree(name: string): Promise<string> {
+  const tree = join(cwd, name)
+  await rm(tree, { recursive: true, force: true })
+  await mkdir(join(tree, 'sub'), { recursive: true })
+  await mkdir(join(tree, 'empty'))
+  for (let i = 0; i < 40; i++) await writeFile(join(tree, 'sub', `part-${i}.csv`), `id\n${i}\n`)
+  await writeFile(join(tree, 'readme.txt'), 'hello\n')
+  await symlink('readme.txt', join(tree, 'link'))
+  return tree
+}
+
+/** The same in the mesh. */
+async function storedTree(): Promise<string> {
+  const path = ownPath('tree')
+  await localTree('stored')
+  await ok('put', 'stored', path)
+  return path
+}
+
+beforeAll(async () => {
+  await mesh.up('--peers', '3', '--workers', '1')
+  client = await connect({ from: cwd, peer: 'p1' })
+})
+afterAll(async () => {
+  await client.close()
+  await mesh[Symbol.asyncDispose]()
+})
+
+describe('trees', () => {
+  test('a folder goes in and comes back; what is no file is named', async () => {
+    const tree = await localTree('tree')
+    const path = ownPath('tree')
+
+    const put = await run('put', 'tree', path)
+    expect(put, put.stderr).toMatchObject({ code: 0 })
+    expect(put.stderr).toBe('left out tree/link: a link, not a file\n')
+    expect(put.stdout).toMatch(/^\/tree-\w+: 41 files, .*files\/s\n$/)
+
+    await rm(join(cwd, 'back'), { recursive: true, force: true })
+    await ok('get', path, 'back')
+    const names = (await readdir(join(cwd, 'back'), { recursive: true })).sort()
+    expect(names).toEqual((await readdir(tree, { recursive: true })).filter(name => name !== 'link').sort())
+    expect(await readFile(join(cwd, 'back', 'sub', 'part-7.csv'), 'utf8')).toBe('id\n7\n')
+
+    // A second time: each file says that it is there, none is touched, and the command fails.
+    await ok('mkdir', `${path}/in`)
+    await ok('put', 'tree', `${path}/in`)
+    const again = await run('put', 'tree', `${path}/in`)
+    expect(again.code).toBe(1)
+    expect(again.stdout).toMatch(/41 files failed/)
+    expect(again.stderr).toMatch(/^error ALREADY_EXISTS: .*\/in\/tree\/readme\.txt/m)
+    expect((await run('put', 'tree', `${path}/in`, '--overwrite')).code).toBe(0)
+  })
+
+  test('patterns, find, count, du and ls agree on what is there', async () => {
+    const tree = await storedTree()
+    expect(await ok('ls', '-C', `${tree}/sub/part-3[0-2].csv`)).toBe(
+      [30, 31, 32].map(part => `${tree}/sub/part-${part}.csv\n`).join(''),
+    )
+    expect((await ok('find', tree, '-name', 'part-1*', '-type', 'f')).split('\n')).toHaveLength(12)
+    expect(await ok('find', tree, '-type', 'd')).toBe(`${tree}\n${tree}/empty\n${tree}/sub\n`)
+    expect(await json('count', tree)).toMatchObject({ directories: 3, files: 41 })
+    expect(await json('du', '-s', `${tree}/sub`)).toMatchObject({ files: 40, directories: 0 })
+    expect(await ok('ls', '-C', '-S', `${tree}/sub`)).toMatch(/^\/tree-\w+\/sub\/part-1\d\.csv\n/)
+    expect(await ok('ls', '-d', '-C', tree)).toBe(`${tree}\n`)
+    const newestFirst = await json<{ modifiedMs: number }[]>('ls', '-t', `${tree}/sub`)
+    expect(newestFirst.map(({ modifiedMs }) => modifiedMs)).toEqual(
+      newestFirst.map(({ modifiedMs }) => modifiedMs).sort((a, b) => b - a),
+    )
+    expect(await ok('stat', '--format', '%n %b', `${tree}/readme.txt`)).toBe('readme.txt 6\n')
+    expect((await run('ls', `${tree}/*.parquet`)).stderr).toMatch(/^error NOT_FOUND: nothing matches/)
+  })
+
+  test('copies, merges, moves and removals take several paths', async () => {
+    const [tree, copy, moved] = [await storedTree(), ownPath('copy'), ownPath('moved')]
+    await ok('cp', tree, copy)
+    expect(await json('count', copy)).toMatchObject({ directories: 3, files: 41 })
+    await rm(join(cwd, 'merged.csv'), { force: true })
+    await ok('getmerge', `${copy}/sub/part-1?.csv`, 'merged.csv')
+    expect((await readFile(join(cwd, 'merged.csv'), 'utf8')).split('\n')).toHaveLength(21)
+    await ok('mkdir', moved)
+    await ok('mv', `${copy}/sub/part-2*.csv`, `${copy}/readme.txt`, moved)
+    expect(await json<unknown[]>('ls', moved)).toHaveLength(12)
+    await ok('rm', '-r', copy, `${moved}/part-*`)
+    expect(await ok('ls', '-C', moved)).toBe(`${moved}/readme.txt\n`)
+    expect((await run('rm', '/nope')).code).toBe(1)
+    expect((await run('rm', '-f', '/nope')).code).toBe(0)
+  })
+})
+
+describe('what is in files', () => {
+  test('checksum is that of sha256sum; text unpacks; head and tail count lines and bytes', async () => {
+    const [noise, log, lines] = [ownPath('noise'), ownPath('log'), ownPath('lines')]
+    const bytes = randomBytes(300_000)
+    await writeFile(join(cwd, 'noise.bin'), bytes)
+    await ok('put', 'noise.bin', noise, '--format', 'binary', '--partition-bytes', '100000')
+    expect(await ok('checksum', noise)).toBe(`${sha256(bytes)}  ${noise}\n`)
+    await writeFile(join(cwd, 'log.gz'), gzipSync('one\ntwo\nthree\n'))
+    await ok('put', 'log.gz', log)
+    expect(await ok('text', log)).toBe('one\ntwo\nthree\n')
+    await write(lines, 'one\ntwo\nthree\n')
+    expect(await ok('head', '-c', '5', lines)).toBe('one\nt')
+    expect(await ok('tail', '-c', '6', lines)).toBe('three\n')
+    expect(await ok('head', '-n', '1', lines, log)).toMatch(
+      /^==> \/lines-\w+ <==\none\n\n==> \/log-\w+ <==\n/,
+    )
+    const cat = await mesh.fed('zero\n', 'fs', 'cat', '-', lines)
+    expect(cat.stdout).toBe('zero\none\ntwo\nthree\n')
+  })
+
+  test('test answers by its exit code', async () => {
+    const [empty, folder] = [ownPath('empty'), ownPath('folder')]
+    await write(empty)
+    await write(`${folder}/file`, 'text\n', { parents: true })
+    const codes = await Promise.all(
+      [
+        [empty],
+        ['-e', '/nope'],
+        ['-d', folder],
+        ['-d', empty],
+        ['-f', '-z', empty],
+        ['-s', empty],
+        ['-s', folder],
+        ['-e', 'relative'],
+        ['-e', empty, '--peer', 'nobody'],
+      ].map(async args => (await run('test', ...args)).code),
+    )
+    expect(codes).toEqual([0, 1, 0, 1, 0, 1, 0, 3, 3])
+  })
+
+  test('tail -f shows another file of that name, and ends with Ctrl-C', async () => {
+    const path = ownPath('followed')
+    await write(path, 'one\ntwo\n')
+    const tail = startShoal(['fs', 'tail', '-n', '1', '-f', path], { cwd })
+    await waitFor('the last line', () => tail.output().includes('two\n'))
+    await write(path, 'three\n', { overwrite: true })
+    await waitFor('the new file', () => tail.output().includes('three\n'))
+    tail.kill('SIGINT')
+    const { code, stdout, stderr } = await tail.ended
+    expect({ code, stdout }).toEqual({ code: 0, stdout: 'two\nthree\n' })
+    expect(stderr).toMatch(/\/followed-\w+ was replaced/)
+  })
+})
+
+describe('additions', () => {
+  test('append adds files and standard input; tail -f shows it as it comes', async () => {
+    const path = ownPath('app')
+    await writeFile(join(cwd, 'two'), 'two\n')
+    await write(path, 'one\n')
+    const tail = startShoal(['fs', 'tail', '-f', path], { cwd })
+    await waitFor('what is there', () => tail.output() === 'one\n')
+    expect(await ok('append', 'two', path)).toMatch(/^\/app-\w+: 4 B more, 8 B now/)
+    const piped = await mesh.fed('three\n', 'fs', 'append', '-', path, '--json')
+    expect(JSON.parse(piped.stdout)).toMatchObject({ appended: 6, bytes: 14, partitions: 1 })
+    await waitFor('what was added', () => tail.output() === 'one\ntwo\nthree\n')
+    tail.kill('SIGINT')
+    expect(await tail.ended).toMatchObject({ code: 0, stderr: '' })
+    expect(await ok('cat', path)).toBe('one\ntwo\nthree\n')
+    expect((await run('append', 'two', '/nope')).stderr).toMatch(/^error NOT_FOUND: .*fs touch/)
+  })
+
+  test('concat joins files in order, and changes nothing when it refuses', async () => {
+    const logs = ownPath('logs')
+    const all = `${logs}/all`
+    for (const name of ['all', 'piece-1', 'piece-2', 'last', 'sub/far'])
+      await write(`${logs}/${name}`, `${name}\n`, { parents: true })
+    await write(`${logs}/empty`)
+    for (const [source, error] of [
+      ['none', /^error NOT_FOUND: .*none/],
+      ['none-*', /^error NOT_FOUND: .*none-\*/],
+      ['a*', /it is the target/],
+      ['last', /twice/],
+      ['empty', /must not be empty/],
+      ['sub', /^error IS_A_DIRECTORY/],
+      ['sub/far', /not in the same directory/],
+    ] as const) {
+      const ran = await run('concat', all, `${logs}/last`, `${logs}/${source}`)
+      expect(ran, source).toMatchObject({ stdout: '', stderr: expect.stringMatching(error) })
+      expect(ran.code).not.toBe(0)
+    }
+    expect(await ok('concat', all, `${logs}/piece-*`)).toBe(`${all}: 2 files added, 20 B now\n`)
+    const sources = [`${logs}/last`]
+    expect(await json('concat', all, ...sources)).toEqual({
+      path: all,
+      sources,
+      sizeBytes: 25,
+      partitions: 4,
+    })
+    expect(await ok('cat', all)).toBe('all\npiece-1\npiece-2\nlast\n')
+    expect((await client.fs.ls(logs)).map(({ name }) => name)).toEqual(['all', 'empty', 'sub'])
+  })
+
+  test('truncate shortens files, and keeps their old versions in the trash unless told not to', async () => {
+    const logs = ownPath('cut')
+    const [a, b] = [`${logs}/a`, `${logs}/b`]
+    for (const path of [a, b]) await write(path, 'one\ntwo\n', { parents: true })
+    for (const [length, path, error] of [
+      ['1k', a, /has only 8 bytes/],
+      ['half', a, /<length>: it must be a size such as 512mb or 2g, not "half"/],
+      ['0', logs, /^error IS_A_DIRECTORY/],
+      ['0', `${logs}/none`, /^error NOT_FOUND/],
+    ] as const) {
+      const ran = await run('truncate', length, path)
+      expect(ran, length).toMatchObject({ stdout: '', stderr: expect.stringMatching(error) })
+      expect(ran.code).not.toBe(0)
+    }
+    expect(await ok('truncate', '5', `${logs}/*`)).toBe(`${a}: 5 B now\n${b}: 5 B now\n`)
+    expect(await json('truncate', '--skip-trash', '0', b)).toEqual({ path: b, sizeBytes: 0, partitions: 0 })
+    expect(await ok('cat', a, b)).toBe('one\nt')
+    const trash = await json<{ path: string; sizeBytes: number }[]>('trash')
+    expect(trash.filter(({ path }) => path === b).map(({ sizeBytes }) => sizeBytes)).toEqual([8])
+  })
+})
+
+describe('care', () => {
+  test('what is removed comes back, unless the trash is left out or emptied', async () => {
+    await ok('expunge')
+    const bin = ownPath('bin')
+    for (const name of ['a', 'b', 'c']) await write(`${bin}/${name}`, name, { parents: true })
+    expect(await ok('rm', `${bin}/a`)).toMatch(/undelete/)
+    expect(await json('trash')).toMatchObject([{ path: `${bin}/a` }])
+    await ok('undelete', `${bin}/a`)
+    expect(await ok('cat', `${bin}/a`)).toBe('a')
+    expect(await ok('rm', '--skip-trash', `${bin}/b`)).toMatch(/permanently/)
+    expect((await run('undelete', `${bin}/b`)).stderr).toMatch(/^error NOT_FOUND/)
+    await ok('rm', `${bin}/c`)
+    await ok('expunge')
+    expect(await ok('trash')).toBe('the trash is empty\n')
+  })
+
+  test('quotas refuse what is too much, snapshots keep what was, metadata is noted', async () => {
+    const care = ownPath('care')
+    await ok('mkdir', care)
+    await write(`${care}/f`, 'before')
+    expect(await ok('snapshot', 'create', care, 's1')).toBe(`${care}/.snapshot/s1\n`)
+    await write(`${care}/f`, 'after', { overwrite: true })
+    expect(await ok('cat', `${care}/.snapshot/s1/f`)).toBe('before')
+    await ok('snapshot', 'rename', care, 's1', 's2')
+    expect(await json('snapshot', 'list', care)).toMatchObject([{ name: 's2' }])
+    await ok('snapshot', 'delete', care, 's2')
+
+    expect(await ok('quota', care, '--names', '2')).toMatch(/2 names, of 2/)
+    const refused = await mesh.fed('x', 'fs', 'put', '-', `${care}/g`)
+    expect(refused.stderr).toMatch(/^error QUOTA_EXCEEDED: .*\/care-/)
+    expect(await ok('count', '-q', care)).toMatch(/^ +2 +0 +none +inf +1 +1 +5 \/care-\w+\n$/)
+    await ok('quota', care, '--names', 'none')
+
+    await ok('chmod', '640', `${care}/f`)
+    await ok('chown', 'ada:staff', `${care}/f`)
+    await ok('setrep', '2', `${care}/f`)
+    await ok('touch', '-t', '2026-01-02T03:04:05Z', `${care}/f`)
+    expect(await ok('stat', '--format', '%a %u %g %r %y', `${care}/f`)).toBe(
+      '640 ada staff 2 2026-01-02 03:04:05\n',
+    )
+    await ok('touch', `${care}/empty`)
+    expect((await run('test', '-z', `${care}/empty`)).code).toBe(0)
+    const { all, peers } = await json<{ all: { blocks: number }; peers: { name: string }[] }>('df')
+    expect(peers.map(({ name }) => name).sort()).toEqual(['p1', 'p2', 'p3'])
+    expect(all.blocks).toBeGreaterThan(0)
+  })
+})
+
+describe('uploads that are interrupted', () => {
+  const bytes = randomBytes(48 * 2 ** 20)
+  const putTo = (path: string): string[] => [
+    'put',
+    'big.bin',
+    path,
+    '--format',
+    'binary',
+    '--partition-bytes',
+    '1048576',
+  ]
+
+  beforeAll(() => writeFile(join(cwd, 'big.bin'), bytes))
+
+  /** Waits until this many partitions of an upload are recorded. */
+  async function stored(path: string, partitions: number): Promise<void> {
+    await waitFor(`${partitions} partitions of ${path}`, async () => {
+      for (const { token } of await client.fs.openWrites(path)) {
+        const [open] = await client.fs.openWrites(path, token === undefined ? {} : { token })
+        if ((open?.blocks.length ?? 0) >= partitions) return true
+      }
+      return false
+    })
+  }
+
+  test('by the death of their client go on from what is stored, when the same command is given again', async () => {
+    const path = ownPath('big')
+    const put = putTo(path)
+    const first = startShoal(['fs', ...put, '--resume'], { cwd })
+    await stored(path, 3)
+    first.kill('SIGKILL')
+    await first.ended
+    expect((await run('test', '-e', path)).code).toBe(1)
+
+    const again = await json<{ resumedAt: number; bytes: number }>(...put, '--resume')
+    expect(again.bytes).toBe(bytes.length)
+    expect(again.resumedAt).toBeGreaterThanOrEqual(3 * 2 ** 20)
+    expect(await ok('checksum', path)).toBe(`${sha256(bytes)}  ${path}\n`)
+    expect(await ok(...put, '--resume')).toMatch(/was there already with the same bytes/)
+    await ok('rm', '--skip-trash', path)
+  })
+
+  test.runIf(isFull).each(['--resume', '--quiet'])(
+    'by the death of the peer that takes them go on at another one (%s)',
+    async flag => {
+      await mesh.up('--peers', '3', '--workers', '1')
+      const path = ownPath('big')
+      const putting = startShoal(['fs', ...putTo(path), '--peer', 'p2', flag], { cwd })
+      await stored(path, 3)
+      mesh.kill('p2')
+      const ended = await putting.ended
+      expect(ended, ended.stderr).toMatchObject({ code: 0 })
+      expect(ended.stderr).toMatch(/going on/)
+      expect(await ok('checksum', path)).toBe(`${sha256(bytes)}  ${path}\n`)
+      await ok('rm', '--skip-trash', path)
+    },
+  )
+})
+
+test('wrong on purpose: each is one line that says what to do', async () => {
+  await mkdir(join(cwd, 'afolder'), { recursive: true })
+  await writeFile(join(cwd, 'small'), 'small\n')
+  const folder = ownPath('folder')
+  await write(`${folder}/file`, 'text\n', { parents: true })
+  const cases: [args: string[], code: number, stderr: RegExp][] = [
+    [
+      ['put', 'nope', '/x'],
+      1,
+      /^error LOCAL_FILE: cannot read the local file nope: no such file or folder$/m,
+    ],
+    [['put', 'small'], 2, /^error CONFIG_INVALID: <path>: it is missing: .*--help/],
+    [['put', 'small', '-', '/x'], 2, /^error CONFIG_INVALID: .*stands alone/],
+    [['put', 'small', 'relative'], 1, /^error INVALID_PATH: "relative".*start it with \//],
+    [['put', 'small', 'small', '/nowhere'], 1, /^error NOT_FOUND: .*--parents/],
+    [['put', 'afolder', `${folder}/file`], 1, /^error NOT_A_DIRECTORY: .*\/file/],
+    [['get', folder, 'small'], 1, /^error LOCAL_FILE: .*small/],
+    [['get', folder, '-'], 1, /^error IS_A_DIRECTORY: \/folder/],
+    [['cat', folder], 1, /^error IS_A_DIRECTORY: \/folder/],
+    [['cp', folder, `${folder}/below`], 1, /^error INVALID_PATH: .*into itself/],
+    [
+      ['head', '-n', '1', '-c', '1', `${folder}/file`],
+      2,
+      /^error CONFIG_INVALID: --bytes: it excludes --lines/,
+    ],
+    [['find', folder, '-type', 'x'], 2, /^error CONFIG_INVALID: -type/],
+    [['ls', '/{a'], 1, /^error INVALID_PATH: .*not closed/],
+  ]
+  await Promise.all(
+    cases.map(async ([args, code, stderr]) => {
+      const ran = await run(...args)
+      expect(ran.stderr, args.join(' ')).toMatch(stderr)
+      expect(ran.code, args.join(' ')).toBe(code)
+      expect(ran.stderr.trim().split('\n'), args.join(' ')).toHaveLength(1)
+    }),
+  )
+})
+
+test('get / leaves the trash behind, unless it is named', async () => {
+  await using own = new CliMesh('get-root')
+  await own.up('--peers', '1', '--workers', '1', '--no-http')
+  await using files = await connect({ from: own.cwd })
+  for (const path of ['/removed', '/.trashy']) await files.fs.put(path, 'text')
+  await files.fs.rm('/removed')
+  expect(await own.run('fs', 'get', '/', 'all')).toMatchObject({ code: 0 })
+  expect(await readdir(join(own.cwd, 'all'))).toEqual(['.trashy'])
+  expect(await own.run('fs', 'get', '/.trash', 'trash')).toMatchObject({ code: 0 })
+  expect((await readdir(join(own.cwd, 'trash'), { recursive: true })).join()).toContain('/removed')
+})

@@ -1,0 +1,33 @@
+import { execFile } from 'node:child_process'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { shoal, startShoal } from '../../support/cli-process.ts'
+import { isFull } from '../../support/thorough.ts'
+import { waitFor } from '../../support/wait-for.ts'
+
+test.runIf(isFull)('a command uses the code that a peer has compiled', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
+  const cwd = folder.path
+  const env = { NODE_COMPILE_CACHE: join(cwd, 'compiled') }
+  const peer = startShoal(['peer', '--no-http', '--workers', '1'], { cwd, env })
+  onTestFinished(() => peer.kill('SIGKILL'))
+  await waitFor('the peer to serve', () => peer.output().includes('serves at'))
+  peer.kill('SIGTERM')
+  await peer.ended
+  const { stderr } = await shoal(['status'], { cwd, env: { ...env, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' } })
+  expect(stderr).toMatch(/zod.* was accepted/)
+  expect(stderr.match(/.* was rejected/g)).toBeNull()
+})
+
+test.runIf(isFull)('a program that imports a checkout uses the code of the program before it', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
+  const env = { XDG_CACHE_HOME: folder.path, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' }
+  const library = fileURLToPath(new URL('../../../bin/library.js', import.meta.url))
+  const run = () => promisify(execFile)(process.execPath, [library], { env, maxBuffer: 2 ** 26 })
+  await run()
+  expect((await run()).stderr).toMatch(/src\/index\.ts.* was accepted/)
+})

@@ -1,0 +1,408 @@
+import { spawnSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { inspect } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { brokenClaims } from '../../../scripts/lecture/claims.ts'
+import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
+import { linkModules, localEnvironment, runInKernel } from '../../../scripts/lecture/run-notebook.ts'
+import { KERNEL_SPEC } from '../../../src/cli/notebook/kernel-spec.ts'
+import { begin, heldJob, textOf } from '../../support/cli/notebook-cells.ts'
+import { CliMesh, isShoal } from '../../support/cli-mesh.ts'
+import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
+import { SNIPPET_CASES } from '../../support/snippet-cases.ts'
+import { isFull } from '../../support/thorough.ts'
+import { waitFor } from '../../support/wait-for.ts'
+
+const place = new CliMesh('notebook')
+const start = options => KernelClient.start({ cwd: place.cwd, env: localEnvironment(), ...options })
+let kernel
+let withoutMesh
+
+const shows = async (code, client = kernel) => textOf(await client.run(code))
+const ask = async (...request) => (await kernel.ended(kernel.send(...request))).reply
+const order = ({ messages }) => messages.map(({ type, content }) => content.execution_state ?? type)
+const typing = code => ({ code, cursor_pos: Array.from(code).length })
+const newFile = () => join(place.cwd, randomUUID())
+
+beforeAll(async () => {
+  writeFileSync(join(place.cwd, 'package.json'), '{ "name": "shoal" }')
+  await linkModules(place.cwd)
+  kernel = await start()
+  withoutMesh = [await shows('"mesh".length'), await shows('mesh.range(3)')]
+  expect(await shows('!shoal up --peers 1 --workers 1 --no-http --dir .')).toContain('1 peer is ready')
+})
+
+afterAll(async () => {
+  await kernel?.[Symbol.asyncDispose]()
+  await place[Symbol.asyncDispose]()
+})
+
+describe('cells', () => {
+  test('run without a mesh, and find it when it is there', async () => {
+    expect(withoutMesh).toEqual(['4', expect.stringMatching(/^NOT_A_MESH: .*shoal up/)])
+    expect(await shows('await mesh.range(5).sum()')).toBe('10')
+  })
+
+  test('show everything in order, between busy and idle', async () => {
+    const cell = await kernel.run(
+      'console.log(1); display(2); console.error(3); clear(); display(Promise.resolve(4)); 5',
+    )
+    expect(order(cell).join(' ')).toBe(
+      'busy execute_input stream display_data stream clear_output display_data execute_result idle',
+    )
+    expect(textOf(cell)).toBe('1\n2\n3\n4\n5')
+    expect((await kernel.run('')).reply.execution_count).toBe(cell.reply.execution_count + 1)
+  })
+
+  test('show nothing when they are silent, or end with a loop', async () => {
+    const silent = kernel.send('execute_request', { code: 'console.log(1); 2', silent: true })
+    expect(order(await kernel.ended(silent))).toEqual(['busy', 'idle'])
+    expect(await shows('for (const x of [1]) [].push(x)')).toBe('')
+  })
+
+  test('have the language of the REPL', async () => {
+    await kernel.run('const later = async value => value')
+    for (const [claim, lines, value] of SNIPPET_CASES) {
+      for (const line of lines.slice(0, -1)) await kernel.run(line)
+      expect(await shows(lines.at(-1)), claim).toBe(inspect(value))
+    }
+    expect(await shows('import { RDD } from "shoal"\nmesh.range(1) instanceof RDD')).toBe('true')
+  })
+
+  test.runIf(isFull)(
+    "prefer the user's names to Node's, check imports, and reload edited modules",
+    async () => {
+      for (const [line, shown = ''] of SESSION_STEPS)
+        expect(await shows(line), line).toEqual(
+          typeof shown === 'string' ? shown : expect.stringMatching(shown),
+        )
+    },
+  )
+
+  test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {
+    const gate = newFile()
+    const first = await begin(kernel, `${heldJob(gate)}\nthrow null`)
+    const second = kernel.send('execute_request', { code: '2' })
+    expect(await ask('kernel_info_request')).toMatchObject({ language_info: { name: 'typescript' } })
+    writeFileSync(gate, '')
+    expect((await kernel.ended(first)).reply).toMatchObject({ status: 'error', evalue: 'null' })
+    expect((await kernel.ended(second)).reply).toEqual({
+      status: 'aborted',
+      execution_count: first.reply.execution_count,
+    })
+    expect(order(second)).toEqual(['busy', 'idle'])
+  })
+
+  test('keep what they print or throw after their end', async () => {
+    const first = await kernel.run(
+      'const go = Promise.withResolvers(); void go.promise.then(() => { console.log("late"); throw new Error("stray") })',
+    )
+    expect(await shows('go.resolve()')).toBe('')
+    await kernel.until('the error', () => textOf(first).includes('stray'))
+    expect(textOf(first)).toMatch(/^late\nError: stray/)
+  })
+
+  test('name their own line for what fails on a peer', async () => {
+    const { reply } = await kernel.run('function deep(x: any) {\n  return x.no.way\n}')
+    const text = await shows('const one = mesh.range(0, 1, 1, 1).map(deep)\nawait one.collect()')
+    expect(text).toMatch(/^TASK_FAILED: .*on peer p1, stage 0, partition 0/s)
+    expect(text).toContain(`In[${reply.execution_count}], line 2:  return x.no.way`)
+    expect(text).toContain(`In[${reply.execution_count + 1}], line 2:  await one.collect()`)
+  })
+
+  test('show what tasks print as it comes, and a bar that goes away', async () => {
+    const gate = newFile()
+    const cell = await begin(kernel, heldJob(gate))
+    const bars = () =>
+      cell.messages
+        .filter(({ content }) => content.transient?.display_id !== undefined)
+        .map(({ content }) => content)
+    expect(textOf(cell)).toMatch(/partition \d+ · p1\] begun/)
+    await kernel.until('the bar to move', () =>
+      bars()
+        .slice(1)
+        .some(({ data }) => /<progress.* of 12 tasks/.test(data['text/html'])),
+    )
+    writeFileSync(gate, '')
+    expect(textOf(await kernel.ended(cell))).toMatch(/^66$/m)
+    expect(bars().at(-1)).toMatchObject({ data: { 'text/html': '' }, transient: bars()[0].transient })
+  })
+
+  test.each([
+    ['.status', /p1.*leader/],
+    ['mesh', /p1.*leader/],
+    ['const ran = mesh.range(3); await ran.count(); ran', /^This is a plan: showing it runs no job/],
+    ['plot(await mesh.range(100).histogram(5))', /^a chart of 5 values$/],
+    ['.help', /\.fsck.*plot/s],
+    ['.map(x => x)', /no command \.map/],
+    ['console.table([{ a: 1, b: 2 }], ["b"])', /^b\n2$/],
+    ['!echo é\n!exit 3\n!echo no', /^é\nCOMMAND_FAILED: `exit 3` ended with exit code 3$/],
+    ['import "not-installed"', /!npm install not-installed/],
+  ])('%j shows %s', async (code, pattern) => {
+    expect(await shows(code)).toMatch(pattern)
+  })
+
+  test('show queries as tables', async () => {
+    await kernel.run('mesh.registerTable("numbers", mesh.range(0, 60, 1, 1).map(n => ({ n })))')
+    const cell = await kernel.run('mesh.sql("from numbers order by n")')
+    expect(textOf(cell)).toMatch(/^ n\n 0\n.*\n49\nmore rows/s)
+    expect(cell.messages.find(({ type }) => type === 'execute_result').content.data['text/html']).toContain(
+      '<table>',
+    )
+    expect(await shows('.sql\nselect count(*) as many, 1.50 as "2026"\nfrom numbers;')).toBe(
+      'many  2026\n  60  1.50',
+    )
+    expect(await shows('.sql from numbers where n < 0')).toBe('n\nno rows')
+    expect(await shows('.tables')).toMatch(/^name +source +columns\nnumbers /)
+    expect(await shows('.sql selec 1')).toMatch(/^SQL_INVALID/)
+  })
+
+  test('answer user_expressions, which show nothing and fail one by one', async () => {
+    const user_expressions = {
+      bad: 'null.x',
+      sum: 'console.log(1), await given + 1',
+      none: 'undefined',
+      not: '!given',
+    }
+    const cell = await kernel.ended(
+      kernel.send('execute_request', { code: 'const given = 2', user_expressions }),
+    )
+    expect(cell.reply).toMatchObject({
+      status: 'ok',
+      user_expressions: {
+        bad: { status: 'error', ename: 'TypeError' },
+        sum: { status: 'ok', data: { 'text/plain': '3' }, metadata: {} },
+        not: { status: 'ok', data: { 'text/plain': 'false' } },
+        none: { status: 'ok', data: { 'text/plain': 'undefined' } },
+      },
+    })
+    expect(order(cell)).toEqual(['busy', 'execute_input', 'idle'])
+  })
+
+  test("have the typed columns in a task's stack", async () => {
+    const code =
+      'await 1; const failed = await mesh.range(1).map(x => x.no.way).collect().catch(e => e.stack)'
+    const { reply } = await kernel.run(code)
+    expect(await shows('console.log(failed)')).toContain(
+      `In[${reply.execution_count}]:1:${code.indexOf('way') + 1}`,
+    )
+  })
+
+  test('a request of the wrong shape is answered with an error', async () => {
+    for (const type of ['execute_request', 'complete_request'])
+      expect(await ask(type, { code: 5 })).toMatchObject({ status: 'error' })
+  })
+})
+
+describe('an interrupt', () => {
+  const BEGUN = 'console.log("begun");'
+  const RARE = [
+    ['a loop in a timer', `await new Promise(() => setTimeout(() => { ${BEGUN} for (;;); }))`],
+    ['a loop that prints', `${BEGUN} for (let i = 0; ; i++) console.log(i)`],
+    ['a loop of awaits', `${BEGUN} for (;;) await 1`],
+    ['a loop behind a job', `await mesh.range(1).count(); ${BEGUN} for (;;);`],
+    ['a regular expression', `${BEGUN} /(a+)+b/.test("a".repeat(99))`],
+    ['a value that is never shown', `({ [Symbol.for("Jupyter.display")]() { ${BEGUN} for (;;); } })`],
+    ['a command that ignores it', '!trap "" INT; echo begun; sleep 1000'],
+  ]
+
+  test.each([
+    ['a job', heldJob(newFile())],
+    ['a promise that never settles', `${BEGUN} await new Promise(() => {})`],
+    ['a loop', `${BEGUN} for (;;);`],
+    ['a loop behind an await', `await new Promise(resolve => setTimeout(resolve)); ${BEGUN} for (;;);`],
+    ['a command', '!echo begun; sleep 1000'],
+    ...(isFull ? RARE : []),
+  ])('ends %s, and variables stay', async (what, code) => {
+    await kernel.run(`const kept = '${what}'`)
+    const cell = await begin(kernel, code)
+    expect(await kernel.heartbeat(what)).toBe(what)
+    expect(await ask('interrupt_request', {}, 'control')).toEqual({ status: 'ok' })
+    expect((await kernel.ended(cell)).reply.ename).toMatch(/CANCELLED$/)
+    // The only worker is free again.
+    expect(await shows('await mesh.range(1).map(() => kept).first()')).toBe(`'${what}'`)
+  })
+
+  test('by a signal works too, and the cell does not go on behind its await', async () => {
+    const cell = await begin(
+      kernel,
+      `let steps = 0; const door = Promise.withResolvers(); ${BEGUN} await door.promise; steps++`,
+    )
+    await ask('kernel_info_request')
+    kernel.process.kill('SIGINT')
+    await kernel.ended(cell)
+    await kernel.run('door.resolve()')
+    expect(await shows('steps')).toBe('0')
+  })
+})
+
+describe('a child process', () => {
+  beforeAll(async () => {
+    writeFileSync(
+      join(place.cwd, 'forked.cjs'),
+      'console.log("é"); process.send(1, () => process.disconnect())',
+    )
+    await kernel.run(
+      'import * as cp from "node:child_process"; import * as url from "node:url"; import { once } from "node:events"',
+    )
+  })
+
+  test.each([
+    ['cp.execSync("echo é", { stdio: "inherit" })', 'stdout'],
+    ['cp.execSync("echo é >&2")', 'stderr'],
+    ['cp.execFileSync("echo", ["é"], { stdio: "inherit", cwd: url.pathToFileURL("/") })', 'stdout'],
+    ['const f = cp.fork("forked.cjs"); await Promise.all([once(f, "message"), once(f, "close")])', 'stdout'],
+    [
+      'const c = cp.spawn("echo", ["é"], { stdio: "inherit" }); c.stdout?.pipe(process.stdout); await once(c, "close")',
+      'stdout',
+    ],
+    ['cp.spawnSync("echo", ["é"], { stdio: ["ignore", process.stderr] })', 'stderr'],
+    ['await once(cp.spawn("echo", ["é"], { stdio: "inherit" }), "close")', 'stdout'],
+    ['await once(cp.spawn("sh", ["-c", "echo é >&2"], { stdio: [0, 1, 2] }), "close")', 'stderr'],
+  ])('of %s writes to its cell', async (code, name) => {
+    const cell = await kernel.run(`console.log(1); ${code}; display(2)`)
+    expect(textOf(cell)).toBe('1\né\n2')
+    expect(cell.messages.find(({ content }) => content.text?.includes('é')).content.name).toBe(name)
+  })
+
+  test.each([
+    ['sh', ['-c', 'echo out; echo err >&2; exit 3'], {}],
+    ['sh', ['-c', 'kill -9 $$'], {}],
+    ['no-such-program', [], {}],
+    ['pwd', [], { cwd: '/dev/null' }],
+    ['cat', [], { input: 'é'.repeat(100_000) }],
+    ['sleep', ['1000'], { timeout: 50, killSignal: 'SIGKILL' }],
+    ['sh', ['-c', 'echo 12345; exec sleep 1000'], { maxBuffer: 3 }],
+    ['echo', ['unlimited'], { maxBuffer: 0 }],
+    ['/bin/sh', ['-c', 'echo $0 $A $HOME; pwd'], { env: { A: 'b=c' }, cwd: '/', argv0: 'named' }],
+    ['sh', ['-c', 'echo a; echo b >&3'], { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] }],
+  ])('gives the result that Node gives for %s %j', async (file, args, options) => {
+    const given = [file, args, { ...options, encoding: 'utf8' }]
+    const summary = ({ status, signal, output, error }) =>
+      JSON.stringify([status, signal, output, error?.code])
+    const code = `console.log((${String(summary)})(cp.spawnSync(...${JSON.stringify(given)})))`
+    expect((await shows(code)).trim()).toBe(summary(spawnSync(...given)))
+  })
+
+  test('that is synchronous has shown all its output when it returns', async () => {
+    const text = await shows('cp.execSync("seq 100000", { stdio: "inherit" }); console.log("end")')
+    expect(text.trim().split('\n').slice(99_998)).toEqual(['99999', '100000', 'end'])
+  })
+
+  test("that is synchronous leaves a background process, which outlives another cell's interrupt", async () => {
+    const gate = newFile()
+    const command = `(while [ -d '${place.cwd}' ] && [ ! -e '${gate}' ]; do sleep 0.05; done; echo late) & echo early`
+    const cell = await kernel.run(`void cp.execSync(${JSON.stringify(command)}, { stdio: "inherit" })`)
+    expect(textOf(cell).trim()).toBe('early')
+    const other = await begin(kernel, 'console.log("begun"); await new Promise(() => {})')
+    await ask('interrupt_request', {}, 'control')
+    await kernel.ended(other)
+    writeFileSync(gate, '')
+    await kernel.until('its output', () => textOf(cell).includes('late'))
+  })
+
+  const SLEEPER = JSON.stringify(`sh -c 'echo begun $$; exec sleep 1000'; true`)
+  test.each([
+    `cp.execSync(${SLEEPER}, { stdio: "inherit" })`,
+    `await 1; cp.spawnSync(${SLEEPER}, { stdio: "inherit", shell: true })`,
+    `await once(cp.spawn(${SLEEPER}, { stdio: "inherit", shell: true }), "close")`,
+    `await new Promise(done => cp.exec(${SLEEPER}, done).stdout.on("data", console.log))`,
+  ])('of %s ends with an interrupt, as do its own children', async code => {
+    const cell = await begin(kernel, `let wentOn = false; ${code}; wentOn = true`)
+    const pid = /begun (\d+)/.exec(textOf(cell))[1]
+    // An orphan stays a zombie where nobody reaps it.
+    const isAlive = () =>
+      /^\s*[^Z\s]/.test(spawnSync('ps', ['-o', 'stat=', '-p', pid], { encoding: 'utf8' }).stdout)
+    expect(isAlive()).toBe(true)
+    await ask('interrupt_request', {}, 'control')
+    expect((await kernel.ended(cell)).reply.ename).toBe('CANCELLED')
+    await waitFor('the end of the child', () => !isAlive())
+    expect(await shows('wentOn + cp.execSync("echo .").toString().trim()')).toBe("'false.'")
+  })
+})
+
+describe('completion', () => {
+  test('knows paths of the mesh, and counts characters', async () => {
+    await kernel.run('await mesh.fs.put("/🐟.txt", "a", { overwrite: true })')
+    const reply = await waitFor('paths', async () => {
+      const found = await ask('complete_request', typing('"🐳"; f("/🐟'))
+      return found.matches.length > 0 && found
+    })
+    expect(reply).toMatchObject({ matches: ['/🐟.txt'], cursor_start: 8, cursor_end: 10 })
+  })
+
+  test('goes by types, and by names where types know nothing', async () => {
+    await kernel.run('const totals = 1; Object.assign(globalThis, { untyped: { secret: 1 } })')
+    await kernel.run('const totals = mesh.range(3).map(x => [x, { total: x }] as const)')
+    const offers = (code, names) =>
+      expect
+        .poll(async () => (await ask('complete_request', typing(code))).matches, { timeout: 90_000 })
+        .toEqual(names)
+    await offers('totals\n  .reduceByKey((a, b) => a.', ['total'])
+    await offers('plot([], { ti', ['title'])
+    await offers('untyped.se', ['secret'])
+    await offers(`totals${'.map(f)'.repeat(60)} + untyped.se`, ['secret'])
+    await offers('.sta', ['.status'])
+    await expect
+      .poll(async () => (await ask('inspect_request', typing('totals'))).data['text/plain'], {
+        timeout: 90_000,
+      })
+      .toContain('const totals: RDD<')
+  })
+})
+
+test.each(['1-lists', '3-map-and-reduce'])('the lecture is right in %s', async name => {
+  expect(brokenClaims(name, await runInKernel(name, kernel))).toEqual([])
+})
+
+test('a kernel ends when its parent is killed, also in a loop', async () => {
+  await using orphan = await start({ argv: ['sh', '-c', '"$@"; true', 'sh', ...KERNEL_SPEC.argv] })
+  const pid = Number(await shows('process.pid', orphan))
+  await begin(orphan, 'console.log("begun"); for (;;);')
+  expect(isShoal(pid)).toBe(true)
+  orphan.process.kill('SIGKILL')
+  await waitFor('the end of the kernel', () => !isShoal(pid))
+})
+
+test.runIf(isFull)('a restart ends the kernel in a loop, and frees the workers of its job', async () => {
+  await using other = await start()
+  await begin(other, heldJob(newFile()).replace('await mesh', 'void mesh'))
+  await begin(other, 'await 1; console.log("begun"); for (;;);')
+  const shutdown = other.send('shutdown_request', { restart: true }, 'control')
+  await other.exited
+  expect(await waitFor('the reply', () => shutdown.reply)).toEqual({ status: 'ok', restart: true })
+  expect(other.process.exitCode).toBe(0)
+  expect(await shows('await mesh.range(5).sum()')).toBe('10')
+})
+
+test.runIf(isFull)('a kernel finds its mesh again after down and up', async () => {
+  await kernel.run('mesh')
+  await kernel.run('!shoal down')
+  expect(await shows('await mesh.range(5).sum()')).toMatch(/^UNREACHABLE/)
+  await kernel.run('!shoal up --workers 1 --no-http')
+  expect(await shows('await mesh.range(5).sum()')).toMatch(/^10$/m)
+})
+
+test.runIf(isFull)('a cell survives the death of its peer, of the leader, and of both', async () => {
+  await using five = new CliMesh('notebook-deaths')
+  for (const dying of [['attached'], ['leader'], ['attached', 'leader']]) {
+    await five.up('--peers', '5', '--workers', '1', '--no-http')
+    const { members } = await five.json('status')
+    const names = {
+      leader: members.find(({ role }) => role === 'leader').name,
+      attached: members.find(({ role }) => role !== 'leader').name,
+    }
+    await using client = await start({
+      cwd: five.cwd,
+      env: { ...localEnvironment(), SHOAL_PEER: names.attached },
+    })
+    const gate = newFile()
+    const cell = await begin(client, heldJob(gate))
+    for (const who of dying) five.kill(names[who])
+    writeFileSync(gate, '')
+    expect(textOf(await client.ended(cell)), dying.join()).toMatch(/^66$/m)
+    expect(await shows('await mesh.range(5).sum()', client)).toMatch(/^10$/m)
+  }
+})

@@ -1,0 +1,139 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeEach, expect, test } from 'vitest'
+import { attach } from '../../../src/node/index.ts'
+import { sleepSync } from '../../support/sleep-sync.ts'
+import { bytesOf, textOf } from '../../support/file-bytes.ts'
+import { PeerStartError } from '../../support/cluster/peer-process.ts'
+import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
+import { isFull } from '../../support/thorough.ts'
+import { useCluster } from '../../support/cluster/use-cluster.ts'
+import { waitFor } from '../../support/wait-for.ts'
+import { useUniquePaths } from '../../support/own-path.ts'
+
+const own = useUniquePaths()
+const cluster = useCluster(3)
+// Restarts the peers that an earlier test has killed.
+beforeEach(async () => await cluster().heal())
+
+test('three peers agree on one leader, three voters and each other', async () => {
+  const statuses = await Promise.all(cluster().peers.map(peer => peer.status()))
+  const [first] = statuses
+  for (const status of statuses) {
+    expect(status.meshId).toBe(first!.meshId)
+    expect(status.leader).toBe(first!.leader)
+    expect(status.voters).toHaveLength(3)
+    expect(status.members.map(member => member.name).sort()).toEqual(['p1', 'p2', 'p3'])
+  }
+})
+
+test('the leader is killed mid-job: the result is right, and the peer rejoins with its identity and catches up', async () => {
+  const victim = await cluster().leader()
+  const { id, pid } = victim
+  const mesh = await cluster().connect(cluster().peers.find(peer => peer !== victim))
+  const record = join(cluster().directory, own('/attempts'))
+  const gate = `${record}.gate`
+  const sums = mesh
+    .range(0, 120, 1, 12)
+    .mapPartitionsWithIndex((partition, numbers) => {
+      recordAttempt(record, 'map', partition)
+      while (!existsSync(gate)) sleepSync(20)
+      return numbers.map(number => [number % 2, number] as const)
+    })
+    .reduceByKey((left, right) => left + right, 2)
+    .collect()
+  await waitFor('a task to run on the leader', () =>
+    readAttempts(record).some(attempt => attempt.pid === pid),
+  )
+  await victim.kill()
+  writeFileSync(gate, '')
+  expect((await sums).toSorted(([a], [b]) => a - b)).toEqual([
+    [0, 3_540],
+    [1, 3_600],
+  ])
+
+  await mesh.fs.mkdir(own('/while-away'))
+  await victim.start()
+  await cluster().ready()
+  expect(victim.id).toBe(id)
+  const again = await cluster().connect(victim)
+  const entries = await again.fs.ls('/')
+  expect(entries.map(entry => entry.name)).toContain(own('/while-away').slice(1))
+})
+
+test('a peer with the wrong secret is not admitted, and the mesh does not see it', async () => {
+  const stranger = cluster().prepare({ meshKeyHex: randomBytes(32).toString('hex') })
+  const refused = await stranger.start().catch((error: unknown) => error)
+  expect(refused).toBeInstanceOf(PeerStartError)
+  expect(refused).toMatchObject({ code: 'NOT_ADMITTED' })
+  expect((await cluster().peers[0]!.status()).members).toHaveLength(3)
+})
+
+test('a client with the wrong secret is not admitted', async () => {
+  const attached = attach({ peers: cluster().peers[0]!.addresses, meshKey: randomBytes(32) })
+  await expect(attached).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
+})
+
+test('without a majority writes and jobs, also one under way, end in NO_QUORUM and stale reads go on; with it again, all goes on', async () => {
+  const [survivor, ...others] = cluster().running()
+  const options = isFull ? {} : { waitMs: 3_000 }
+  const mesh = await cluster().connectWith(options, survivor)
+  await mesh.fs.put(own('/kept.txt'), bytesOf('kept\n'))
+  const busy = await cluster().connectWith(options, survivor)
+  const underWay = Promise.withResolvers<void>()
+  using _ = busy.onJobEvent(event => {
+    if (event.type === 'progress') underWay.resolve()
+  })
+  const begun = busy
+    .range(0, 60, 1, 60)
+    .map(number => {
+      sleepSync(1_000)
+      return number
+    })
+    .count()
+    .catch((error: unknown) => error)
+  await underWay.promise
+  await Promise.all(others.map(peer => peer.kill()))
+  await waitFor('the survivor to lead no more', async () => (await survivor!.status()).leader === undefined)
+
+  const startMs = performance.now()
+  const [write, put, job, read] = await Promise.all([
+    mesh.fs.mkdir(own('/refused')).catch((error: unknown) => error),
+    mesh.fs.put(own('/refused.txt'), bytesOf('refused\n')).catch((error: unknown) => error),
+    mesh
+      .range(10)
+      .sum()
+      .catch((error: unknown) => error),
+    textOf(mesh.fs.get(own('/kept.txt'), { consistency: 'stale' })),
+  ])
+  const tookMs = performance.now() - startMs
+  expect([write, put, job]).toMatchObject([
+    { code: 'NO_QUORUM' },
+    { code: 'NO_QUORUM' },
+    { code: 'NO_QUORUM' },
+  ])
+  expect(read).toBe('kept\n')
+  const { asOf } = await mesh.fs.stat(own('/kept.txt'), { consistency: 'stale' })
+  // Nobody has led since the others were killed.
+  expect(asOf?.ageMs).toBeGreaterThan(3_000)
+  expect(asOf?.index).toBeGreaterThan(0)
+  // By default a client retries for 10 s, and then fails when its last attempt does.
+  expect(tookMs).toBeLessThan(25_000)
+  expect(await begun).toMatchObject({ code: 'NO_QUORUM' })
+
+  await cluster().heal()
+  expect(await textOf(mesh.fs.get(own('/kept.txt')))).toBe('kept\n')
+  expect(await mesh.range(10).sum()).toBe(45)
+  await mesh.fs.mkdir(own('/accepted'))
+  expect((await mesh.fs.ls('/')).map(entry => entry.name)).not.toContain('refused.txt')
+})
+
+test('peers that are stopped leave nothing that runs, and end with 0', async () => {
+  const codes = await Promise.all(
+    cluster()
+      .running()
+      .map(peer => peer.stop()),
+  )
+  expect(codes).toEqual([0, 0, 0])
+})

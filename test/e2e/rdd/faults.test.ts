@@ -1,0 +1,190 @@
+import { join } from 'node:path'
+import { afterEach, expect, test } from 'vitest'
+import type { Mesh } from '../../../src/node/index.ts'
+import type { Pair } from '../../../src/rdd/index.ts'
+import { sleepSync } from '../../support/sleep-sync.ts'
+import { bytesOf, gatherBytes } from '../../support/file-bytes.ts'
+import { ownPath } from '../../support/own-path.ts'
+import type { PeerProcess } from '../../support/cluster/peer-process.ts'
+import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd/attempt-log.ts'
+import { useCluster } from '../../support/cluster/use-cluster.ts'
+import { waitFor } from '../../support/wait-for.ts'
+import { isFull } from '../../support/thorough.ts'
+
+/** One to be attached to, one to kill, and still a majority. */
+const cluster = useCluster(3)
+
+const PARTITIONS = 24
+const KEYS = 7
+
+let records = 0
+function recordFile(): string {
+  return join(cluster().directory, `attempts-${++records}`)
+}
+
+/** Sums by key in two stages that take about `PARTITIONS` × 150 ms ÷ workers each; every attempt notes itself. */
+function sumsByKey(mesh: Mesh, record: string): Promise<Pair<number, number>[]> {
+  return mesh
+    .range(0, PARTITIONS * 100, 1, PARTITIONS)
+    .mapPartitionsWithIndex((partition, numbers) => {
+      recordAttempt(record, 'map', partition)
+      sleepSync(150)
+      return [...numbers].map((number): [number, number] => [number % KEYS, number])
+    })
+    .reduceByKey((left, right) => left + right, KEYS)
+    .mapPartitionsWithIndex((partition, pairs) => {
+      recordAttempt(record, 'reduce', partition)
+      sleepSync(150)
+      return [...pairs]
+    })
+    .collect()
+}
+
+function expectSums(sums: Pair<number, number>[]): void {
+  const expected = new Map<number, number>()
+  for (let number = 0; number < PARTITIONS * 100; number++) {
+    expected.set(number % KEYS, (expected.get(number % KEYS) ?? 0) + number)
+  }
+  expect(new Map(sums)).toEqual(expected)
+  expect(sums).toHaveLength(KEYS)
+}
+
+/** A stage that ran again would show in each of its partitions. */
+const REPEATS_MAX = PARTITIONS / 6
+
+/** A client on a follower, and a follower that is not it. */
+async function attachedAndVictim(): Promise<{ mesh: Mesh; victim: PeerProcess }> {
+  const [attached, victim] = await cluster().followers()
+  return { mesh: await cluster().connect(attached), victim: victim! }
+}
+
+/** Killed peers restart before the next test, also after a failure. */
+afterEach(async () => {
+  await cluster().heal()
+})
+
+test('an executor killed in a map stage: the answer is right, and only what it had done or held ran again', async () => {
+  const { mesh, victim } = await attachedAndVictim()
+  const record = recordFile()
+  const { pid } = victim
+  const job = sumsByKey(mesh, record)
+  await waitFor('the victim to have finished a task', () => {
+    const attempts = readAttempts(record)
+    return attempts.filter(attempt => attempt.pid === pid).length >= 2 && attempts.length >= 10
+  })
+  await victim.kill()
+  expectSums(await job)
+  expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
+})
+
+test.runIf(isFull)(
+  'an executor killed in a reduce stage: only its map outputs are computed again',
+  async () => {
+    const { mesh, victim } = await attachedAndVictim()
+    const record = recordFile()
+    const { pid } = victim
+    const job = sumsByKey(mesh, record)
+    await waitFor('the second stage to run', () =>
+      readAttempts(record).some(({ stage }) => stage === 'reduce'),
+    )
+    await victim.kill()
+    expectSums(await job)
+    expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
+  },
+)
+
+test('the leader killed in the middle of a job: another serves, the answer is right, what was done stays done', async () => {
+  const leader = await cluster().leader()
+  const { mesh } = await attachedAndVictim()
+  const record = recordFile()
+  const { pid } = leader
+  const job = sumsByKey(mesh, record)
+  await waitFor('some tasks to have begun', () => readAttempts(record).length >= 10)
+  await leader.kill()
+  expectSums(await job)
+  const next = await cluster().leader()
+  expect(next.id).not.toBe(leader.id)
+  expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
+})
+
+test.runIf(isFull)(
+  'the leader killed while a client iterates: the stream goes on without a gap, a repeat or an error',
+  async () => {
+    const leader = await cluster().leader()
+    const { mesh } = await attachedAndVictim()
+    const stream = mesh
+      .range(0, PARTITIONS * 10, 1, PARTITIONS)
+      .mapPartitions(numbers => {
+        sleepSync(150)
+        return numbers
+      })
+      .toLocalIterator()
+    const seen: number[] = []
+    let killed: Promise<void> | undefined
+    for await (const number of stream) {
+      seen.push(number)
+      if (seen.length === 45) killed = leader.kill()
+    }
+    await killed
+    expect(seen).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, number) => number))
+  },
+)
+
+test.runIf(isFull)('the leader killed while results are large: every sealed byte arrives once', async () => {
+  const leader = await cluster().leader()
+  const { mesh } = await attachedAndVictim()
+  const rows = mesh.range(0, 16 * 40, 1, 16).mapPartitionsWithIndex((partition, numbers) => {
+    sleepSync(100)
+    return [...numbers].map(number => `${partition}:${number}:`.padEnd(10_000, '.'))
+  })
+  const lengths = new Map<string, number>()
+  let killed: Promise<void> | undefined
+  for await (const row of rows) {
+    const key = row.slice(0, row.lastIndexOf(':'))
+    lengths.set(key, (lengths.get(key) ?? 0) + row.length)
+    if (lengths.size === 100) killed = leader.kill()
+  }
+  await killed
+  expect(lengths.size).toBe(640)
+  expect([...lengths.values()].every(length => length === 10_000)).toBe(true)
+})
+
+test.runIf(isFull)(
+  'saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once',
+  async () => {
+    const { mesh, victim } = await attachedAndVictim()
+    const record = recordFile()
+    const path = ownPath('saved-under-fire')
+    const saving = mesh
+      .range(0, PARTITIONS * 10, 1, PARTITIONS)
+      .mapPartitionsWithIndex((partition, numbers) => {
+        recordAttempt(record, 'save', partition)
+        sleepSync(150)
+        return [...numbers].map(number => `n${number}`)
+      })
+      .saveAsTextFile(path)
+    await waitFor('some parts to be written', () => readAttempts(record).length >= 8)
+    await victim.kill()
+    await saving
+    const parts = await mesh.fs.ls(path)
+    expect(parts.filter(entry => entry.name.startsWith('part-'))).toHaveLength(PARTITIONS)
+    expect(await mesh.textFile(path).collect()).toEqual(
+      Array.from({ length: PARTITIONS * 10 }, (_, number) => `n${number}`),
+    )
+  },
+)
+
+test.runIf(isFull)('a peer with a full disk refuses copies and the others take them', async () => {
+  const { mesh } = await attachedAndVictim()
+  const full = await cluster().add({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
+  await cluster().ready()
+  const path = ownPath('room')
+  const bytes = Buffer.alloc(600_000, 'full\n')
+  await mesh.fs.put(path, bytesOf(bytes), { partitionBytes: 50_000 })
+  expect((await gatherBytes(mesh.fs.get(path))).equals(bytes)).toBe(true)
+  const { partitions } = await mesh.fs.locate(path)
+  for (const place of partitions) {
+    expect(place.holders).not.toContain(full.id)
+    expect(place.holders.length).toBeGreaterThanOrEqual(2)
+  }
+})

@@ -1,0 +1,177 @@
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { bytesOf, textOf } from '../../../support/file-bytes.ts'
+import { useSharedCluster } from '../../../support/cluster/use-shared-cluster.ts'
+import { useUniquePaths } from '../../../support/own-path.ts'
+
+const own = useUniquePaths()
+const cluster = useSharedCluster()
+const KIB = 1024
+
+test('a compressed file of several blocks is one partition beside the splits of plain ones, by pattern', async () => {
+  const [mesh] = await cluster().clients(1)
+  const lines = Array.from({ length: 20_000 }, (_, i) => `${i} ${(i * 2_654_435_761) % 1_000_003}`)
+  const text = lines.join('\n') + '\n'
+  await mesh!.fs.put(own('/in/a.txt'), bytesOf(text), { parents: true, partitionBytes: 64 * KIB })
+  await mesh!.fs.put(own('/in/b.txt'), bytesOf(gzipSync(text)), { partitionBytes: 64 * KIB })
+  await mesh!.fs.put(own('/in/_log'), bytesOf('not read'))
+  expect((await mesh!.fs.locate(own('/in/b.txt'))).partitions.length).toBeGreaterThan(1)
+  expect(await mesh!.textFile(own('/in/b.txt')).getNumPartitions()).toBe(1)
+  expect(await mesh!.textFile(own('/in/*.txt')).collect()).toEqual([...lines, ...lines])
+  expect(await mesh!.textFile(own('/in')).count()).toBe(40_000)
+})
+
+test('CSV saved by tasks is cut between records, so that its blocks are read in parallel', async () => {
+  const [mesh] = await cluster().clients(1)
+  const rows = Array.from({ length: 3_000 }, (_, i) => ({
+    id: `${i}`,
+    note: i % 5 === 0 ? `two\nlines, "${i}"` : 'x'.repeat(40),
+  }))
+  await mesh!.parallelize(rows, 3).saveAsCsv(own('/saved.csv'), { header: true })
+  expect((await mesh!.fs.ls(own('/saved.csv'))).map(({ name }) => name)).toEqual([
+    '_SUCCESS',
+    'part-00000.csv',
+    'part-00001.csv',
+    'part-00002.csv',
+  ])
+  expect(await mesh!.csv(own('/saved.csv'), { header: true }).collect()).toEqual(rows)
+  // One file of many blocks.
+  const whole = await textOf(mesh!.fs.get(own('/saved.csv/part-00000.csv')))
+  await mesh!.fs.put(own('/one.csv'), bytesOf(whole), { format: 'csv', partitionBytes: 4 * KIB })
+  const one = mesh!.csv(own('/one.csv'), { header: true })
+  expect(await one.getNumPartitions()).toBeGreaterThan(5)
+  expect(await one.collect()).toEqual(rows.slice(0, 1_000))
+  // Cut at line ends, a value with a newline may lie on both sides: never taken for something else.
+  await mesh!.fs.put(own('/lines.csv'), bytesOf('a,"b\n'.repeat(1) + `${'y'.repeat(70_000)}",c\n`), {
+    partitionBytes: 4 * KIB,
+  })
+  expect(await mesh!.csv(own('/lines.csv'), { multiLine: true }).count()).toBe(1)
+})
+
+test('objects, JSON lines and Parquet go out and come in again, over blocks and peers', async () => {
+  const [mesh] = await cluster().clients(1)
+  const rows = mesh!.range(0, 5_000, 1, 4).map(i => ({ i, name: `n${i}`, big: i % 2 === 0 ? null : 1.5 * i }))
+  const expected = await rows.collect()
+  await rows.saveAsObjectFile(own('/objects'), { codec: 'zstd' })
+  expect(await mesh!.objectFile(own('/objects')).collect()).toEqual(expected)
+  await rows.saveAsJsonLines(own('/json'))
+  expect(await mesh!.jsonLines(own('/json')).collect()).toEqual(expected)
+  await rows.saveAsParquet(own('/parquet'), { codec: 'ZSTD', rowGroupRows: 500 })
+  expect(await mesh!.parquet(own('/parquet')).collect()).toEqual(expected)
+  const dates = mesh!.range(0, 10, 1, 2).map(i => new Date(i))
+  await dates.saveAsObjectFile(own('/dates'))
+  expect(
+    await mesh!
+      .objectFile<Date>(own('/dates'))
+      .map(date => date.getTime())
+      .sum(),
+  ).toBe(45)
+})
+
+test('records of a fixed length that cross blocks are whole; whole files come with their paths', async () => {
+  const [mesh] = await cluster().clients(1)
+  const bytes = Buffer.from(Array.from({ length: 30_000 }, (_, i) => i % 251))
+  await mesh!.fs.put(own('/records'), bytesOf(bytes), { format: 'binary', partitionBytes: 4 * KIB })
+  const records = mesh!.binaryRecords(own('/records'), 7 * 10)
+  await expect(records.count()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+  const whole = mesh!.binaryRecords(own('/records'), 75)
+  expect(await whole.getNumPartitions()).toBeGreaterThan(5)
+  expect(Buffer.concat(await whole.collect()).equals(bytes)).toBe(true)
+  await mesh!.fs.put(own('/small/a'), bytesOf('one'), { parents: true })
+  await mesh!.fs.put(own('/small/b'), bytesOf(gzipSync('two')))
+  expect(await mesh!.wholeTextFiles(own('/small')).collect()).toEqual([
+    [own('/small/a'), 'one'],
+    [own('/small/b'), 'two'],
+  ])
+  expect(
+    (await mesh!.binaryFiles(own('/small/a')).collect()).map(([path, content]) => [
+      path,
+      String(Buffer.from(content)),
+    ]),
+  ).toEqual([[own('/small/a'), 'one']])
+})
+
+test('overwriting replaces the whole directory in one moment and keeps the old one in the trash', async () => {
+  const [mesh] = await cluster().clients(1)
+  await mesh!.range(0, 4, 1, 4).saveAsTextFile(own('/over'), { codec: 'gzip' })
+  await expect(mesh!.range(3).saveAsCsv(own('/over'))).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+  await expect(
+    mesh!
+      .range(0, 2, 1, 2)
+      .map((i): number => {
+        throw new Error(`no ${i}`)
+      })
+      .saveAsTextFile(own('/over'), { overwrite: true }),
+  ).rejects.toMatchObject({ code: 'TASK_FAILED' })
+  expect(await mesh!.textFile(own('/over')).collect()).toEqual(['0', '1', '2', '3'])
+  await mesh!.range(0, 2, 1, 2).saveAsTextFile(own('/over'), { overwrite: true, replication: 1 })
+  expect((await mesh!.fs.stat(own('/over/part-00000'))).replication).toBe(1)
+  expect((await mesh!.fs.ls(own('/over'))).map(({ name }) => name)).toEqual([
+    '_SUCCESS',
+    'part-00000',
+    'part-00001',
+  ])
+  expect(await textOf(mesh!.fs.get(own('/over/part-00001')))).toBe('1\n')
+  const [trashed] = await mesh!.fs.trash()
+  expect(trashed).toMatchObject({ path: own('/over'), files: 5 })
+})
+
+test('a checkpoint is read from the mesh when what it was computed from is gone', async () => {
+  const [mesh] = await cluster().clients(1)
+  await mesh!.fs.put(own('/gone.txt'), bytesOf('one two\ntwo\n'))
+  const counts = mesh!
+    .textFile(own('/gone.txt'))
+    .flatMap(line => line.split(' '))
+    .map(word => [word, 1] as const)
+    .reduceByKey((left, right) => left + right)
+  const sorted = counts.sortByKey()
+  await counts.checkpoint()
+  await mesh!.fs.rm(own('/gone.txt'), { skipTrash: true })
+  expect(await sorted.collect()).toEqual([
+    ['one', 1],
+    ['two', 2],
+  ])
+  expect((await mesh!.fs.stat(counts.getCheckpointFile()!)).type).toBe('directory')
+})
+
+test('CSV with a title and a total is read in many partitions, and its warnings reach the program', async () => {
+  const warnings: string[] = []
+  const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+  const rows = Array.from({ length: 12_000 }, (_, id) => ({ id, price: id + 0.5 }))
+  const lines = rows.map(({ id }) => `${id};${id},5\n`).join('')
+  const path = own('/report.csv')
+  await mesh.fs.put(path, bytesOf(`Report;\nid;price\n${lines}Total;1,5\n`), {
+    parents: true,
+    partitionBytes: 64 * KIB,
+  })
+  await mesh.csv(path, { header: true }).count()
+  expect(warnings.splice(0).toSorted()).toEqual([
+    expect.stringContaining('skipFooter: 1'),
+    expect.stringContaining('skip: 1'),
+  ])
+  const read = mesh.csv(path, { header: true, types: true, skip: 1, skipFooter: 1, decimal: ',' })
+  expect(await read.getNumPartitions()).toBeGreaterThan(1)
+  expect(await read.collect()).toEqual(rows)
+  expect(warnings).toEqual([])
+})
+
+test('a folder within a Delta Lake table is read with a warning, in the mesh and on this machine', async () => {
+  const warnings: string[] = []
+  const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+  const table = own('/orders')
+  await mesh.parallelize([{ id: 1 }], 1).saveAsParquet(`${table}/day=a`)
+  await mesh.parquet(table).count()
+  expect(warnings).toEqual([])
+  await mesh.fs.put(`${table}/_delta_log/0.json`, bytesOf('{}'), { parents: true })
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-delta-'))
+  await mesh.fs.downloadTree(table, join(folder.path, 'orders'))
+  for (const path of [`${table}/day=a`, `file:${folder.path}/orders/day=a`]) {
+    for (const rows of [mesh.parquet(path), mesh.sql(`from '${path}'`)]) {
+      await rows.count()
+      expect(warnings.splice(0)).toEqual([expect.stringMatching(/orders\S* is a Delta Lake table/)])
+    }
+  }
+})

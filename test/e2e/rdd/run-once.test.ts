@@ -1,0 +1,112 @@
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { beforeEach, describe, expect, test } from 'vitest'
+import type { Mesh } from '../../../src/node/index.ts'
+import { callsIn, countedRows, TWO_PASSES } from '../../support/counted-calls.ts'
+import { useUniquePaths } from '../../support/own-path.ts'
+import { isFull } from '../../support/thorough.ts'
+import { useCluster } from '../../support/cluster/use-cluster.ts'
+import { waitFor } from '../../support/wait-for.ts'
+
+describe.runIf(isFull)('on three peers', () => {
+  const own = useUniquePaths()
+  const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 320 * 2 ** 20 })
+  let mesh: Mesh
+  let file: string
+  let tests = 0
+
+  beforeEach(async () => {
+    await cluster().heal()
+    mesh = await cluster().connect()
+    file = join(cluster().directory, `calls-${++tests}`)
+  })
+
+  async function cachesAreReleased(): Promise<void> {
+    await waitFor('no peer to cache a partition', async () => {
+      const { peers } = await mesh.report()
+      return peers.every(peer => peer.vitals?.kept.partitions === 0)
+    })
+  }
+
+  test.each(TWO_PASSES)('%s calls and counts each row once', async (_name, action) => {
+    const counted = mesh.accumulator(0)
+    const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
+    await action(rows, own('/out'))
+    expect([callsIn(file), counted.value]).toEqual([600, 600])
+    await cachesAreReleased()
+  })
+
+  test('a partition that is larger than the memory of a task is saved, attached and detached', async () => {
+    const rows = mesh.range(0, 15_000, 1, 1).map(id => ({ id, text: String(id).padEnd(10_000, 'x') }))
+    await rows.saveAsCsv(own('/attached'), { replication: 1 })
+    await (await rows.detached().saveAsCsv(own('/detached'), { replication: 1 })).wait()
+    expect(await mesh.csv([own('/attached'), own('/detached')]).count()).toBe(30_000)
+  })
+
+  test('mesh and mesh.fs warn of unknown options, and of no others', async () => {
+    const warnings: string[] = []
+    const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    const misspelt = { signal: undefined, overwite: true }
+    const attributes = { owner: 'me', recursiv: true }
+    await warned.fs.put(own('/a.txt'), 'a\n', { ...misspelt, parents: true })
+    await warned.fs.cp(own('/a.txt'), own('/b.txt'), { onBytes: () => {} })
+    await warned.fs.setAttributes(own('/b.txt'), attributes)
+    await warned.status(misspelt)
+    expect(warnings).toEqual([
+      expect.stringMatching(/^put\(\) at run-once\.test\.ts:\d+: .*"overwite".*"overwrite"/),
+      expect.stringMatching(/^setAttributes\(\) at run-once\.test\.ts:\d+/),
+      expect.stringMatching(/^status\(\) at run-once\.test\.ts:\d+/),
+    ])
+  })
+
+  test.each(['mapAsync', 'forEachPartition', 'speculation: false'])(
+    'a slow task gets no second attempt: %s',
+    async kind => {
+      const calls = file
+      const call = async (id: number): Promise<void> => {
+        appendFileSync(calls, '.')
+        if (id === 7) await sleep(4_000)
+      }
+      const ids = mesh.range(0, 8, 1, 8)
+      if (kind === 'mapAsync') await ids.mapAsync(call).repartition(2).count()
+      else if (kind === 'forEachPartition') await ids.forEachPartition(([id]) => call(id!))
+      else await ids.mapPartitions(async ([id]) => [await call(id!)]).count({ speculation: false })
+      expect(callsIn(file)).toBe(8)
+    },
+  )
+
+  test('a save that fails or is cancelled releases its cache', async () => {
+    const failing = countedRows(mesh, file, 6_000, 60).map(row => (row.id === 3_000 ? JSON.parse('{') : row))
+    await expect(failing.saveAsCsv(own('/failed'))).rejects.toMatchObject({ code: 'TASK_FAILED' })
+    await cachesAreReleased()
+    const stop = new AbortController()
+    const calls = `${file}.cancelled`
+    const saving = countedRows(mesh, calls, 600_000, 6_000).saveAsCsv(own('/cancelled'), stop)
+    await waitFor('some partitions', () => callsIn(calls) > 3_000)
+    stop.abort(new Error('enough'))
+    await expect(saving).rejects.toThrow('enough')
+    await cachesAreReleased()
+  })
+
+  test('a save recomputes what a killed peer had cached, and counts it once', async () => {
+    const [victim] = await cluster().followers()
+    const client = await cluster().connect(await cluster().leader())
+    const counted = client.accumulator(0)
+    const rows = countedRows(client, file, 1_200, 12).map(row => (counted.add(1), row))
+    let killed: Promise<void> | undefined
+    using _listening = client.onJobEvent(({ type, name }) => {
+      if (type === 'settled' && name.endsWith(': columns')) killed = victim!.kill()
+    })
+    await rows.saveAsParquet(own('/out'))
+    await killed
+    const ids = await client
+      .parquet<{ id: number }>(own('/out'))
+      .map(row => row.id)
+      .collect()
+    expect(ids).toEqual(Array.from({ length: 1_200 }, (_, id) => id))
+    expect(counted.value).toBe(1_200)
+    expect(callsIn(file)).toBeGreaterThan(1_200)
+    expect(callsIn(file)).toBeLessThan(2_400)
+  })
+})

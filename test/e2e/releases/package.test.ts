@@ -1,0 +1,159 @@
+import { execFile } from 'node:child_process'
+import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { delimiter, join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { parse } from 'acorn'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { tempFolder } from '../../support/temp-folder.ts'
+import { hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
+const MODULES = join(ROOT, 'node_modules')
+/** `npx` and `npm run` find the Node of this checkout there, and so do commands of an install. */
+const PATH = `${join(MODULES, '.bin')}${delimiter}${process.env['PATH']}`
+const OLD_NODE =
+  'data:text/javascript,' +
+  encodeURIComponent(`
+  Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '22.9.0' } })
+`)
+const run = promisify(execFile)
+const open = useBrowser()
+
+const PROGRAM = `
+import { connect, type Pair } from 'shoal'
+await using mesh = await connect()
+const factor = 3
+const sums: Pair<number, number>[] = await mesh
+  .range(0, 10, 1, 4)
+  .map(x => [x % 2, x * factor] as const)
+  .reduceByKey((a, b) => a + b)
+  .sortByKey()
+  .collect()
+console.log(JSON.stringify(sums))
+`
+
+const JOB = `
+import type { Mesh } from 'shoal'
+export default async (mesh: Mesh) => console.log(await mesh.range(5).sum())
+`
+
+const PROBE_SOURCES = `
+import { Mesh } from 'shoal'
+console.log(Mesh === (await import(${JSON.stringify(join(ROOT, 'src/index.ts'))})).Mesh)
+`
+
+let folder: Awaited<ReturnType<typeof tempFolder>>
+
+/**
+ * What `npm install` makes of a checkout, be it from git or from the file that `npm pack` writes: both prepare it, and take
+ * what its manifest names. The packages that it needs are those of the checkout, for a test asks no registry.
+ */
+beforeAll(async () => {
+  folder = await tempFolder('package')
+  const installed = join(folder.path, 'node_modules')
+  await mkdir(join(installed, 'shoal'), { recursive: true })
+  await mkdir(join(installed, '.bin'))
+  const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder.path], {
+    cwd: ROOT,
+    env: { ...process.env, PATH },
+  })
+  // The script that prepares may say something first.
+  const [{ filename }] = JSON.parse(stdout.slice(stdout.indexOf('[\n'))) as [{ filename: string }]
+  const packed = join(folder.path, filename)
+  await run('tar', ['-xzf', packed, '--strip-components=1', '-C', join(installed, 'shoal')])
+  await symlink('../shoal/bin/shoal.js', join(installed, '.bin', 'shoal'))
+  for (const name of await readdir(MODULES)) {
+    if (name !== 'shoal' && !name.startsWith('.')) await symlink(join(MODULES, name), join(installed, name))
+  }
+  await writeFile(join(folder.path, 'package.json'), '{ "type": "module" }')
+  await writeFile(join(folder.path, 'program.ts'), PROGRAM)
+  await writeFile(join(folder.path, 'job.ts'), JOB)
+})
+
+afterAll(async () => {
+  await folder?.[Symbol.asyncDispose]()
+})
+
+describe('an install', () => {
+  const inside = async (command: string, ...args: string[]): Promise<string> =>
+    (await run(command, args, { cwd: folder.path, env: { ...process.env, PATH } })).stdout
+
+  test('brings types along', async () => {
+    const strict = ['--strict', '--module', 'nodenext', '--target', 'esnext', '--types', 'node']
+    await inside('tsc', '--noEmit', '--skipLibCheck', ...strict, 'program.ts')
+  })
+
+  test('runs a mesh, a program and a job, and serves the page', async () => {
+    await inside('npx', 'shoal', 'up', '--peers', '1')
+    try {
+      expect(JSON.parse(await inside('node', 'program.ts'))).toEqual([
+        [0, 60],
+        [1, 75],
+      ])
+      expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
+      const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
+      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/events/job-view.js')
+      const query = { method: 'POST', headers: { accept: 'text/csv' }, body: '{"sql": "select 42 as n"}' }
+      expect(await (await fetch(`${url}api/v1/sql?token=${token}`, query)).text()).toBe('n\n42\n')
+      if (!hasBrowser) return
+      await sees(await open(`${url}how?token=${token}`), 'The leader makes a plan')
+      await (await open(`${url}sql?token=${token}`)).getByRole('textbox', { name: 'SQL' }).waitFor()
+    } finally {
+      await inside('npx', 'shoal', 'down')
+    }
+  })
+
+  test('is found by require(), too', async () => {
+    expect(await inside('node', '--print', "typeof require('shoal').connect")).toBe('function\n')
+  })
+})
+
+test('a checkout runs its sources, so that an edited one counts without a build', async () => {
+  const { stdout } = await run(process.execPath, ['--input-type=module', '--eval', PROBE_SOURCES], {
+    cwd: join(ROOT, 'examples'),
+  })
+  expect(stdout).toBe('true\n')
+})
+
+test('what the library exports is what its sources export', async () => {
+  const files = ['bin/library.js', 'src/index.ts'].map(file => pathToFileURL(join(ROOT, file)).href)
+  const [library, sources] = await Promise.all(files.map(url => import(url) as Promise<object>))
+  expect({ ...library }).toEqual({ ...sources })
+})
+
+test('an older Node is told the same by the command and by the library', async () => {
+  const text = 'shoal needs Node 24.12 or newer; this is Node 22.9.0.'
+  const asOld = async (...args: string[]): Promise<string> => {
+    const failed = run(process.execPath, ['--import', OLD_NODE, ...args], { cwd: ROOT })
+    return await failed.then(
+      () => 'it ran',
+      (error: { stderr: string }) => error.stderr,
+    )
+  }
+  expect(await asOld('bin/shoal.js', 'status')).toBe(`error NODE_TOO_OLD: ${text}\n`)
+  const said = await asOld('--input-type=module', '--eval', "import 'shoal'")
+  expect(said).toContain(`Error: ${text}\n`)
+  expect(said).toContain("code: 'NODE_TOO_OLD'")
+})
+
+test('an older Node can read what it reaches first', async () => {
+  const plain = (await readdir(join(ROOT, 'bin'))).map(name => `bin/${name}`)
+  for (const file of [...plain, 'scripts/build.js', 'tools/runtime/shoal.js']) {
+    const code = await readFile(join(ROOT, file), 'utf8')
+    const sourceType = file.endsWith('.cjs') ? 'commonjs' : 'module'
+    expect(() => parse(code, { ecmaVersion: 2022, sourceType, allowHashBang: true }), file).not.toThrow()
+  }
+})
+
+test('npm has been told of each install script whether it may run, and so does not warn', async () => {
+  const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as {
+    allowScripts: Record<string, boolean>
+  }
+  const { packages } = JSON.parse(await readFile(join(ROOT, 'package-lock.json'), 'utf8')) as {
+    packages: Record<string, { hasInstallScript?: boolean }>
+  }
+  const scripted = Object.keys(packages).filter(path => packages[path]?.hasInstallScript === true)
+  const names = scripted.map(path => path.slice(path.lastIndexOf('node_modules/') + 'node_modules/'.length))
+  expect(Object.keys(manifest.allowScripts).toSorted()).toEqual(names.toSorted())
+})

@@ -1,0 +1,111 @@
+import { beforeAll, describe, expect, test } from 'vitest'
+import { MeshStore } from '../../../src/node/client/mesh-store.ts'
+import { commitName } from '../../../src/sql/delta/log/log-files.ts'
+import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
+import { isFull } from '../../support/thorough.ts'
+import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
+
+describe.runIf(isFull)('writes to tables on a mesh', () => {
+  const cluster = useSharedCluster()
+  let mesh
+  beforeAll(async () => {
+    mesh = await cluster().connect()
+  })
+
+  test.each(['mesh', 'memory'])('the store of the %s keeps its contract', async kind => {
+    const store = kind === 'mesh' ? new MeshStore(mesh.fs) : new LocalFiles().store
+    const content = Buffer.from('abc')
+    const fails = (request: Promise<unknown>, code: string) => expect(request).rejects.toMatchObject({ code })
+    await fails(store.put('/s/a/f', content), 'NOT_FOUND')
+    await store.put('/s/a/f', content, { parents: true })
+    await store.put('/s/b/f', content, { parents: true })
+    await fails(store.put('/s/a/f', content), 'ALREADY_EXISTS')
+    await fails(store.rename('/s/none', '/s/a/f'), 'NOT_FOUND')
+    await fails(store.rename('/s/b/f', '/s/a/f'), 'ALREADY_EXISTS')
+    await fails(store.rename('/s/b', '/s/c/b'), 'NOT_FOUND')
+    await fails(store.rename('/s/b', '/s/a', { overwrite: true }), 'DIRECTORY_NOT_EMPTY')
+    await fails(store.rename('/s/b', '/s/a/f', { overwrite: true }), 'NOT_A_DIRECTORY')
+    const [{ modifiedMs } = {}] = await store.list('/s/b')
+    await store.rename('/s/b', '/s/c/*', { parents: true })
+    expect(await store.list('/s/c/*')).toEqual([{ name: 'f', isDirectory: false, sizeBytes: 3, modifiedMs }])
+    expect(Buffer.from((await store.read('/s/c/*/f'))!)).toEqual(content)
+    expect([await store.list('/s/b'), await store.list('/s/a/f'), await store.read('/s/b/f')]).toEqual([
+      [],
+      [],
+      undefined,
+    ])
+    expect([await store.remove('/s'), await store.remove('/s')]).toEqual([true, false])
+  })
+
+  test('appends of several clients all succeed, beyond a checkpoint', async () => {
+    const clients = await Promise.all([0, 1, 2, 3].map(() => cluster().connect()))
+    const append = (first: number, end: number) =>
+      Promise.all(
+        clients.map(async (client, at) => {
+          for (let id = first + at; id < end; id += clients.length)
+            await client
+              .sql(`select ${id} id, ${at} client`)
+              .saveAsTable('events', { mode: 'append', partitionBy: 'client' })
+        }),
+      )
+    await append(0, 8)
+    await Promise.all(
+      Array.from({ length: 88 }, (_, at) =>
+        mesh.fs.put(`/tables/events/_delta_log/${commitName(8 + at)}`, '{"commitInfo":{}}'),
+      ),
+    )
+    await append(8, 20)
+    const rows = await mesh.sql('select id from events order by id').collect()
+    expect(rows.map(({ id }) => id)).toEqual(Array.from({ length: 20 }, (_, id) => id))
+    const log = (await mesh.fs.ls('/tables/events/_delta_log')).map(({ name }) => name)
+    expect(log.filter(name => !name.endsWith('.json'))).toEqual([
+      expect.stringMatching(/checkpoint\.parquet$/),
+      '_last_checkpoint',
+    ])
+  })
+
+  test('a PIVOT keeps its rows, and a float its sign', async () => {
+    const query = `pivot (select i, 'k' k, if(i % 2 = 0, '0', '-0')::double v from range(100) r(i)) on k using first(v)`
+    await mesh.sql(query).saveAsTable('pivoted')
+    expect(await mesh.sql('select count_if(signbit(k))::int n from pivoted').collect()).toEqual([{ n: 50 }])
+  })
+
+  test('a dataset replaces partitions, and a query outlives VACUUM', async () => {
+    await mesh.fs.mkdir('/tables/days', { parents: true })
+    const rows = (days: number, amount: number) =>
+      mesh.parallelize(
+        Array.from({ length: 3_000 }, (_, id) => ({ day: `a/${id % days} %`, amount })),
+        3,
+      )
+    await rows(3, 1).saveAsTable('days', { partitionBy: 'day' })
+    const earlier = mesh.sql('select amount from days', { tuning: { reuse: false } })
+    await earlier.count()
+    const bound = mesh.sql(
+      `select count(*)::int n, max(filename) f from read_parquet('/tables/days', filename = true)`,
+    )
+    await bound.columns()
+    await rows(1, 2).saveAsTable('days', { mode: 'overwritePartitions' })
+    await expect(rows(1, 2).saveAsParquet('/tables/days', { mode: 'append' })).rejects.toThrow(
+      'a Delta table',
+    )
+    await expect(mesh.sql(`select 'x' amount`).saveAsTable('days', { mode: 'append' })).rejects.toThrow(
+      'column "amount"',
+    )
+    expect((await mesh.execute('vacuum days retain 0 hours')).message).toContain('3 files')
+    expect(await mesh.sql('select sum(amount) s from days').collect()).toEqual([{ s: 8_000 }])
+    expect(await earlier.collect()).toHaveLength(3_000)
+    expect(await bound.collect()).toEqual([{ n: 3_000, f: expect.stringMatching(/^\/tables\/days\/data-/) }])
+    await expect(mesh.table('days', { version: 0 }).collect()).rejects.toThrow('VACUUM')
+  })
+
+  test('a query that is not planned yet finds vacuumed folders in the trash, but no lost file', async () => {
+    await mesh.execute('create table gone as select 1 id')
+    const bound = mesh.table('gone')
+    await bound.columns()
+    await mesh.execute('create or replace table gone as select 2 id; vacuum gone retain 0 hours')
+    expect(await bound.collect()).toEqual([{ id: 1 }])
+    const live = (await mesh.fs.ls('/tables/gone')).find(({ name }) => name.startsWith('data-'))
+    await mesh.fs.rm(live.path, { recursive: true })
+    await expect(mesh.table('gone').collect()).rejects.toThrow('is missing')
+  })
+})

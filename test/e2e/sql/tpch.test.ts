@@ -1,0 +1,50 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
+import { killInStep, stepTimesMs } from '../../../scripts/bench/tpch/kill-in-step.ts'
+import type { Mesh } from '../../../src/node/index.ts'
+import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
+import { WAYS } from '../../support/sql/ways.ts'
+import { isFull } from '../../support/thorough.ts'
+import { useCluster } from '../../support/cluster/use-cluster.ts'
+
+describe.runIf(isFull)('TPC-H on three peers', () => {
+  const cluster = useCluster(3)
+  const stack = new AsyncDisposableStack()
+  let judge: Judge
+  let mesh: Mesh
+
+  beforeAll(async () => {
+    const tpch = await smallTpch(stack)
+    judge = tpch.judge
+    mesh = await cluster().connect()
+    // Row groups cross the ends of such partitions, and no peer has them all.
+    for (const path of Object.values(tables))
+      await mesh.fs.upload(tpch.folder + path, path, { partitionBytes: 256 * 1024, replication: 2 })
+  })
+  beforeEach(() => cluster().heal())
+  afterAll(() => stack.disposeAsync())
+
+  async function check(sql: string, way: keyof typeof WAYS): Promise<void> {
+    const given = await answerOf(
+      mesh.sql(sql, { tables, asText: true, tuning: { ...WAYS[way], reuse: false } }),
+    )
+    expect(difference(given, await judge.answer(sql))).toBeUndefined()
+  }
+
+  test.for(QUESTIONS)('question $number has the answer of one DuckDB', async ({ number, sql }) => {
+    await check(sql, (['by key', 'by range', 'in place'] as const)[number % 3]!)
+  })
+
+  test('a query with an inner query, cuts by key and a merge survives a death in each of its steps', async () => {
+    const ask = () => check(QUESTIONS[17]!.sql, 'by key')
+    const times = await stepTimesMs(mesh, ask)
+    expect(times.length).toBeGreaterThan(2)
+    for (const [step, tookMs] of times.entries()) {
+      const victim = cluster().peers[step % 3]!
+      let death: Promise<void> | undefined
+      await killInStep(mesh, { step, afterMs: tookMs / 2, kill: () => void (death = victim.kill()) }, ask)
+      await death
+      await cluster().heal()
+    }
+  })
+})

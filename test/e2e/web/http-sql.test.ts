@@ -1,0 +1,85 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { CliMesh } from '../../support/cli-mesh.ts'
+import { commandEnvironment, PROGRAM } from '../../support/cli-process.ts'
+import { hasDeltalake, python } from '../../support/deltalake.ts'
+import { blocksOf } from '../../support/readme-blocks.ts'
+import { waitFor } from '../../support/wait-for.ts'
+
+/** The examples of docs/sql-over-http.md, as they are printed there, on a mesh that the command line has started. */
+
+const DOCUMENTED_URL = 'http://127.0.0.1:4040/'
+const BLOCKS = blocksOf(readFileSync(new URL('../../../docs/sql-over-http.md', import.meta.url), 'utf8'))
+const hasCurl = spawnSync('curl', ['--json', '{}', '--version']).status === 0
+
+const mesh = new CliMesh('http-sql')
+let url: string
+let token: string
+
+beforeAll(async () => {
+  await mesh.up('--peers', '1', '--http', '127.0.0.1:0')
+  ;({ url, token } = await mesh.json<{ url: string; token: string }>('open'))
+  const rows = "values ('north', 3), ('south', 4), ('north', 5)"
+  const ran = await mesh.run('sql', `create table sales as from (${rows}) t(shop, amount)`)
+  if (ran.code !== 0) throw new Error(ran.stderr)
+})
+
+afterAll(() => mesh[Symbol.asyncDispose]())
+
+/** The example in this language, aimed at this test's peer, and the output that follows it. */
+function example(language: string): { code: string; output: string } {
+  const at = BLOCKS.findIndex(block => block.language === language)
+  const { code } = BLOCKS[at]!
+  expect(code.match(/https?:\/\/[^/]*\//g)).toEqual([DOCUMENTED_URL])
+  return { code: code.replace(DOCUMENTED_URL, url), output: BLOCKS[at + 1]!.code }
+}
+
+async function post(sql: string): Promise<Response> {
+  const headers = { authorization: `Bearer ${token}` }
+  return await fetch(`${url}api/v1/sql`, { method: 'POST', headers, body: JSON.stringify({ sql }) })
+}
+
+test.runIf(hasCurl)('the example with curl prints what the page shows', async () => {
+  const { code, output } = example('sh')
+  const { stdout } = await promisify(execFile)('sh', ['-c', `shoal() { "$NODE" "$SHOAL" "$@"; }\n${code}`], {
+    cwd: mesh.cwd,
+    env: commandEnvironment({ NODE: process.execPath, SHOAL: PROGRAM }),
+  })
+  expect(stdout).toBe(output)
+})
+
+test('the JSON of that query is what the page shows', async () => {
+  const response = await post('select shop, sum(amount) as total from sales group by all order by all')
+  expect(await response.text()).toBe(BLOCKS.find(({ language }) => language === 'json')!.code)
+})
+
+test.runIf(hasDeltalake)('the example with pandas prints what the page shows', async () => {
+  const { code, output } = example('python')
+  const setup = "import os, sys; os.environ.update(SHOAL_TOKEN=sys.argv[1], no_proxy='*')"
+  expect(await python(`${setup}\n${code}`, token)).toBe(output)
+})
+
+test('a rotated key gives a token that runs queries', async () => {
+  await mesh.json('key', 'rotate')
+  expect((await post('select 1')).status).toBe(401)
+  ;({ token } = await mesh.json<{ token: string }>('open'))
+  expect((await post('from sales')).status).toBe(200)
+})
+
+test.runIf(process.platform === 'linux')('the query process ends when its peer is killed', async () => {
+  await post('select 1')
+  const [[name, pid]] = [...mesh.pids()] as [[string, number]]
+  const isQueryProcess = (child: string): boolean => {
+    try {
+      return readFileSync(`/proc/${child}/cmdline`, 'utf8').includes('query-main')
+    } catch {
+      return false
+    }
+  }
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(isQueryProcess)
+  expect(children).toHaveLength(1)
+  mesh.kill(name)
+  await waitFor('the end of the query process', () => !children.some(isQueryProcess))
+})

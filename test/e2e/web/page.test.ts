@@ -1,0 +1,317 @@
+import { randomBytes } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { silentLogger } from '../../../src/base/index.ts'
+import type { Mesh } from '../../../src/index.ts'
+import { PAGE } from '../../../src/web/api/config.ts'
+import { doorToken } from '../../../src/web/door-token.ts'
+import { openDoor, type Door, type DoorOptions } from '../../../src/web/door.ts'
+import { gatedJob } from '../../support/rdd/gated-job.ts'
+import { InProcessMesh } from '../../support/in-process-mesh.ts'
+import { largeMesh } from '../../support/web/large-mesh.ts'
+import { ownPath } from '../../support/own-path.ts'
+import { isFull } from '../../support/thorough.ts'
+import {
+  expectAccessible,
+  expectToFitAllWindows,
+  hasBrowser,
+  MARKUP,
+  sees,
+  tabTo,
+  useBrowser,
+} from '../../support/web/use-browser.ts'
+import { waitFor } from '../../support/wait-for.ts'
+
+const KEY = randomBytes(32)
+const TOKEN = doorToken(KEY)
+const open = useBrowser()
+let cluster: InProcessMesh
+let mesh: Mesh
+let door: Door
+
+beforeAll(async () => {
+  cluster = await InProcessMesh.start(2, { workers: 2 })
+  mesh = cluster.peers[0]!.mesh
+  door = await doorOf({})
+})
+
+afterAll(async () => {
+  await door[Symbol.asyncDispose]()
+  await cluster[Symbol.asyncDispose]()
+})
+
+async function doorOf(options: Partial<DoorOptions>): Promise<Door> {
+  const { signal } = new AbortController()
+  return await openDoor({
+    mesh,
+    meshId: 'page',
+    meshKey: () => KEY,
+    addresses: () => [],
+    at: { port: 0 },
+    log: silentLogger,
+    signal,
+    ...options,
+  })
+}
+
+function address(path: string, { url } = door): string {
+  return `${url}${path}${path.includes('?') ? '&' : '?'}token=${TOKEN}`
+}
+
+async function api(path: string) {
+  return JSON.parse(await (await fetch(address(`api/v1/${path}`))).text())
+}
+
+/** The data of server-sent events by name, up to the first of the name `last`. */
+async function live(url: string, last: string, headers = {}) {
+  let text = ''
+  for await (const chunk of (await fetch(url, { headers })).body!.pipeThrough(new TextDecoderStream()))
+    if ((text += chunk).includes(`event: ${last}\n`) && text.endsWith('\n\n')) break
+  return (name: string) =>
+    [...text.matchAll(new RegExp(`^event: ${name}\n(?:id: .*\n)?data: (.*)`, 'gm'))].map(([, data]) =>
+      JSON.parse(data!),
+    )
+}
+
+async function idOf(name: string): Promise<string> {
+  return await waitFor(
+    'the end in the list',
+    async () => (await mesh.jobs()).find(job => job.name === name && job.status !== 'running')?.jobId,
+  )
+}
+
+describe('the API', () => {
+  test('reports where partitions are, as locate does, and how a file begins', async () => {
+    const path = ownPath('placed')
+    await mesh.fs.put(path, '€ä€\n'.repeat(20_000), { partitionBytes: 65_536 })
+    const { partitions } = await mesh.fs.locate(path)
+    const { files } = await api(`placement?path=${path}&path=/nothing`)
+    expect(files).toEqual([
+      {
+        path,
+        partitions: 3,
+        places: partitions.map(({ slot }) => ({ slot, holders: expect.arrayContaining(['p1']) })),
+      },
+    ])
+    expect(await api(`files/head?path=${path}`)).toEqual({ text: '€ä€\n'.repeat(455) })
+  })
+
+  test('has samples of every peer, and who leads', async () => {
+    await waitFor(
+      'samples',
+      async () => (await mesh.history()).peers.filter(({ samples }) => samples[0]!.rssBytes > 0).length === 2,
+    )
+    expect((await api('history')).events).toContainEqual(
+      expect.objectContaining({ type: 'leader', leader: (await api('mesh')).leader }),
+    )
+  })
+
+  test('tells the links between peers', async () => {
+    expect((await api('mesh')).connectivity).toMatchObject({ pairs: expect.any(Array), mayBeLost: 0 })
+  })
+
+  test('streams each event of a job once, and goes on behind the last that a reader has', async () => {
+    const name = ownPath('streamed')
+    await mesh.range(0, 300, 1, 300).count({ name })
+    const id = await idOf(name)
+    const url = address(`api/v1/live?job=${id}`)
+    const streamed = (await live(url, 'job-end'))('job').flat()
+    const { events } = await mesh.jobHistory(id)
+    expect(events.length).toBeGreaterThan(PAGE.eventsAtOnce)
+    expect(streamed).toEqual(events)
+    const rest = await live(url, 'job-end', { 'last-event-id': `${events[9]!.term}.${events[9]!.seq}` })
+    expect(rest('job').flat()).toEqual(events.slice(10))
+    expect(await (await fetch(address(`api/v1/jobs/${id}/events`))).text()).toBe(
+      events.map(event => `${JSON.stringify(event)}\n`).join(''),
+    )
+  })
+
+  test('gives tickets only for the token', async () => {
+    await using forAll = await doorOf({ open: 'read' })
+    expect((await live(`${forAll.url}api/v1/live`, 'doors'))('doors')[0]).not.toHaveProperty('ticket')
+    expect((await live(address('api/v1/live', forAll), 'doors'))('doors')[0]).toHaveProperty('ticket')
+  })
+
+  test.each([
+    ['api/v1/files?path=/nothing', 404],
+    ['api/v1/files?path=%00', 400],
+    ['api/v1/files/head?path=/', 400],
+    ['api/v1/jobs/no/1/events', 404],
+    ['api/v1/jobs/no', 404],
+    ['page/web/door-token.ts', 404],
+    ['page/..%2Fpackage.json', 404],
+  ])('answers %s with %i', async (path, status) => {
+    expect((await fetch(address(path))).status).toBe(status)
+  })
+})
+
+describe.runIf(hasBrowser)('the page', () => {
+  test('shows the mesh, a job from start to end, and takes and gives a file', async () => {
+    const page = await open(`${door.url}?token=wrong`)
+    await sees(page, 'shoal open')
+    await page.goto(address(''))
+    await page.locator('.peers').getByRole('rowheader', { name: 'p2' }).waitFor()
+    expect(page.url()).toBe(door.url)
+
+    await using job = await gatedJob(mesh, 8)
+    await page.getByRole('link', { name: job.name }).click()
+    await sees(page, '0 of 10 tasks done')
+    await job.letThrough(1)
+    await page.locator('[role=progressbar][aria-valuenow="1"]').waitFor()
+    await job.finish()
+    await sees(page, /done in \d/)
+    expect(await page.locator('.stage .count').allTextContents()).toEqual(['8/8', '2/2'])
+
+    const file = {
+      name: `${ownPath('ä 100% #?+').slice(1)}${MARKUP}`,
+      mimeType: 'text/html',
+      buffer: randomBytes(300_000),
+    }
+    await page.getByRole('link', { name: 'Files' }).click()
+    await page.getByLabel('Upload').setInputFiles(file)
+    await page.getByRole('link', { name: file.name }).click()
+    await sees(page, 'It is not text.')
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('link', { name: 'Download' }).click(),
+    ])
+    expect(file.buffer.equals(await readFile(await download.path()))).toBe(true)
+
+    await page.getByLabel('Upload').setInputFiles({ ...file, buffer: Buffer.from(`new ${MARKUP}`) })
+    await sees(page, 'exists already')
+    expect(file.buffer.equals(await buffer(mesh.fs.get(`/${file.name}`)))).toBe(true)
+    await page.getByRole('button', { name: 'Replace' }).click()
+    await sees(page, `new ${MARKUP}`)
+    expect(await page.locator('img').count()).toBe(0)
+  })
+
+  test.runIf(isFull)(
+    'tells what failed, shows markup as text, and suits everybody in every view',
+    async () => {
+      const path = `${ownPath('bad')}${MARKUP}`
+      await mesh.fs.put(path, `${MARKUP}\n`)
+      const failing = mesh.textFile(path).map(line => {
+        throw new Error(`cannot take ${line}`)
+      })
+      await expect(failing.collect({ name: path })).rejects.toThrow('cannot take')
+      const id = await idOf(path)
+      const page = await open(address(`jobs/${id}`), { reducedMotion: 'reduce' })
+      await page.getByRole('heading', { name: `cannot take ${MARKUP}` }).waitFor()
+      await sees(page, `It was reading ${path}`)
+      await page.getByRole('button', { name: 'Explain' }).click()
+      for (const view of [
+        `jobs/${id}`,
+        '',
+        'jobs',
+        `files${path}`,
+        `how/${id}`,
+        `files/no${MARKUP}`,
+        `jobs/${MARKUP}`,
+      ]) {
+        await page.goto(door.url + view)
+        await sees(page, MARKUP)
+        expect(await page.locator('img').count()).toBe(0)
+        await expectAccessible(page, `view ${view}`)
+        await expectToFitAllWindows(page)
+      }
+    },
+  )
+
+  test.runIf(isFull)('is used with the keyboard alone', async () => {
+    const name = ownPath('keys')
+    await mesh.fs.put(name, 'a\nb\n')
+    await mesh.textFile(name).count({ name })
+    const page = await open(address(''))
+    const use = async (selector: string, key: string) => {
+      await tabTo(page, page.locator(selector).first())
+      await page.keyboard.press(key)
+    }
+    await page.getByRole('option', { name }).waitFor({ state: 'attached' })
+    await use('select', 'ArrowDown')
+    await use('[aria-label="Next partition"]', 'Enter')
+    await sees(page, /partition 0 is on p\d/)
+    await use(`a:text("${name}")`, 'Enter')
+    await use('[type=range]', 'Home')
+    await page.waitForURL(/\?t=0$/)
+    expect(await page.getByRole('slider').getAttribute('aria-valuetext')).toMatch(/^0 ms: \d tasks? running/)
+    await use('a:text("step by step")', 'Enter')
+    await sees(page, 'The data lies on a ring')
+    // It plays by itself.
+    await sees(page, 'The leader makes a plan')
+    await use('[aria-label="The answer is there"]', 'Enter')
+    await sees(page, 'its result counts once')
+  })
+
+  test.runIf(isFull)('shows a large folder a page at a time', async () => {
+    const folder = ownPath('many')
+    await Promise.all(
+      [1, 2, 3, 4, 5].map(async first => {
+        for (let at = 0; at < 41; at++)
+          await mesh.fs.mkdir(`${folder}/${first * 100 + at}`, { parents: true })
+      }),
+    )
+    const page = await open(address(`files${folder}`))
+    await page.getByRole('link', { name: 'Next' }).click()
+    await sees(page, '540/')
+    expect(await page.getByRole('rowheader').count()).toBe(5)
+    await page.goBack()
+    await sees(page, '100/')
+    expect(await page.getByRole('rowheader').count()).toBe(200)
+  })
+
+  test.runIf(isFull).each([
+    [30, 4],
+    [120, 64],
+  ])('draws 10,000 tasks on %i peers of %i workers with few elements', async (peers, workers) => {
+    await using large = await doorOf({ mesh: await largeMesh(mesh, peers, workers) })
+    const page = await open(address('', large))
+    await page.getByRole('rowheader', { name: new RegExp(`worker-${peers - 1}.* gone`) }).waitFor()
+    expect(await page.locator('.peers tbody tr').count()).toBe(Math.min(peers, 100))
+    await page.locator('.peers').getByTitle(MARKUP).waitFor()
+    await sees(page, 'Peers report 25 slow pairs.')
+    expect(await page.locator('.poor-links li').count()).toBe(20)
+    await expectToFitAllWindows(page)
+    await page.getByRole('link', { name: 'made up' }).click()
+    await sees(page, `10,000 tasks in two stages on ${peers} peers.`)
+    expect(await page.locator('main *').count()).toBeLessThan(2_500)
+    await expectToFitAllWindows(page)
+  })
+
+  test.runIf(isFull)(
+    'goes on at a peer of another host, and names the command when none is left',
+    async () => {
+      const other = cluster.peers[1]!
+      const first = await doorOf({})
+      const second = await doorOf({ mesh: other.mesh })
+      onTestFinished(
+        async () =>
+          void (await Promise.all([first, second].map(async each => await each[Symbol.asyncDispose]()))),
+      )
+      cluster.peers[0]!.tellHttp(first.url)
+      // To a browser this is another site, which has none of the first one's cookies.
+      const there = second.url.replace('127.0.0.1', 'localhost')
+      other.tellHttp(there)
+      const page = await open(address('files?after=a', first))
+      await sees(page, 'Upload')
+      await page.getByRole('button', { name: 'Colours' }).click()
+      await first[Symbol.asyncDispose]()
+      await sees(page, 'p1 is gone. You are at p2 now.')
+      expect(page.url()).toBe(`${there}files?after=a`)
+      expect(await page.locator('html').getAttribute('data-theme')).toBe('dark')
+      await sees(page, 'Upload')
+      await second[Symbol.asyncDispose]()
+      await sees(page, 'shoal open p1')
+      await page.getByRole('heading', { name: 'Files' }).waitFor()
+    },
+  )
+
+  test.runIf(isFull)('is shut out when the key is replaced', async () => {
+    let key = KEY
+    await using changing = await doorOf({ meshKey: () => key })
+    const page = await open(address('jobs', changing))
+    await sees(page, 'seen by')
+    key = randomBytes(32)
+    await sees(page, 'This browser is no longer let in.')
+  })
+})

@@ -1,0 +1,27 @@
+import type { PeerOptions, PeerStatus } from '../../../src/node/index.ts'
+
+/** What a peer process is started with: the options of `createPeer` that are plain data. */
+export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'meshKey'> {
+  name: string
+  meshKeyHex?: string
+  /** @default 'info' */
+  logLevel?: string
+  /** The offset of its wall clock from the machine's. @default 0 */
+  clockOffsetMs?: number
+}
+
+/** A message from a peer process to its parent. */
+export type PeerReport =
+  | { type: 'serving'; id: string; addresses: string[] }
+  | { type: 'failed'; code: string; message: string }
+  | { type: 'status'; seq: number; status: PeerStatus }
+
+export interface StatusRequest {
+  type: 'status'
+  seq: number
+}
+
+/** Injects a fault: a clock offset, or failing fsync below the paths. */
+export type FaultCommand =
+  | { type: 'clock'; offsetMs: number }
+  | { type: 'fail-syncs'; paths: readonly string[] }

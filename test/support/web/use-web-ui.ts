@@ -1,0 +1,68 @@
+import type { BrowserContextOptions, Page } from 'playwright-core'
+import { afterAll, beforeAll } from 'vitest'
+import { silentLogger } from '../../../src/base/index.ts'
+import type { Mesh, PeerOptions } from '../../../src/node/index.ts'
+import { doorToken } from '../../../src/web/door-token.ts'
+import { openDoor, type Door, type DoorOptions } from '../../../src/web/door.ts'
+import { InProcessMesh } from '../in-process-mesh.ts'
+import { useBrowser } from './use-browser.ts'
+
+export interface WebUi {
+  readonly cluster: InProcessMesh
+  /** Of the first peer, which serves the web UI. */
+  readonly mesh: Mesh
+  /** Ends with a slash. */
+  readonly url: string
+  /** The URL of a path without its first slash, with the token. */
+  address(path: string, server?: Door): string
+  /** A new tab, at the path. */
+  open(path: string, options?: BrowserContextOptions): Promise<Page>
+  /** A further HTTP server, as one with `open: 'read'`. The caller disposes of it. */
+  serve(options: Partial<DoorOptions>): Promise<Door>
+}
+
+/** Peers in this process, an HTTP server that also runs SQL, and a browser, for all tests of a file. */
+export function useWebUi(peers = 1, options: Omit<PeerOptions, 'dataDirectory'> = {}): WebUi {
+  const stack = new AsyncDisposableStack()
+  let cluster: InProcessMesh
+  let first: Door
+  beforeAll(async () => {
+    cluster = stack.use(await InProcessMesh.start(peers, options))
+    first = stack.use(await serve({}))
+  })
+  afterAll(() => stack.disposeAsync())
+  const open = useBrowser()
+
+  async function serve(changes: Partial<DoorOptions>): Promise<Door> {
+    const peer = cluster.peers[0]!
+    return await openDoor({
+      mesh: peer.mesh,
+      meshId: peer.meshId,
+      meshKey: () => peer.meshKey(),
+      addresses: () => peer.listening(),
+      at: { port: 0 },
+      log: silentLogger,
+      signal: new AbortController().signal,
+      ...changes,
+    })
+  }
+
+  function address(path: string, { url } = first): string {
+    return `${url}${path}${path.includes('?') ? '&' : '?'}token=${doorToken(cluster.peers[0]!.meshKey())}`
+  }
+
+  return {
+    get cluster() {
+      return cluster
+    },
+    get mesh() {
+      return cluster.peers[0]!.mesh
+    },
+    get url() {
+      return first.url
+    },
+    address,
+    serve,
+    open: async (path, context) => await open(address(path), context),
+  }
+}
