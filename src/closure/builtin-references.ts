@@ -78,11 +78,11 @@ const probing = new Set<string>()
  * a serializable value.
  * @param probe captures a value, or throws CLOSURE_REFUSED
  */
-export function travelsByName(
+export function isSerializedByName(
   name: string,
   globals: object,
   probe: (value: unknown) => unknown,
-  trail: { warn(text: string): void },
+  cursor: { warn(text: string): void },
 ): boolean {
   if (!isStandardGlobal(name)) return false
   const value: unknown = Reflect.get(globals, name)
@@ -95,7 +95,7 @@ export function travelsByName(
     return false
   } catch (error) {
     if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
-    trail.warn(
+    cursor.warn(
       `the program's replacement of the global ${name} cannot be copied: tasks use the peer's ${name}`,
     )
     return true

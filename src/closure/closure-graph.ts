@@ -1,6 +1,6 @@
 import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 
-import type { PackageName } from './packages/package-exports.ts'
+import type { PackageReference } from './packages/package-exports.ts'
 import type { PackageNeed } from './packages/packages.ts'
 import type { ImportedName } from './worker-modules.ts'
 
@@ -109,7 +109,7 @@ export type Node =
   /** A registered class, which the executing thread has already defined. */
   | { kind: 'declared'; id: string }
   /** A value that the executing peer finds by name in a package that is installed there. */
-  | ({ kind: 'package' } & PackageName)
+  | ({ kind: 'package' } & PackageReference)
   /** A value that the worker creates by running a user module or an `everywhere` call. */
   | ({ kind: 'imported' } & ImportedName)
 

@@ -1,6 +1,6 @@
 /** Side effects that top-level code must not have on workers, because every worker would repeat them. */
 
-export type Deed =
+export type ForbiddenEffect =
   | `calls ${string}()`
   | 'changes a file'
   | 'starts a process'
@@ -17,8 +17,8 @@ export const FILE_WRITERS = withSync(
 )
 export const PROCESS_STARTERS = withSync('spawn exec execFile fork')
 
-export function stoppedAt(place: string, deed: Deed): string {
-  return `${place} ${deed} while its module loads, which every worker would repeat`
+export function forbiddenEffectMessage(place: string, effect: ForbiddenEffect): string {
+  return `${place} ${effect} while its module loads, which every worker would repeat`
 }
 
 export function settingsMissing(reason: string): string {

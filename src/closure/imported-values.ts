@@ -7,7 +7,7 @@ export const topLevels = new Map<string, object>()
 /** In the program: the values that closures refer to by name, so that local tasks need not rerun modules. */
 const named = new Map<string, unknown>()
 
-export function noteNamed({ from, path }: ImportedName, value: unknown): void {
+export function recordImportedValue({ from, path }: ImportedName, value: unknown): void {
   named.set(JSON.stringify([from, path]), value)
 }
 

@@ -109,7 +109,7 @@ function intl(
 }
 
 /** Describes an object that can never be serialized; undefined for any other. */
-export function unshippable(value: object): { what: string; advice: string } | undefined {
+export function describeUnserializable(value: object): { what: string; advice: string } | undefined {
   if (types.isProxy(value)) return { what: 'a Proxy', advice: 'capture the values you need from it instead' }
   if (types.isPromise(value)) return { what: 'a Promise', advice: 'await it before and capture its result' }
   if (types.isGeneratorObject(value)) {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { PackageName } from './packages/package-exports.ts'
+import type { PackageReference } from './packages/package-exports.ts'
 
 /** The setup that a worker runs before a job's tasks. These types are part of stored plans. */
 
@@ -9,7 +9,7 @@ export type ModuleFormat = 'module' | 'commonjs' | 'vite'
 export type ShippedTarget =
   /** An own module, or a data file in the bundle, by its URL in the program. */
   | { kind: 'own'; url: string }
-  | { kind: 'package'; name: PackageName }
+  | { kind: 'package'; name: PackageReference }
   /** A module of Shoal, which the worker has itself. */
   | { kind: 'library'; path: string }
 
@@ -48,7 +48,7 @@ export type ModuleStep =
   /** `isWarned`: the program has already warned about the module's forbidden side effect. */
   | { kind: 'module'; url: string; isNeeded: boolean; isWarned: boolean }
   /** A bare import. */
-  | { kind: 'package'; name: PackageName }
+  | { kind: 'package'; name: PackageReference }
   | EverywhereStep
 
 export interface WorkerModules {

@@ -20,7 +20,7 @@ export interface Position {
 const SHOWN_STEPS = 12
 
 /** Tracks the current path, the size and the warnings of a capture. Errors show the path to the offending value. */
-export class CaptureTrail {
+export class CaptureCursor {
   readonly warnings: string[] = []
   sizeBytes = 0
   /** The capture was refused for its size. */
@@ -62,7 +62,7 @@ export class CaptureTrail {
     return step !== undefined && !/^[.[]/.test(step.part)
   }
 
-  return(position: Position): void {
+  restore(position: Position): void {
     this.#step = position.step
     this.place = position.place
   }
@@ -119,7 +119,7 @@ export class CaptureTrail {
   refusalHere(): (reason: string) => never {
     const position = this.position()
     return reason => {
-      this.return(position)
+      this.restore(position)
       return this.refuse(reason)
     }
   }

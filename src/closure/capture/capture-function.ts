@@ -1,8 +1,8 @@
 import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
-import { builtinReference, isStandardGlobal, travelsByName } from '../builtin-references.ts'
+import { builtinReference, isStandardGlobal, isSerializedByName } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
-import type { CaptureTrail } from './capture-cursor.ts'
+import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
 import { inspectFunction, type InspectedFunction } from '../function-inspector.ts'
@@ -13,9 +13,9 @@ import { changesCopy } from '../syntax/mutations.ts'
 import { variablesRead } from './environment-reads.ts'
 import { withNativeImports } from '../program/vite-imports.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
-import type { PackageName } from '../packages/package-exports.ts'
+import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
-import { importNeed, type PackageNeed } from '../packages/packages.ts'
+import { importDependency, type PackageNeed } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
@@ -30,7 +30,7 @@ export interface CaptureGraph {
   /** Captures these exports of a module as a plain object. */
   exports(namespace: object, members: ReadonlySet<string>): Value
   read(holder: object, key: string): unknown
-  packaged(name: PackageName, value: object): Node
+  packaged(name: PackageReference, value: object): Node
   /** Captures a value outside this graph, to test whether it is serializable. */
   probe: (value: unknown) => unknown
 }
@@ -45,34 +45,34 @@ export class FunctionCapturer {
   readonly environment: EnvironmentRead[] = []
   readonly #viteFolders = new Map<string, string>()
   readonly #graph: CaptureGraph
-  readonly #trail: CaptureTrail
+  readonly #cursor: CaptureCursor
   readonly #origins: CaptureOrigins
   readonly #trace: CaptureTrace
 
-  constructor(graph: CaptureGraph, trail: CaptureTrail, origins: CaptureOrigins, trace: CaptureTrace) {
+  constructor(graph: CaptureGraph, cursor: CaptureCursor, origins: CaptureOrigins, trace: CaptureTrace) {
     this.#graph = graph
-    this.#trail = trail
+    this.#cursor = cursor
     this.#origins = origins
     this.#trace = trace
   }
 
   capture(fn: Function): Node {
-    const known = this.#trail.atStart ? undefined : this.#origins.knownName(fn)
+    const known = this.#cursor.atStart ? undefined : this.#origins.knownName(fn)
     if (known !== undefined) return this.#graph.packaged(known, fn)
     const text = textOf(fn)
     const inspected = inspectFunction(fn)
     const { bound, location } = inspected
-    if (this.#trail.atStart) this.#trail.begin(locationOf(fn, location))
+    if (this.#cursor.atStart) this.#cursor.begin(locationOf(fn, location))
     if (bound !== undefined) {
       const [added] = addedKeys(fn, undefined)
       if (added !== undefined)
         this.#refuse(`it is a bound function with the property ${String(added)}; use an arrow function`)
       return {
         kind: 'bound',
-        target: this.#trail.within('.<bound function>', () => this.#graph.value(bound.target)),
-        thisArg: this.#trail.within('.<bound this>', () => this.#graph.value(bound.thisArg)),
+        target: this.#cursor.within('.<bound function>', () => this.#graph.value(bound.target)),
+        thisArg: this.#cursor.within('.<bound this>', () => this.#graph.value(bound.thisArg)),
         args: bound.args.map((arg, i) =>
-          this.#trail.within(`.<bound argument ${i}>`, () => this.#graph.value(arg)),
+          this.#cursor.within(`.<bound argument ${i}>`, () => this.#graph.value(arg)),
         ),
       }
     }
@@ -88,7 +88,7 @@ export class FunctionCapturer {
     this.#trace.functions.push(fn)
     const source = this.#origins.parse(fn, withNativeImports(text, this.#viteFolders))
     const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
-    if (!this.#trail.atStart) this.#trail.place = place
+    if (!this.#cursor.atStart) this.#cursor.place = place
     return { ...this.#functionNode(fn, source, inspected), location: place }
   }
 
@@ -96,14 +96,14 @@ export class FunctionCapturer {
     const { uses } = source.free
     const obstacle = uses.has('__vite_ssr_import_meta__') ? 'import.meta' : source.free.obstacle
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
-    this.#trail.charge(source.text.length + (this.#trail.place?.file.length ?? 0))
+    this.#cursor.charge(source.text.length + (this.#cursor.place?.file.length ?? 0))
     const roots = new Map<string, string>()
     for (const { specifier } of source.free.dynamicImports) this.#import(specifier, roots)
     const deleted = deletedMember(fn, source)
     if (deleted !== undefined)
       this.#refuse(`its member ${deleted} was deleted, and its text would bring that back`)
     if (source.privateStatics)
-      this.#trail.warn(`static #private state of ${fn.name} starts again on the executing peer`)
+      this.#cursor.warn(`static #private state of ${fn.name} starts again on the executing peer`)
     const realm = scopes.find(scope => scope.type === 'Global')?.variables
     if (realm !== undefined && realm !== globalThis) this.#origins.addRealm(realm)
     if (!orders.has(fn)) orders.set(fn, ++functionsSeen)
@@ -118,21 +118,21 @@ export class FunctionCapturer {
     }
     const captures: Capture[] = []
     for (const [name, use] of uses) {
-      this.#trail.within(name, () => {
+      this.#cursor.within(name, () => {
         const at = scopes.findIndex(({ type, variables }) => type !== 'Global' && name in variables)
         const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, realm)
         if (variables === undefined) {
           if (/^(process|global|globalThis)$/.test(name))
-            this.#noteEnvironment(source, name, Reflect.get(globalThis, name))
+            this.#recordEnvironment(source, name, Reflect.get(globalThis, name))
           return
         }
         const value = this.#readVariable(variables, name)
-        this.#noteEnvironment(source, name, value)
+        this.#recordEnvironment(source, name, value)
         const site = {
           ...user,
           capture: captures.length,
           scopes: at < 0 ? [] : scopes.slice(at),
-          refuse: this.#trail.refusalHere(),
+          refuse: this.#cursor.refusalHere(),
         }
         if (isNamespace(name, value)) {
           for (const member of [...use.members].filter(each => each in value))
@@ -170,7 +170,9 @@ export class FunctionCapturer {
   /** Checks the specifier of an `import()`. Executors can resolve packages, but not the user's local files. */
   #import(specifier: string | undefined, roots: Map<string, string>): void {
     if (specifier === undefined || /^(\/|file:)/.test(specifier)) {
-      this.#trail.warn('import() of a name that is computed, or of a path, is resolved on the executing peer')
+      this.#cursor.warn(
+        'import() of a name that is computed, or of a path, is resolved on the executing peer',
+      )
     } else if (/^\.{0,2}\/|^\.{1,2}$|^#/.test(specifier)) {
       this.#refuse(
         `it calls import('${specifier}'), which names a file beside this one; ` +
@@ -179,16 +181,16 @@ export class FunctionCapturer {
     } else if (!/^(node|data):/.test(specifier) && process.getBuiltinModule(specifier) === undefined) {
       const name =
         packageName(specifier) ?? this.#refuse(`it calls import('${specifier}'), which names no package`)
-      const file = this.#trail.place?.file
+      const file = this.#cursor.place?.file
       const directory = file === undefined || !isAbsolute(file) ? process.cwd() : dirname(file)
-      const need = importNeed(name, this.#viteFolders.get(name) ?? directory)
+      const need = importDependency(name, this.#viteFolders.get(name) ?? directory)
       this.packages.push(need)
       if (need.root !== undefined) roots.set(name, need.root)
     }
   }
 
-  #noteEnvironment(source: FunctionSource, variable: string, value: unknown): void {
-    const { place: at } = this.#trail
+  #recordEnvironment(source: FunctionSource, variable: string, value: unknown): void {
+    const { place: at } = this.#cursor
     for (const name of variablesRead(source, variable, value))
       this.environment.push({ name, place: at === undefined ? '' : `${basename(at.file)}:${at.line}` })
   }
@@ -199,7 +201,7 @@ export class FunctionCapturer {
     if (captured !== undefined) captured.early = true
     else {
       const parent: unknown = Object.getPrototypeOf(fn)
-      const value = this.#trail.within(superclass, () => this.#graph.value(parent))
+      const value = this.#cursor.within(superclass, () => this.#graph.value(parent))
       captures.push({ name: superclass, value, assigned: false, early: true })
     }
   }
@@ -208,9 +210,9 @@ export class FunctionCapturer {
   #globalsWith(name: string, use: VariableUse, realm: object | undefined): object | undefined {
     for (const globals of [realm, this.#graph.globals, globalThis]) {
       if (globals === undefined || !(name in globals)) continue
-      if (!travelsByName(name, globals, this.#graph.probe, this.#trail)) return globals
+      if (!isSerializedByName(name, globals, this.#graph.probe, this.#cursor)) return globals
       for (const member of replacedMembers(globals, name, use.members))
-        this.#trail.warn(
+        this.#cursor.warn(
           `the program has replaced ${name}.${member}, but tasks on peers use the original; capture the replacement`,
         )
       return undefined
@@ -235,7 +237,7 @@ export class FunctionCapturer {
     const isCopied = (part: object): boolean =>
       !types.isProxy(part) && !(part instanceof SharedHandle) && this.#origins.reference(part) === undefined
     if (use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))) {
-      this.#trail.warn(
+      this.#cursor.warn(
         `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
       )
     }
@@ -270,7 +272,7 @@ export class FunctionCapturer {
     if (source.type !== 'function' && source.type !== 'class') return undefined
     const prototype: unknown = Object.getOwnPropertyDescriptor(fn, 'prototype')?.value
     if (!isObject(prototype)) return undefined
-    return this.#trail.within('.prototype', () => {
+    return this.#cursor.within('.prototype', () => {
       if (ownConstructor(prototype) !== fn) return { kind: 'replaced', value: this.#graph.value(prototype) }
       const properties = this.#graph.properties(prototype, addedKeys(prototype, source), true)
       const parent = Object.getPrototypeOf(prototype) as object | null
@@ -285,6 +287,6 @@ export class FunctionCapturer {
   }
 
   #refuse(reason: string, cause?: unknown): never {
-    return this.#trail.refuse(reason, cause)
+    return this.#cursor.refuse(reason, cause)
   }
 }

@@ -1,33 +1,33 @@
 import { types } from 'node:util'
 import { builtinReference, type Reference } from '../builtin-references.ts'
-import type { CaptureTrail } from './capture-cursor.ts'
+import type { CaptureCursor } from './capture-cursor.ts'
 import { locateFunction, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
-import { packageExport, type PackageName } from '../packages/package-exports.ts'
+import { packageExport, type PackageReference } from '../packages/package-exports.ts'
 import { packagesOf, realPath, type PackageFolder } from '../packages/package-files.ts'
-import { importedName, learnFrom, learnFromCallers } from '../program/scope-index.ts'
+import { importedName, indexScopesOf, indexCallerScopes } from '../program/scope-index.ts'
 import { functionLocation } from './function-location.ts'
 import { obstacleReasons, refusal } from './refusal.ts'
 import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../value-shape.ts'
 
-const packageNames = new WeakMap<Function, PackageName>()
+const packageNames = new WeakMap<Function, PackageReference>()
 
 /**
  * Determines where functions and classes come from. Built-in and package functions are serialized by name, and refused
  * if they have no public one. Instances with #private state are refused too.
  */
 export class CaptureOrigins {
-  readonly #trail: CaptureTrail
+  readonly #cursor: CaptureCursor
   /** The global objects of other realms seen so far. Their intrinsics have the same names as ours. */
   readonly #realms = new Set<object>()
 
   /** The user functions seen so far, and how many of them have had their scopes indexed. */
   readonly #functions: readonly Function[]
-  #learnt = 0
+  #indexed = 0
 
-  constructor(trail: CaptureTrail, functions: readonly Function[]) {
-    this.#trail = trail
+  constructor(cursor: CaptureCursor, functions: readonly Function[]) {
+    this.#cursor = cursor
     this.#functions = functions
   }
 
@@ -58,7 +58,11 @@ export class CaptureOrigins {
     for (let p: object | null = proto; p !== null; p = Object.getPrototypeOf(p) as object | null) {
       const name = this.builtinPrototype(p)
       if (name !== undefined) {
-        if (name === 'Object' || isUsual(name, usual) || (usual === 'Error' && name.endsWith('Error')))
+        if (
+          name === 'Object' ||
+          isDefaultPrototype(name, usual) ||
+          (usual === 'Error' && name.endsWith('Error'))
+        )
           continue
         this.refuseInstance(value)
       }
@@ -72,7 +76,7 @@ export class CaptureOrigins {
       if (packaged !== undefined && usual === 'Object') this.#refuseHidden(value, packaged.package)
       if (packaged !== undefined && !text.startsWith('class')) continue
       if (this.parse(constructor, text).privateInstances) {
-        this.#trail.refuse(
+        this.#cursor.refuse(
           `it is an instance of ${constructor.name}, whose #private state cannot be copied; ` +
             'capture the values it is made from and make it inside the function',
         )
@@ -84,7 +88,7 @@ export class CaptureOrigins {
   #refuseHidden(value: object, from: string): void {
     for (const [name, { enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
       if (enumerable === true) continue
-      this.#trail.refuse(
+      this.#cursor.refuse(
         `it was made by the package "${from}", which has a hidden property in it (${name}) that cannot be copied; ` +
           'make it inside the function, as in mapPartitions()',
       )
@@ -92,14 +96,14 @@ export class CaptureOrigins {
   }
 
   refuseInstance(value: object): never {
-    return this.#trail.refuse(
+    return this.#cursor.refuse(
       `it is ${instanceName(value)}, which lives only in this process; ` +
         'make it inside the function, or capture the plain values you need from it',
     )
   }
 
   /** The cached result of `packaged`, which saves an inspection. */
-  knownName(fn: Function): PackageName | undefined {
+  knownName(fn: Function): PackageReference | undefined {
     return packageNames.get(fn)
   }
 
@@ -108,9 +112,9 @@ export class CaptureOrigins {
    * @param url of the script that defines the function
    * @throws CLOSURE_REFUSED for a function of a package or of Node that has no public name
    */
-  packaged(fn: Function, url: string): PackageName | undefined {
+  packaged(fn: Function, url: string): PackageReference | undefined {
     if (isNodeScript(url)) {
-      this.#trail.refuse(
+      this.#cursor.refuse(
         'it is a function inside Node that other peers cannot find by name; wrap it in one of your own',
       )
     }
@@ -124,21 +128,21 @@ export class CaptureOrigins {
       packageNames.set(fn, found)
       return found
     }
-    this.#trail.refuse(
+    this.#cursor.refuse(
       `it is a function of the package "${owner.name}" that the package does not export, so no other peer can find it; ` +
         'make it inside the function from what the package exports, or use what it computes',
     )
   }
 
   /** Tries the program's imports first, because searching the package's exports loads modules. */
-  #packageName(fn: Function, file: string, folders: readonly PackageFolder[]): PackageName | undefined {
-    learnFrom(this.#functions.slice(this.#learnt))
-    this.#learnt = this.#functions.length
+  #packageName(fn: Function, file: string, folders: readonly PackageFolder[]): PackageReference | undefined {
+    indexScopesOf(this.#functions.slice(this.#indexed))
+    this.#indexed = this.#functions.length
     const made = realPath(folders.at(-1)!.root)
     let found = importedName(fn, made)
     for (const { name, root } of folders) found ??= packageExport(fn, file, name, root)
     if (found !== undefined || this.#functions.length > 0) return found ?? importedName(fn)
-    learnFromCallers()
+    indexCallerScopes()
     return importedName(fn, made) ?? importedName(fn)
   }
 
@@ -150,8 +154,8 @@ export class CaptureOrigins {
     try {
       return functionSource(text)
     } catch (error) {
-      if (/^(async\s*)?\*?\s*#/.test(text)) this.#trail.refuse(obstacleReasons.private)
-      return this.#trail.refuse(
+      if (/^(async\s*)?\*?\s*#/.test(text)) this.#cursor.refuse(obstacleReasons.private)
+      return this.#cursor.refuse(
         `the text of ${fn.name || 'the function'} is not valid in strict mode: ${String(error)}`,
         error,
       )
@@ -163,7 +167,7 @@ export class CaptureOrigins {
  * Whether a prototype of this name is the usual one of a kind of object: "Map" of a Map, "Collator" of an
  * Intl.Collator, "Number" or "String" of a boxed value.
  */
-export function isUsual(name: string, usual: string): boolean {
+export function isDefaultPrototype(name: string, usual: string): boolean {
   if (usual === 'Boxed') return /^(Number|String|Boolean|BigInt)$/.test(name)
   return name === usual.slice(usual.lastIndexOf('.') + 1)
 }

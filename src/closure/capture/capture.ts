@@ -2,8 +2,8 @@ import { types } from 'node:util'
 import { hasCode, type ShoalError } from '../../base/index.ts'
 import { isForOlderReaders } from '../../rows/codec/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
-import { CaptureOrigins, isUsual } from './capture-origins.ts'
-import { CaptureTrail, type Position } from './capture-cursor.ts'
+import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
+import { CaptureCursor, type Position } from './capture-cursor.ts'
 import type {
   CapturedClosure,
   Node,
@@ -15,7 +15,7 @@ import type {
 } from '../closure-graph.ts'
 import { closureLimits } from '../config.ts'
 import { CaptureTrace, linkClosures } from './link-closures.ts'
-import { rebuildable, unshippable } from '../native-objects.ts'
+import { rebuildable, describeUnserializable } from '../native-objects.ts'
 import {
   assignsVariables,
   isLiveAccessor,
@@ -24,9 +24,9 @@ import {
   namedKeys,
   ownKeys,
 } from './own-properties.ts'
-import { textsOf, withGuessedNames } from './environment-reads.ts'
-import type { PackageName } from '../packages/package-exports.ts'
-import { capturedName, distinctNeeds, needsOf } from '../packages/packages.ts'
+import { textsOf, withInferredNames } from './environment-reads.ts'
+import type { PackageReference } from '../packages/package-exports.ts'
+import { capturedName, distinctNeeds, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
 import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
@@ -63,13 +63,13 @@ export function captureValue(value: unknown, options: CaptureOptions): CapturedC
 }
 
 /** Returns a reference to a value that workers create themselves, so that it is not copied. */
-export type NameOf = (value: unknown) => ImportedName | PackageName | undefined
+export type NameOf = (value: unknown) => ImportedName | PackageReference | undefined
 
-export interface Refused {
+export interface CaptureFailure {
   error: ShoalError<'CLOSURE_REFUSED'>
   isOversized: boolean
   /** From the refused value up to the root. `byVariable`: this value holds the previous one in a free variable. */
-  way: { value: unknown; byVariable: boolean }[]
+  chain: { value: unknown; byVariable: boolean }[]
   /** The user functions seen before the error. */
   functions: readonly Function[]
 }
@@ -78,7 +78,11 @@ export interface Refused {
  * Captures one of several related values, or returns the cause of the failure. `linkClosures` then finds what they
  * share.
  */
-export function tryCapture(value: unknown, options: CaptureOptions, nameOf: NameOf): TracedClosure | Refused {
+export function tryCapture(
+  value: unknown,
+  options: CaptureOptions,
+  nameOf: NameOf,
+): TracedClosure | CaptureFailure {
   const capturer = new Capturer(options, nameOf)
   try {
     return capturer.capture(value)
@@ -108,7 +112,7 @@ interface Pending {
 }
 
 class Capturer {
-  readonly #trail: CaptureTrail
+  readonly #cursor: CaptureCursor
   readonly #origins: CaptureOrigins
   readonly #functions: FunctionCapturer
   readonly #classes: ReadonlyMap<Function, string> | undefined
@@ -127,12 +131,12 @@ class Capturer {
 
   constructor(options: CaptureOptions, nameOf?: NameOf) {
     this.#nameOf = nameOf
-    this.#trail = new CaptureTrail(
+    this.#cursor = new CaptureCursor(
       options.operator,
       options.maxBytes ?? closureLimits.maxBytes,
       options.maxNodes ?? closureLimits.maxNodes,
     )
-    this.#origins = new CaptureOrigins(this.#trail, this.#trace.functions)
+    this.#origins = new CaptureOrigins(this.#cursor, this.#trace.functions)
     const graph: CaptureGraph = {
       globals: options.globals,
       value: this.#value.bind(this),
@@ -142,7 +146,7 @@ class Capturer {
       packaged: this.#packaged.bind(this),
       probe: value => captureValue(value, {}),
     }
-    this.#functions = new FunctionCapturer(graph, this.#trail, this.#origins, this.#trace)
+    this.#functions = new FunctionCapturer(graph, this.#cursor, this.#origins, this.#trace)
     this.#classes = options.classes
     if (options.globals !== undefined) this.#origins.addRealm(options.globals)
   }
@@ -151,33 +155,34 @@ class Capturer {
     const root = this.#value(value, true)
     for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const before = this.#pending.length
-      this.#trail.return(next.position)
+      this.#cursor.restore(next.position)
       this.#holder = next
       this.#nodes[next.id] = next.make()
       // Depth first and in source order, so that an error names the first offending variable.
       this.#pending.push(...this.#pending.splice(before).reverse())
     }
-    this.#trail.warnOfSize()
-    const { warnings, sizeBytes } = this.#trail
+    this.#cursor.warnOfSize()
+    const { warnings, sizeBytes } = this.#cursor
     const packages = distinctNeeds(this.#functions.packages)
     return {
       root,
       nodes: this.#nodes,
       packages,
       warnings,
-      environment: withGuessedNames(this.#functions.environment, () => textsOf(this.#nodes)),
+      environment: withInferredNames(this.#functions.environment, () => textsOf(this.#nodes)),
       sizeBytes,
       shared: [...this.#shared],
       trace: this.#trace,
     }
   }
 
-  refused(error: Refused['error']): Refused {
-    const way: Refused['way'] = this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
-    let inner = this.#trail.position()
+  refused(error: CaptureFailure['error']): CaptureFailure {
+    const chain: CaptureFailure['chain'] =
+      this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
+    let inner = this.#cursor.position()
     for (let at = this.#holder; at !== undefined; inner = at.position, at = at.holder)
-      way.push({ value: at.value, byVariable: CaptureTrail.isThroughVariable(at.position, inner) })
-    return { error, way, isOversized: this.#trail.isOversized, functions: this.#trace.functions }
+      chain.push({ value: at.value, byVariable: CaptureCursor.isThroughVariable(at.position, inner) })
+    return { error, chain, isOversized: this.#cursor.isOversized, functions: this.#trace.functions }
   }
 
   /** @param isOnlyCalled If the value is a function, its identity and properties are never observed. */
@@ -212,10 +217,10 @@ class Capturer {
     return { kind: 'node', id }
   }
 
-  #packaged(given: PackageName, value: unknown): Node {
+  #packaged(given: PackageReference, value: unknown): Node {
     this.#charge(given.package.length + given.path.join('.').length)
     const name = capturedName(given, value)
-    this.#functions.packages.push(...needsOf(name))
+    this.#functions.packages.push(...dependenciesOf(name))
     return { kind: 'package', ...name }
   }
 
@@ -253,15 +258,15 @@ class Capturer {
     this.#leaf = value
     // Charged before iterating, because a sparse array can have a huge length.
     this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
-    this.#trail.countNode(isRow(value))
+    this.#cursor.countNode(isRow(value))
     this.#leaf = undefined
     this.#nodes.push({ kind: 'object', properties: [] })
-    this.#pending.push({ id, value, make, position: this.#trail.position(), holder: this.#holder })
+    this.#pending.push({ id, value, make, position: this.#cursor.position(), holder: this.#holder })
     return { kind: 'node', id }
   }
 
   #object(value: object): Node {
-    const bad = unshippable(value)
+    const bad = describeUnserializable(value)
     if (bad !== undefined) this.#refuse(`it is ${bad.what}; ${bad.advice}`)
     if (types.isModuleNamespaceObject(value)) return this.#namespace(value, undefined)
     const constructor = ownConstructor(value)
@@ -372,7 +377,7 @@ class Capturer {
         const isLive =
           !isForOlderReaders() && (isPrototype ? (get ?? set) !== undefined : isLiveAccessor(get, set))
         if (!isLive && (set !== undefined || (get !== undefined && assignsVariables(get))))
-          this.#trail.warn(
+          this.#cursor.warn(
             `the accessor ${String(key)} is read once, and tasks get a plain property; use methods`,
           )
         const content = isLive
@@ -396,7 +401,7 @@ class Capturer {
     const proto = Object.getPrototypeOf(value) as object | null
     if (proto === null) return this.#primitive(null)
     const name = this.#origins.builtinPrototype(proto)
-    if (name !== undefined && isUsual(name, usual)) return undefined
+    if (name !== undefined && isDefaultPrototype(name, usual)) return undefined
     // Built-in error classes (TypeError) are serialized by name. Other built-in objects have hidden state.
     if (name !== undefined) {
       if (usual !== 'Error' || !name.endsWith('Error')) this.#origins.refuseInstance(value)
@@ -419,14 +424,14 @@ class Capturer {
   }
 
   #charge(bytes: number): void {
-    this.#trail.charge(bytes)
+    this.#cursor.charge(bytes)
   }
 
   #within<T>(part: string, act: () => T): T {
-    return this.#trail.within(part, act)
+    return this.#cursor.within(part, act)
   }
 
   #refuse(reason: string, cause?: unknown): never {
-    return this.#trail.refuse(reason, cause)
+    return this.#cursor.refuse(reason, cause)
   }
 }

@@ -45,17 +45,17 @@ function ownMember(holder: unknown, member: string): unknown {
 }
 
 /** Replaces computed names with all environment variables that occur as words in `texts`. */
-export function withGuessedNames(
+export function withInferredNames(
   reads: readonly EnvironmentRead[],
   texts: () => string[],
 ): EnvironmentRead[] {
   const computed = reads.find(({ name }) => name === ANY_VARIABLE)
   if (computed === undefined) return [...reads]
   const words = new Set(texts().flatMap(text => text.match(/\w{2,}/g) ?? []))
-  const guessed = Object.keys(process.env).filter(name => words.has(name))
+  const inferred = Object.keys(process.env).filter(name => words.has(name))
   return [
     ...reads.filter(({ name }) => name !== ANY_VARIABLE),
-    ...guessed.map(name => ({ ...computed, name })),
+    ...inferred.map(name => ({ ...computed, name })),
   ]
 }
 

@@ -1,6 +1,6 @@
 import type { SourceLocation } from '../closure-graph.ts'
 import { locateFunction, scriptFile, type InspectedLocation } from '../function-inspector.ts'
-import { writtenColumn } from '../program/cell-columns.ts'
+import { originalColumn } from '../program/cell-columns.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { textOf } from '../value-shape.ts'
 
@@ -35,7 +35,7 @@ export function sourceLocation(
   const before = source?.text.slice(0, source.anchor) ?? ''
   const lines = before.split(/\r\n|[\n\r\u2028\u2029]/).length - 1
   const file = scriptFile(location.url)
-  const column = writtenColumn(file, location.line + 1, location.column + 1)
+  const column = originalColumn(file, location.line + 1, location.column + 1)
   return {
     file,
     line: Math.max(1, location.line - lines + 1),

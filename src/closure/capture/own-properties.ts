@@ -36,7 +36,7 @@ export function keysOfView(view: ArrayBufferView): Key[] {
   return isViewWithProperties(view) ? namedKeys(view) : []
 }
 
-const OF_FUNCTIONS: readonly Key[] = ['length', 'name', 'prototype', 'arguments', 'caller']
+const BUILTIN_FUNCTION_KEYS: readonly Key[] = ['length', 'name', 'prototype', 'arguments', 'caller']
 
 /** The keys of a function or its prototype that were added or replaced after its definition. */
 export function addedKeys(holder: object, source: FunctionSource | undefined): Key[] {
@@ -44,7 +44,7 @@ export function addedKeys(holder: object, source: FunctionSource | undefined): K
   return ownKeys(holder).filter(key => {
     const { enumerable, ...descriptor } = { ...Object.getOwnPropertyDescriptor(holder, key) }
     if (key === 'prototype' && isStatic) return false
-    if (!enumerable && (isStatic ? OF_FUNCTIONS.includes(key) : key === 'constructor')) return false
+    if (!enumerable && (isStatic ? BUILTIN_FUNCTION_KEYS.includes(key) : key === 'constructor')) return false
     const isInText = (fn: unknown): boolean =>
       typeof fn === 'function' &&
       source?.members.some(

@@ -46,7 +46,7 @@ export function sharedVariables<Site extends VariableSite>(sites: readonly Site[
     .flatMap(named =>
       partition(
         named.filter(site => !site.isMember),
-        mayBeOne,
+        mayBeSameBinding,
       ),
     )
     .filter(uses => uses.some(site => site.assigned))
@@ -59,7 +59,7 @@ export function sharedVariables<Site extends VariableSite>(sites: readonly Site[
 }
 
 /** Two copies of one scope have the same values, and so have all scopes around it. */
-function mayBeOne(left: VariableSite, right: VariableSite): boolean {
+function mayBeSameBinding(left: VariableSite, right: VariableSite): boolean {
   if (!Object.is(left.value, right.value)) return false
   if (isGlobal(left) || isGlobal(right)) return left.scopes[0]?.type === right.scopes[0]?.type
   if (left.location?.scriptId !== right.location?.scriptId || left.scopes.length !== right.scopes.length)
@@ -93,7 +93,7 @@ function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly Va
     return { use, ...syntax.declaration(name, location, textOf(fn).length), call: factoryCall(use, all) }
   })
   return [...Map.groupBy(declared, ({ scope }) => scope).values()]
-    .flatMap(byRun)
+    .flatMap(byActivation)
     .map(run => run.map(({ use }) => use))
 }
 
@@ -111,16 +111,16 @@ function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | 
 type Declared = Declaration & { use: VariableSite; call: object | undefined }
 
 /** Groups the uses of one declaration by the activation of its scope, such as a factory call, that created them. */
-function byRun<Use extends Declared>(uses: Use[]): Use[][] {
+function byActivation<Use extends Declared>(uses: Use[]): Use[][] {
   if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
   const calls = Map.groupBy(uses, ({ call }) => call)
-  if (!calls.has(undefined) && !calls.values().some(hasTwins)) return [...calls.values()]
-  if (!hasTwins(uses)) return [uses]
+  if (!calls.has(undefined) && !calls.values().some(spansActivations)) return [...calls.values()]
+  if (!spansActivations(uses)) return [uses]
   const functions = [...Map.groupBy(uses, ({ use }) => use.fn).values()]
   const sites = new Set(uses.map(({ site }) => site)).size
   if (sites === 1) return functions
   const holders = Map.groupBy(uses, ({ use }) => use.holder)
-  if (!holders.has(undefined) && !holders.values().some(hasTwins)) return [...holders.values()]
+  if (!holders.has(undefined) && !holders.values().some(spansActivations)) return [...holders.values()]
   // Inline arguments of operators are captured in the order in which they were created.
   const ordered = functions.sort(([left], [right]) => (left?.use.order ?? 0) - (right?.use.order ?? 0))
   const runs = Array.from({ length: functions.length / sites }, (_, run) =>
@@ -128,11 +128,11 @@ function byRun<Use extends Declared>(uses: Use[]): Use[][] {
   )
   const isRegular =
     uses.every(({ isArgument, isMadeOnce }) => isArgument && isMadeOnce) && functions.length % sites === 0
-  return isRegular && !runs.some(hasTwins) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
+  return isRegular && !runs.some(spansActivations) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
 }
 
 /** Whether two of the functions must come from different activations of the scope. */
-function hasTwins(uses: readonly Declared[]): boolean {
+function spansActivations(uses: readonly Declared[]): boolean {
   const once = uses.filter(({ isMadeOnce }) => isMadeOnce)
   return new Set(once.map(({ use }) => use.fn)).size > new Set(once.map(({ site }) => site)).size
 }
@@ -160,7 +160,7 @@ function exporterOf<Site extends VariableSite>(site: Site, variables: readonly S
     )
   const path = URL.parse(imported.specifier, location.url)?.pathname
   const direct = exporting.find(
-    ([first]) => withoutEnding(URL.parse(first?.location?.url ?? '')?.pathname) === withoutEnding(path),
+    ([first]) => withoutExtension(URL.parse(first?.location?.url ?? '')?.pathname) === withoutExtension(path),
   )
   // Behind a re-export, it could be any variable with this name and value.
   return (
@@ -172,7 +172,7 @@ function exporterOf<Site extends VariableSite>(site: Site, variables: readonly S
 }
 
 /** TypeScript lets `./count.js` mean `./count.ts`. */
-function withoutEnding(path: string | undefined): string | undefined {
+function withoutExtension(path: string | undefined): string | undefined {
   return path?.replace(/\.[cm]?[jt]s$/, '')
 }
 

@@ -1,7 +1,7 @@
 import vm from 'node:vm'
 import type { Capture, FunctionNode } from '../closure-graph.ts'
 import { functionSource } from '../syntax/function-source.ts'
-import { packagesHere } from '../packages/packages.ts'
+import { threadPackages } from '../packages/packages.ts'
 import { isObject } from '../value-shape.ts'
 
 /** Sets a captured variable whose value was not ready when the function was built. */
@@ -61,7 +61,7 @@ export function buildFunction(
   const { source, importer } = withImporter(node)
   if (importer !== undefined) {
     declarations += `const ${importer}=${given}[${held.length}];`
-    held.push((specifier: unknown) => packagesHere().import(String(specifier), node.roots))
+    held.push((specifier: unknown) => threadPackages().import(String(specifier), node.roots))
   }
   const prefix = `(${given}=>{"use strict";${declarations}`
   const setters = assigned.map(({ name }) => `,${given}=>{${name}=${given}}`).join('')

@@ -15,7 +15,7 @@ import type {
 } from '../closure-graph.ts'
 import { importedValue } from '../imported-values.ts'
 import { rebuildable } from '../native-objects.ts'
-import { packagesHere } from '../packages/packages.ts'
+import { threadPackages } from '../packages/packages.ts'
 import { withQuickParsing } from './parsing-calls.ts'
 import type { SharedPort } from '../shared-handle.ts'
 import { isObject, symbolOf } from '../value-shape.ts'
@@ -49,14 +49,14 @@ export interface ReviveContext {
 export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unknown {
   const { root, nodes, links } = decodeClosure(bytes)
   try {
-    return new Reviver(nodes, root, { ...context, links: context.links ?? links }).revive()
+    return new Deserializer(nodes, root, { ...context, links: context.links ?? links }).deserialize()
   } catch (error) {
     if (hasCode(error, 'PACKAGE_MISSING')) throw error
     throw badClosure(error)
   }
 }
 
-class Reviver {
+class Deserializer {
   readonly #nodes: readonly Node[]
   readonly #root: Value
   readonly #context: ReviveContext
@@ -83,7 +83,7 @@ class Reviver {
     this.#context = context
   }
 
-  revive(): unknown {
+  deserialize(): unknown {
     const { links = NO_LINKS, state = new Map<number, unknown>() } = this.#context
     for (const [id, key] of links.objects) if (state.has(key)) this.#built.set(id, state.get(key))
     const made = this.#makeCells(links, state)
@@ -147,32 +147,32 @@ class Reviver {
       case 'declared': {
         const prototype = declaredPrototype(node.id)
         if (prototype === undefined) throw new TypeError(`the class ${node.id} was not declared`)
-        return this.#keep(id, Reflect.get(prototype, 'constructor'))
+        return this.#register(id, Reflect.get(prototype, 'constructor'))
       }
       case 'package':
-        return this.#keep(id, packagesHere().named(node))
+        return this.#register(id, threadPackages().named(node))
       case 'imported':
-        return this.#keep(id, importedValue(node))
+        return this.#register(id, importedValue(node))
       case 'bytes':
-        return this.#keep(id, viewOf(node.view, Uint8Array.from(node.bytes).buffer, 0, node.bytes.length))
+        return this.#register(id, viewOf(node.view, Uint8Array.from(node.bytes).buffer, 0, node.bytes.length))
       case 'view': {
         const buffer = this.#kind(node.buffer) === 'bytes' ? this.#value(node.buffer) : undefined
         if (!(buffer instanceof ArrayBuffer)) throw new TypeError('a view of no buffer')
         const view = viewOf(node.view, buffer, node.byteOffset, node.byteLength)
-        return this.#keep(id, view, () => this.#fillParts(view, node))
+        return this.#register(id, view, () => this.#fillParts(view, node))
       }
       case 'shared': {
         if (this.#context.shared === undefined) throw new TypeError('a shared variable outside of a task')
         const of = this.#value(node.of)
         // The metadata must be complete, because an accumulator calls functions in it.
         this.#fill()
-        return this.#keep(id, this.#context.shared.handle(node.what, node.id, of))
+        return this.#register(id, this.#context.shared.handle(node.what, node.id, of))
       }
       case 'prototype-of': {
         const constructor = this.#callable(node.constructor)
         const prototype: unknown = constructor.prototype
         if (!isObject(prototype)) throw new TypeError('a prototype of no class')
-        return this.#keep(id, prototype)
+        return this.#register(id, prototype)
       }
       case 'bound': {
         const target = this.#callable(node.target)
@@ -181,33 +181,33 @@ class Reviver {
           this.#value(node.thisArg),
           node.args.map(arg => this.#value(arg)),
         )
-        return this.#keep(id, bound)
+        return this.#register(id, bound)
       }
       case 'native': {
         const rebuild = rebuildable.get(node.constructor)
         if (rebuild === undefined) throw new TypeError(`${node.constructor} cannot be made by name`)
         const object = rebuild.build(node.args)
-        return this.#keep(id, object, () => this.#fillParts(object, node))
+        return this.#register(id, object, () => this.#fillParts(object, node))
       }
       case 'array':
         return this.#array(id, node)
       case 'map': {
         const map = new Map<unknown, unknown>()
-        return this.#keep(id, map, () => {
+        return this.#register(id, map, () => {
           for (const [key, item] of node.entries) map.set(this.#value(key), this.#value(item))
           this.#fillParts(map, node)
         })
       }
       case 'set': {
         const set = new Set<unknown>()
-        return this.#keep(id, set, () => {
+        return this.#register(id, set, () => {
           for (const item of node.items) set.add(this.#value(item))
           this.#fillParts(set, node)
         })
       }
       case 'error': {
         const error = new Error()
-        return this.#keep(id, error, () => {
+        return this.#register(id, error, () => {
           this.#fillParts(error, node)
           for (const key of ['message', 'stack', 'cause', 'errors']) {
             if (Object.hasOwn(error, key)) Object.defineProperty(error, key, { enumerable: false })
@@ -218,7 +218,7 @@ class Reviver {
         break
     }
     const object = {}
-    return this.#keep(id, object, () => this.#fillParts(object, node))
+    return this.#register(id, object, () => this.#fillParts(object, node))
   }
 
   /**
@@ -228,22 +228,22 @@ class Reviver {
   #array(id: number, node: Extract<Node, { kind: 'array' }>): unknown[] {
     const { items } = node
     const numbers = numbersOf(items)
-    if (numbers !== undefined) return this.#keep(id, numbers, () => this.#fillParts(numbers, node))
+    if (numbers !== undefined) return this.#register(id, numbers, () => this.#fillParts(numbers, node))
     if (items.some(item => item.kind === 'hole')) {
       const array = new Array<unknown>(items.length)
-      return this.#keep(id, array, () => {
+      return this.#register(id, array, () => {
         for (const [i, item] of items.entries()) if (item.kind !== 'hole') array[i] = this.#value(item)
         this.#fillParts(array, node)
       })
     }
     const array: unknown[] = []
-    return this.#keep(id, array, () => {
+    return this.#register(id, array, () => {
       for (const item of items) array.push(this.#value(item))
       this.#fillParts(array, node)
     })
   }
 
-  #keep<T>(id: number, value: T, fill?: () => void): T {
+  #register<T>(id: number, value: T, fill?: () => void): T {
     this.#built.set(id, value)
     if (fill !== undefined) this.#fills.push(fill)
     return value
@@ -289,7 +289,7 @@ class Reviver {
     for (const capture of node.captures) {
       const cell = this.#cells.get(capture)
       if (cell !== undefined) values.set(capture, cell)
-      else if (!this.#canWait(id, capture, forced)) values.set(capture, this.#value(capture.value))
+      else if (!this.#canDefer(id, capture, forced)) values.set(capture, this.#value(capture.value))
     }
     // A computed key may be a member of a captured object, which must be whole before the class is defined.
     if (node.captures.some(({ early, value }) => early && this.#kind(value) === 'object')) this.#fill()
@@ -297,7 +297,7 @@ class Reviver {
     // A captured value may have forced this function to be built already.
     if (this.#built.has(id)) return this.#built.get(id)
     const { made, assigns } = buildFunction(this.#rewritten(id, node), id, values)
-    this.#keep(id, made, () => this.#fillFunction(made, node))
+    this.#register(id, made, () => this.#fillFunction(made, node))
     for (const [capture, assign] of assigns) this.#await(capture, assign)
     for (const assign of this.#waiting.get(id) ?? []) assign(made)
     this.#waiting.delete(id)
@@ -316,7 +316,7 @@ class Reviver {
    * Whether a captured variable can be set later. This breaks cycles: the function that closes one becomes a `let` that
    * is assigned afterwards. A forced function defers all functions and prototypes that are not built yet.
    */
-  #canWait(id: number, { value, early }: Capture, forced: boolean): boolean {
+  #canDefer(id: number, { value, early }: Capture, forced: boolean): boolean {
     if (value.kind !== 'node') return false
     if (value.id === id) return true
     if (early || this.#built.has(value.id)) return false

@@ -1,5 +1,5 @@
 import { decodeClosure } from '../closure-codec.ts'
-import { packagesHere } from '../packages/packages.ts'
+import { threadPackages } from '../packages/packages.ts'
 
 /**
  * Loads the packages of closures in advance. Deserialization is synchronous, so it cannot wait for a top-level await.
@@ -7,5 +7,5 @@ import { packagesHere } from '../packages/packages.ts'
 export async function preloadPackages(closures: readonly Uint8Array[]): Promise<void> {
   for (const closure of closures)
     for (const node of decodeClosure(closure).nodes)
-      if (node.kind === 'package') await packagesHere().preload(node)
+      if (node.kind === 'package') await threadPackages().preload(node)
 }

@@ -1,16 +1,27 @@
 import { basename } from 'node:path'
-import { tryCapture, type CaptureOptions, type Refused, type TracedClosure } from '../capture/capture.ts'
+import {
+  tryCapture,
+  type CaptureOptions,
+  type CaptureFailure,
+  type TracedClosure,
+} from '../capture/capture.ts'
 import { withAdvice } from '../capture/refusal.ts'
 import { closureLimits } from '../config.ts'
 import { inspectFunction, locateFunction, sharingScripts } from '../function-inspector.ts'
-import { noteNamed } from '../imported-values.ts'
-import type { PackageName } from '../packages/package-exports.ts'
-import { constantOf, importedName, learnFrom, learnFromCallers, valueOf } from '../program/scope-index.ts'
-import { cellsSoFar, type OwnModule, type TopVariable } from '../program/own-modules.ts'
+import { recordImportedValue } from '../imported-values.ts'
+import type { PackageReference } from '../packages/package-exports.ts'
+import {
+  constantOf,
+  importedName,
+  indexScopesOf,
+  indexCallerScopes,
+  valueOf,
+} from '../program/scope-index.ts'
+import { cellsSoFar, type OwnModule, type TopLevelVariable } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import type { ImportedName } from '../worker-modules.ts'
-import { madeMemberName, madeName } from './everywhere-results.ts'
-import { Reach } from './reachability.ts'
+import { resultMemberName, resultName } from './everywhere-results.ts'
+import { Reachability } from './reachability.ts'
 import { forbiddenIn, withImports } from './top-level.ts'
 
 export interface FunctionToCapture {
@@ -27,21 +38,21 @@ const ENTRY_ADVICE =
   'Workers never run an entry file or a cell: make the value with everywhere(() => …), or export it from another module'
 
 /** The sources of functions that have used values from modules. They count as job code, wherever they are defined. */
-export const jobTexts = new Set<string>()
+export const jobSources = new Set<string>()
 
 /**
  * Captures related functions, and decides for each value whether to copy or import it. Serializable values are copied.
  * Workers import an unserializable top-level constant from its module, along with the functions, classes and objects
  * that it refers to.
  */
-export class Choice {
-  readonly reach = new Reach()
+export class CaptureGroup {
+  readonly reach = new Reachability()
   /** The modules that workers must run, each with all that it imports. */
   readonly modules = new Set<OwnModule>()
   /** Snapshots of the variables that imported values read. */
-  readonly copies = new Map<TopVariable, TracedClosure>()
+  readonly copies = new Map<TopLevelVariable, TracedClosure>()
   /** The values that packages and `everywhere` provide, because they cannot be copied. */
-  readonly #names = new Map<unknown, ImportedName | PackageName>()
+  readonly #names = new Map<unknown, ImportedName | PackageReference>()
 
   /** @throws CLOSURE_REFUSED */
   captureAll(functions: readonly FunctionToCapture[]): TracedClosure[] {
@@ -57,20 +68,20 @@ export class Choice {
         if (this.reach.copied.has(variable)) this.copies.set(variable, closure)
       }
       if (this.reach.version !== before) continue
-      if (before > 0) noteJobTexts([...closures, ...this.copies.values()])
+      if (before > 0) recordJobSources([...closures, ...this.copies.values()])
       return closures
     }
   }
 
   /** @param copied The top-level variable that this value will overwrite on the worker. */
-  #capture(value: unknown, options: CaptureOptions, copied?: TopVariable): TracedClosure {
-    const attempt = (limits: CaptureOptions = {}): TracedClosure | Refused => {
-      let isRoot = copied?.isConstant === true && !this.reach.taken.has(copied)
+  #capture(value: unknown, options: CaptureOptions, copied?: TopLevelVariable): TracedClosure {
+    const attempt = (limits: CaptureOptions = {}): TracedClosure | CaptureFailure => {
+      let isRoot = copied?.isConstant === true && !this.reach.imported.has(copied)
       return sharingScripts(() =>
         tryCapture(value, { ...options, ...limits }, each => {
           const isCopied = isRoot && each === value
           isRoot = false
-          return isCopied ? madeName(each) : this.#nameOf(each)
+          return isCopied ? resultName(each) : this.#nameOf(each)
         }),
       )
     }
@@ -83,40 +94,40 @@ export class Choice {
         ? attempt({ maxBytes: SEARCH_FACTOR * maxBytes, maxNodes: SEARCH_FACTOR * maxNodes })
         : result
       if (!('error' in refused) || refused.isOversized) throw result.error
-      learnFrom(refused.functions)
+      indexScopesOf(refused.functions)
       if (this.#nameCause(refused)) continue
-      learnFrom(refused.way.flatMap(({ value }) => functionsIn(value)))
-      learnFromCallers()
+      indexScopesOf(refused.chain.flatMap(({ value }) => functionsIn(value)))
+      indexCallerScopes()
       if (!this.#nameCause(refused)) throw advised(refused, copied)
     }
   }
 
-  #nameOf(value: unknown): ImportedName | PackageName | undefined {
+  #nameOf(value: unknown): ImportedName | PackageReference | undefined {
     const variable = this.reach.byValue.get(value)
-    const name = madeName(value) ?? this.#names.get(value)
+    const name = resultName(value) ?? this.#names.get(value)
     if (name === undefined && variable !== undefined) this.reach.use(variable)
     const found = name ?? (variable && { from: variable.module.url, path: [variable.name] })
-    if (found !== undefined && 'from' in found) noteNamed(found, value)
+    if (found !== undefined && 'from' in found) recordImportedValue(found, value)
     return found
   }
 
   /** Oversized data is still refused, unless workers create it anyway. */
-  #nameLarge({ way }: Refused, copied: TopVariable | undefined): boolean {
-    for (const { value } of way) if (this.#name(value, madeName(value, true))) return true
-    if (copied?.isConstant !== true || this.reach.taken.has(copied)) return false
-    this.reach.take(copied)
+  #nameLarge({ chain }: CaptureFailure, copied: TopLevelVariable | undefined): boolean {
+    for (const { value } of chain) if (this.#name(value, resultName(value, true))) return true
+    if (copied?.isConstant !== true || this.reach.imported.has(copied)) return false
+    this.reach.markImported(copied)
     return isObject(valueOf(copied)?.is)
   }
 
   /** Replaces the innermost importable value on the path to the error with a reference. */
-  #nameCause(refused: Refused): boolean {
-    for (const { value, byVariable } of refused.way) {
+  #nameCause(refused: CaptureFailure): boolean {
+    for (const { value, byVariable } of refused.chain) {
       const variable = constantOf(value)
-      if (isObject(value) && this.#name(value, madeMemberName(value))) return true
+      if (isObject(value) && this.#name(value, resultMemberName(value))) return true
       // A package may merely hold on to a value of the program.
       const isOwn = variable !== undefined && (variable.code !== undefined || !variable.module.isEntry)
       if (isObject(value) && !isOwn && this.#name(value, importedName(value))) return true
-      if (variable === undefined || this.reach.taken.has(variable)) continue
+      if (variable === undefined || this.reach.imported.has(variable)) continue
       // Importing the function would bring the same variable, without the program's assignments.
       if (variable.code !== undefined && byVariable) return false
       if (variable.module.isEntry || importsUnloaded(variable)) continue
@@ -126,13 +137,13 @@ export class Choice {
     return false
   }
 
-  #name(value: unknown, name: ImportedName | PackageName | undefined): boolean {
+  #name(value: unknown, name: ImportedName | PackageReference | undefined): boolean {
     if (name === undefined || this.#names.has(value)) return false
     this.#names.set(value, name)
     return true
   }
 
-  #take(variable: TopVariable, { error }: Refused): void {
+  #take(variable: TopLevelVariable, { error }: CaptureFailure): void {
     const lead = `Workers would make ${variable.name} by running ${basename(variable.module.file)}, but`
     for (const module of withImports(variable.module)) {
       if (module.isEntry)
@@ -148,13 +159,13 @@ export class Choice {
         )
     }
     this.modules.add(variable.module)
-    this.reach.take(variable)
+    this.reach.markImported(variable)
     this.reach.runStatementsOf(withImports(...this.modules))
   }
 }
 
-export function noteJobTexts(closures: readonly TracedClosure[]): void {
-  for (const { trace } of closures) for (const fn of trace.functions) jobTexts.add(textOf(fn))
+export function recordJobSources(closures: readonly TracedClosure[]): void {
+  for (const { trace } of closures) for (const fn of trace.functions) jobSources.add(textOf(fn))
 }
 
 /** A wrapper from a package, such as `memoize(f)`, often closes over a user function. */
@@ -171,7 +182,7 @@ function functionsIn(value: unknown): Function[] {
 }
 
 /** Whether a function lazily imports a user file that the program has not loaded, and that workers therefore lack. */
-function importsUnloaded({ module, code, start, end }: TopVariable): boolean {
+function importsUnloaded({ module, code, start, end }: TopLevelVariable): boolean {
   const text = code === undefined ? '' : module.text.slice(start, end)
   return module.syntax.dependencies.some(
     ({ specifier, isStatic }) =>
@@ -180,9 +191,9 @@ function importsUnloaded({ module, code, start, end }: TopVariable): boolean {
 }
 
 function advised(
-  { error, way, functions: [root] }: Refused,
-  copied: TopVariable | undefined,
-): Refused['error'] {
+  { error, chain, functions: [root] }: CaptureFailure,
+  copied: TopLevelVariable | undefined,
+): CaptureFailure['error'] {
   if (copied !== undefined) {
     const place = copied.module.placeOf(copied.start)
     return withAdvice(
@@ -190,10 +201,10 @@ function advised(
       `That is in ${copied.name} (${place}), which a value from its module reads and the program assigns`,
     )
   }
-  const isOfEntry = way
+  const isOfEntry = chain
     .map(({ value }) => constantOf(value))
     .some(each => each?.code === undefined && each?.module.isEntry)
   const url = root && locateFunction(root)?.url
-  const isOfCell = way.length > 1 && cellsSoFar().some(({ file }) => file === url)
+  const isOfCell = chain.length > 1 && cellsSoFar().some(({ file }) => file === url)
   return isOfEntry || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
 }

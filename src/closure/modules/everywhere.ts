@@ -9,24 +9,24 @@ import { inspectFunction } from '../function-inspector.ts'
 import { moduleOfScript } from '../program/own-modules.ts'
 import { isObject, textOf } from '../value-shape.ts'
 import { everywhereKey } from '../worker-modules.ts'
-import { Choice, noteJobTexts } from './capture-group.ts'
-import { noteMade } from './everywhere-results.ts'
+import { CaptureGroup, recordJobSources } from './capture-group.ts'
+import { recordResult } from './everywhere-results.ts'
 
 /** One call of `everywhere`. */
-export interface Recipe {
+export interface EverywhereCall {
   id: string
   key: string
   place: string
   isOfCell: boolean
   /** The function, captured before it ran. */
   closure: TracedClosure
-  choice: Choice
+  group: CaptureGroup
 }
 
 /** The calls made in this thread, in order. */
-export const recipes: Recipe[] = []
+export const everywhereCalls: EverywhereCall[] = []
 const calls = new Map<string, number>()
-let recipesMade = 0
+let lastCallId = 0
 
 /**
  * Calls a function now, and once on each worker before the worker runs tasks of this program. Use it in an entry file or a
@@ -40,9 +40,9 @@ export function everywhere<T>(make: () => T): T {
     const reason = 'takes a function, as in everywhere(() => dayjs.extend(utc))'
     throw new ShoalError('CONFIG_INVALID', { option: 'everywhere', reason }, `everywhere() ${reason}`)
   }
-  const choice = new Choice()
-  const closure = choice.captureAll([{ fn: make, options: { operator: 'everywhere' } }])[0]!
-  if ([closure, ...choice.copies.values()].some(({ shared }) => shared.length > 0)) {
+  const group = new CaptureGroup()
+  const closure = group.captureAll([{ fn: make, options: { operator: 'everywhere' } }])[0]!
+  if ([closure, ...group.copies.values()].some(({ shared }) => shared.length > 0)) {
     const site = { operator: 'everywhere', location: functionLocation(make) }
     throw refusal(
       site,
@@ -50,14 +50,14 @@ export function everywhere<T>(make: () => T): T {
       'it uses a broadcast or an accumulator, which only tasks have; use the setup of mapBatches()',
     )
   }
-  noteJobTexts([closure])
-  const recipe = { ...originOfRecipe(make), id: `everywhere ${++recipesMade}`, closure, choice }
+  recordJobSources([closure])
+  const call = { ...originOfCall(make), id: `everywhere ${++lastCallId}`, closure, group }
   const result = make()
-  recipes.push(recipe)
+  everywhereCalls.push(call)
   const note = (value: unknown, part: 'result' | 'value'): void => {
     // It may return what it was given, as `cache.set(…)` does.
     if (!isObject(value) || closure.trace.ids.has(value)) return
-    noteMade(value, { from: recipe.id, path: [part] }, isPlainData(value))
+    recordResult(value, { from: call.id, path: [part] }, isPlainData(value))
   }
   note(result, 'result')
   if (!types.isPromise(result)) return result
@@ -67,7 +67,7 @@ export function everywhere<T>(make: () => T): T {
       return value
     },
     (error: unknown) => {
-      recipes.splice(recipes.indexOf(recipe), 1)
+      everywhereCalls.splice(everywhereCalls.indexOf(call), 1)
       throw error
     },
   )
@@ -75,7 +75,7 @@ export function everywhere<T>(make: () => T): T {
   return settled as T
 }
 
-function originOfRecipe(make: Function): Pick<Recipe, 'key' | 'place' | 'isOfCell'> {
+function originOfCall(make: Function): Pick<EverywhereCall, 'key' | 'place' | 'isOfCell'> {
   const { scopes, location } = inspectFunction(make)
   const module = location && moduleOfScript(location)
   const at = functionLocation(make)

@@ -2,9 +2,9 @@ import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
 import { environmentWarnings } from '../capture/environment-reads.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
-import type { PackageName } from '../packages/package-exports.ts'
-import { distinctNeeds, needsOf, type PackageNeed } from '../packages/packages.ts'
-import { learnFrom } from '../program/scope-index.ts'
+import type { PackageReference } from '../packages/package-exports.ts'
+import { distinctNeeds, dependenciesOf, type PackageNeed } from '../packages/packages.ts'
+import { indexScopesOf } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import type { SharedHandle } from '../shared-handle.ts'
 import {
@@ -15,10 +15,10 @@ import {
   type VariableCopy,
   type WorkerModules,
 } from '../worker-modules.ts'
-import { Choice, noteJobTexts, type FunctionToCapture } from './capture-group.ts'
-import { recipes, type Recipe } from './everywhere.ts'
-import { copyWarnings, environmentReadsOf, unrepeatableWarnings, unsentChanges } from './module-warnings.ts'
-import { Reach } from './reachability.ts'
+import { CaptureGroup, recordJobSources, type FunctionToCapture } from './capture-group.ts'
+import { everywhereCalls, type EverywhereCall } from './everywhere.ts'
+import { copyWarnings, environmentReadsOf, nondeterminismWarnings, unsentChanges } from './module-warnings.ts'
+import { Reachability } from './reachability.ts'
 import { settingsOf } from './settings.ts'
 import { shipmentOf } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
@@ -45,8 +45,8 @@ export interface CapturedJob {
  * @throws CLOSURE_REFUSED
  */
 export function captureFunction(fn: Function, options: CaptureOptions): TracedClosure {
-  const closure = new Choice().captureAll([{ fn, options }])[0]!
-  if (closure.packages.length > 0) noteJobTexts([closure])
+  const closure = new CaptureGroup().captureAll([{ fn, options }])[0]!
+  if (closure.packages.length > 0) recordJobSources([closure])
   closure.warnings.push(...new Set(environmentWarnings(closure.environment, options.runtimeEnv?.envVars)))
   return closure
 }
@@ -61,63 +61,63 @@ export function captureJob(
   options: CaptureOptions,
   declared: readonly PackageNeed[],
 ): CapturedJob {
-  const choice = new Choice()
-  const closures = choice.captureAll(functions)
+  const group = new CaptureGroup()
+  const closures = group.captureAll(functions)
   const usesPackages = declared.length > 0 || closures.some(({ packages }) => packages.length > 0)
-  if (!usesPackages && choice.modules.size === 0 && recipes.length === 0)
+  if (!usesPackages && group.modules.size === 0 && everywhereCalls.length === 0)
     return { closures, modules: undefined, warnings: [] }
-  noteJobTexts(closures)
+  recordJobSources(closures)
   return {
     closures,
-    ...new ModulePlanner(choice, closures, options, declared).plan(new Set(functions.map(({ fn }) => fn))),
+    ...new ModulePlanner(group, closures, options, declared).plan(new Set(functions.map(({ fn }) => fn))),
   }
 }
 
 class ModulePlanner {
   readonly #all = ownModules()
-  readonly #choice: Choice
+  readonly #group: CaptureGroup
   readonly #closures: readonly TracedClosure[]
   readonly #options: CaptureOptions
   /** The job's group, and one for each `everywhere` call. */
-  readonly #choices: Choice[]
+  readonly #groups: CaptureGroup[]
   /** The closures of copied variables and `everywhere` calls, whose warnings no operator has reported. */
   readonly #others: TracedClosure[]
   /** Modules from which values are taken, with their imports. */
   readonly #needed: Set<OwnModule>
   /** Modules that run because they configure packages. */
   readonly #configuring = new Set<OwnModule>()
-  readonly #settings = new Reach()
+  readonly #settings = new Reachability()
   /** The folders of the packages that tasks use. */
   readonly #used: Set<string | undefined>
   readonly #warnings: string[] = []
-  #hasLearnt = false
+  #isIndexed = false
 
   constructor(
-    choice: Choice,
+    group: CaptureGroup,
     closures: readonly TracedClosure[],
     options: CaptureOptions,
     declared: readonly PackageNeed[],
   ) {
-    this.#choice = choice
+    this.#group = group
     this.#closures = closures
     this.#options = options
-    this.#choices = [choice, ...recipes.map(recipe => recipe.choice)]
+    this.#groups = [group, ...everywhereCalls.map(call => call.group)]
     this.#others = [
-      ...recipes.map(({ closure }) => closure),
-      ...this.#choices.flatMap(({ copies }) => [...copies.values()]),
+      ...everywhereCalls.map(({ closure }) => closure),
+      ...this.#groups.flatMap(({ copies }) => [...copies.values()]),
     ]
-    this.#needed = withImports(...this.#choices.flatMap(({ modules }) => [...modules]))
+    this.#needed = withImports(...this.#groups.flatMap(({ modules }) => [...modules]))
     const named = [...closures, ...this.#others].flatMap(({ packages }) => packages)
-    const imported = [...this.#needed].flatMap(packagesOf).flatMap(needsOf)
+    const imported = [...this.#needed].flatMap(packagesOf).flatMap(dependenciesOf)
     this.#used = new Set([...named, ...declared, ...imported].map(({ root }) => root))
   }
 
   plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
     for (const module of this.#all) this.#findSettings(module)
-    this.#addRivals()
-    const steps = [...this.#moduleSteps(), ...recipes.map(recipe => this.#everywhereStep(recipe))]
+    this.#addConflictingModules()
+    const steps = [...this.#moduleSteps(), ...everywhereCalls.map(call => this.#everywhereStep(call))]
     if (steps.length === 0) return { modules: undefined, warnings: this.#warnings }
-    this.#learn()
+    this.#indexScopes()
     const running = withImports(...this.#needed, ...this.#configuring)
     const shipped = new Set(running)
     for (const module of shipped)
@@ -128,13 +128,13 @@ class ModulePlanner {
     const packages = distinctNeeds([
       ...shipments.flatMap(each => each.packages),
       ...this.#others.flatMap(each => each.packages),
-      ...steps.flatMap(step => (step.kind === 'package' ? needsOf(step.name) : [])),
+      ...steps.flatMap(step => (step.kind === 'package' ? dependenciesOf(step.name) : [])),
     ])
     const classes = [...(this.#options.classes ?? [])].flatMap(([type, id]) => {
-      const variable = this.#choice.reach.byValue.get(type)
+      const variable = this.#group.reach.byValue.get(type)
       return variable === undefined ? [] : [{ id, url: variable.module.url, name: variable.name }]
     })
-    const copies = copiesOf(this.#choice)
+    const copies = copiesOf(this.#group)
     const workers = {
       thread: THIS_THREAD,
       modules: shipments.map(({ module }) => module),
@@ -142,7 +142,7 @@ class ModulePlanner {
       copies,
       classes,
     }
-    const handles = [...this.#choice.copies.values()].flatMap(({ shared }) => shared)
+    const handles = [...this.#group.copies.values()].flatMap(({ shared }) => shared)
     return {
       modules: { workers, packages, files: shipments.flatMap(({ files }) => files), handles },
       warnings: this.#warnings,
@@ -150,19 +150,19 @@ class ModulePlanner {
   }
 
   /** Lazy, so that a job without module steps does not pay for the inspector. */
-  #learn(): void {
-    if (this.#hasLearnt) return
-    this.#hasLearnt = true
-    learnFrom(this.#closures.flatMap(({ trace }) => trace.functions))
+  #indexScopes(): void {
+    if (this.#isIndexed) return
+    this.#isIndexed = true
+    indexScopesOf(this.#closures.flatMap(({ trace }) => trace.functions))
   }
 
-  #isUsed = ({ place }: PackageName): boolean => this.#used.has(place?.root)
+  #isUsed = ({ place }: PackageReference): boolean => this.#used.has(place?.root)
 
   #findSettings(module: OwnModule): void {
     const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
     const isImporter = this.#options.runtimeEnv?.modules === 'import' && packagesOf(module).some(this.#isUsed)
     if (settings.length === 0 && !isImporter) return
-    this.#learn()
+    this.#indexScopes()
     const canRun = isRunnable(module)
     if (canRun) this.#configuring.add(module)
     for (const { mention, package: name } of settings) {
@@ -179,7 +179,7 @@ class ModulePlanner {
    * A module that runs may also configure a package that only a later job uses. The other modules that configure it run now
    * too, or they would run after this one and override it.
    */
-  #addRivals(): void {
+  #addConflictingModules(): void {
     const configured = (module: OwnModule): (string | undefined)[] =>
       settingsOf(module).map(setting => setting.package.place?.root)
     for (let before = 0; before !== this.#configuring.size;) {
@@ -205,7 +205,7 @@ class ModulePlanner {
         if (target?.kind === 'package' && isBare && this.#isUsed(target.name))
           steps.push({ kind: 'package', name: target.name })
       }
-      if (this.#configuring.has(module) || this.#choices.some(({ modules }) => modules.has(module)))
+      if (this.#configuring.has(module) || this.#groups.some(({ modules }) => modules.has(module)))
         steps.push(this.#moduleStep(module))
     }
     for (const module of [...this.#all.filter(({ isEntry }) => isEntry), ...this.#all]) visit(module)
@@ -221,11 +221,11 @@ class ModulePlanner {
     return { kind: 'module', url: module.url, isNeeded, isWarned: forbidden !== undefined }
   }
 
-  #everywhereStep({ id, key, place, isOfCell, closure, choice }: Recipe): EverywhereStep {
+  #everywhereStep({ id, key, place, isOfCell, closure, group }: EverywhereCall): EverywhereStep {
     // A cell cannot be undone, so one that fails on workers must not fail all later jobs.
     const isNeeded =
       !isOfCell ||
-      [...this.#closures, ...this.#choice.copies.values()].some(({ nodes }) =>
+      [...this.#closures, ...this.#group.copies.values()].some(({ nodes }) =>
         nodes.some(node => node.kind === 'imported' && node.from === id),
       )
     return {
@@ -234,23 +234,23 @@ class ModulePlanner {
       key,
       place,
       closure: encodeClosure(closure),
-      copies: copiesOf(choice),
+      copies: copiesOf(group),
       isNeeded,
     }
   }
 
   #warn(running: ReadonlySet<OwnModule>, roots: ReadonlySet<unknown>): void {
     const { runtimeEnv } = this.#options
-    const reaches = this.#choices.map(({ reach }) => reach)
+    const reaches = this.#groups.map(({ reach }) => reach)
     const reads = [
       ...this.#others.flatMap(({ environment }) => environment),
       ...[...running].flatMap(environmentReadsOf),
     ]
     this.#warnings.push(
       ...environmentWarnings(reads, runtimeEnv?.envVars),
-      ...[...this.#choice.copies.values()].flatMap(({ warnings }) => warnings),
-      ...copyWarnings(this.#choice.reach),
-      ...[...reaches, this.#settings].flatMap(unrepeatableWarnings),
+      ...[...this.#group.copies.values()].flatMap(({ warnings }) => warnings),
+      ...copyWarnings(this.#group.reach),
+      ...[...reaches, this.#settings].flatMap(nondeterminismWarnings),
     )
     if (runtimeEnv?.modules === 'import') return
     this.#warnings.push(...unsentChanges(this.#all, { reaches, settings: this.#settings, running, roots }))
@@ -261,7 +261,7 @@ function isRunnable(module: OwnModule): boolean {
   return ![...withImports(module)].some(each => each.isEntry || startsProgram(each))
 }
 
-function packagesOf(module: OwnModule): PackageName[] {
+function packagesOf(module: OwnModule): PackageReference[] {
   return module.syntax.dependencies.flatMap(({ specifier }) => {
     const target = module.target(specifier)
     return target?.kind === 'package' ? [target.name] : []
@@ -269,7 +269,7 @@ function packagesOf(module: OwnModule): PackageName[] {
 }
 
 /** Dependencies come before the variables that refer to them. */
-function copiesOf({ copies }: Choice): VariableCopy[] {
+function copiesOf({ copies }: CaptureGroup): VariableCopy[] {
   return [...copies].reverse().map(([{ module, name, isConstant }, closure]) => ({
     url: module.url,
     name,

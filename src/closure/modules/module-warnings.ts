@@ -1,24 +1,24 @@
-import { variableAt, withGuessedNames } from '../capture/environment-reads.ts'
+import { variableAt, withInferredNames } from '../capture/environment-reads.ts'
 import type { EnvironmentRead } from '../closure-graph.ts'
 import { valueOf } from '../program/scope-index.ts'
 import { originOf, type Origin } from '../program/origins.ts'
-import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import { propertyChanges } from './property-changes.ts'
-import type { Mentioned, Reach } from './reachability.ts'
+import type { ModuleMention, Reachability } from './reachability.ts'
 import { isInJob } from './settings.ts'
 import { effectsOf } from './top-level.ts'
 
 /** Warns where a value that workers import may differ from the program's. */
 
 /** Expressions whose value differs between processes. */
-const UNREPEATABLE = /^(process\.(argv|pid)|Math\.random|Date\.now|util\.parseArgs|crypto\.random\w+)$/
+const NONDETERMINISTIC = /^(process\.(argv|pid)|Math\.random|Date\.now|util\.parseArgs|crypto\.random\w+)$/
 
 export interface Watched {
   /** What is reachable from the values that the job imports. */
-  reaches: readonly Reach[]
+  reaches: readonly Reachability[]
   /** What is reachable from the package settings that workers run. */
-  settings: Reach
+  settings: Reachability
   running: ReadonlySet<OwnModule>
   /** The functions passed to operators. Passing one does not count as a use. */
   roots: ReadonlySet<unknown>
@@ -31,22 +31,24 @@ export function unsentChanges(
 ): string[] {
   const all = [...reaches, settings]
   // Any use may change a value with hidden state. For other values, only visible mutations count.
-  const hidden = new Set(reaches.flatMap(({ taken }) => [...taken].filter(({ code }) => code === undefined)))
+  const hidden = new Set(
+    reaches.flatMap(({ imported }) => [...imported].filter(({ code }) => code === undefined)),
+  )
   const watched = new Set(all.flatMap(({ variables }) => [...variables]))
   for (const { copied } of reaches) for (const variable of copied) watched.delete(variable)
-  const runsOnWorkers = ({ module, mention }: Mentioned): boolean =>
+  const runsOnWorkers = ({ module, mention }: ModuleMention): boolean =>
     (mention.depth === 0 && running.has(module)) ||
     all.some(({ mentions }) => mentions.has(mention)) ||
     isInJob({ module, mention })
   const reached = all.flatMap(({ mentions }) => [...mentions.values()])
   const ofProperties = propertyChanges(modules, reached, runsOnWorkers)
   if (watched.size === 0) return ofProperties
-  const mayChange = (variable: TopVariable, members: readonly string[], mention: Mention): boolean => {
+  const mayChange = (variable: TopLevelVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
     if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
     return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
   }
-  const warnings = new Map<TopVariable, string>()
+  const warnings = new Map<TopLevelVariable, string>()
   for (const module of modules) {
     for (const mention of module.syntax.mentions) {
       const on = originOf(module, mention)
@@ -73,17 +75,17 @@ export function unsentChanges(
 }
 
 /** Warns about reachable top-level code whose result differs between processes. */
-export function unrepeatableWarnings({ mentions }: Reach): string[] {
+export function nondeterminismWarnings({ mentions }: Reachability): string[] {
   return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
     const origin = isEarly ? originOf(module, mention) : undefined
     const name = origin === undefined ? '' : dottedName(origin)
-    if (!UNREPEATABLE.test(name)) return []
+    if (!NONDETERMINISTIC.test(name)) return []
     return `${module.placeOf(mention.start)}: each worker evaluates ${name} again, and may get another value than the program`
   })
 }
 
 /** Warns about reachable code that mutates a copied variable. */
-export function copyWarnings({ mentions, copied }: Reach): string[] {
+export function copyWarnings({ mentions, copied }: Reachability): string[] {
   return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
     const origin = originOf(module, mention)
     if (isEarly || origin?.kind !== 'variable' || !copied.has(origin.variable)) return []
@@ -111,5 +113,5 @@ export function environmentReadsOf(module: OwnModule): EnvironmentRead[] {
       place: module.placeOf(mention.start),
     }))
   })
-  return withGuessedNames(reads, () => [module.text])
+  return withInferredNames(reads, () => [module.text])
 }

@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { isStandardGlobal } from '../builtin-references.ts'
 import { originOf } from '../program/origins.ts'
 import type { OwnModule } from '../program/own-modules.ts'
-import type { Mentioned } from './reachability.ts'
+import type { ModuleMention } from './reachability.ts'
 
 /** State that no top-level variable holds: a global, a JSON import, or the exports of a CommonJS module. It is never copied. */
 
@@ -19,8 +19,8 @@ interface Property {
  */
 export function propertyChanges(
   modules: readonly OwnModule[],
-  reached: readonly Mentioned[],
-  runsOnWorkers: (code: Mentioned) => boolean,
+  reached: readonly ModuleMention[],
+  runsOnWorkers: (code: ModuleMention) => boolean,
 ): string[] {
   const read = Map.groupBy(
     reached.flatMap(code => propertyOf(code) ?? []),
@@ -46,7 +46,7 @@ export function propertyChanges(
   return [...warnings.values()]
 }
 
-function propertyOf({ module, mention }: Mentioned): Property | undefined {
+function propertyOf({ module, mention }: ModuleMention): Property | undefined {
   const origin = originOf(module, mention)
   const { name, members } = mention
   if (origin?.kind === 'file')

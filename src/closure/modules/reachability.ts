@@ -1,12 +1,12 @@
 import { valueOf } from '../program/scope-index.ts'
 import { originOf } from '../program/origins.ts'
-import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention, Range } from '../syntax/mentions.ts'
 import { isObject } from '../value-shape.ts'
 
-const OWN_PLACE = /^(import\.meta|__vite_ssr_import_meta__|__dirname|__filename)$/
+const MODULE_PATH = /^(import\.meta|__vite_ssr_import_meta__|__dirname|__filename)$/
 
-export interface Mentioned {
+export interface ModuleMention {
   module: OwnModule
   mention: Mention
 }
@@ -15,23 +15,23 @@ export interface Mentioned {
  * The top-level variables reachable from imported values. An *early* variable is read while a module loads, so the
  * worker's own value applies. A *late* one is read when a function is called, so it gets the program's value.
  */
-export class Reach {
+export class Reachability {
   /** Constants that cannot be copied. */
-  readonly taken = new Set<TopVariable>()
-  readonly copied = new Set<TopVariable>()
+  readonly imported = new Set<TopLevelVariable>()
+  readonly copied = new Set<TopLevelVariable>()
   /** All reachable variables. */
-  readonly variables = new Set<TopVariable>()
+  readonly variables = new Set<TopLevelVariable>()
   /** The reached constants by their values. Closures name these, so that each exists once on a worker. */
-  readonly byValue = new Map<unknown, TopVariable>()
+  readonly byValue = new Map<unknown, TopLevelVariable>()
   /** The references in reachable code, and whether each is evaluated at load time. */
-  readonly mentions = new Map<Mention, Mentioned & { isEarly: boolean }>()
+  readonly mentions = new Map<Mention, ModuleMention & { isEarly: boolean }>()
   /** Incremented on every change, to detect the fixed point. */
   version = 0
   readonly #early = new Set<Range>()
-  readonly #late = new Set<TopVariable>()
+  readonly #late = new Set<TopLevelVariable>()
 
-  take(variable: TopVariable): void {
-    this.taken.add(variable)
+  markImported(variable: TopLevelVariable): void {
+    this.imported.add(variable)
     this.copied.delete(variable)
     this.#add(variable)
     if (variable.code === undefined) this.#reachEarly(variable)
@@ -40,12 +40,12 @@ export class Reach {
   }
 
   /** Marks a variable as used by job code. */
-  use(variable: TopVariable): void {
+  use(variable: TopLevelVariable): void {
     if (this.#late.has(variable)) return
     this.#late.add(variable)
     this.#add(variable)
     if (variable.code !== undefined) this.#follow(variable.module, variable, -1)
-    else if (this.taken.has(variable) || valueOf(variable) === undefined || isPlace(variable))
+    else if (this.imported.has(variable) || valueOf(variable) === undefined || isModulePath(variable))
       this.#reachEarly(variable)
     else this.copied.add(variable)
   }
@@ -73,14 +73,14 @@ export class Reach {
     }
   }
 
-  #reachEarly(variable: TopVariable): void {
+  #reachEarly(variable: TopLevelVariable): void {
     if (this.#early.has(variable)) return
     this.#early.add(variable)
     this.#add(variable)
     this.#follow(variable.module, variable, variable.code === undefined ? 0 : 1)
   }
 
-  #add(variable: TopVariable): void {
+  #add(variable: TopLevelVariable): void {
     this.version++
     this.variables.add(variable)
     const value = variable.isConstant ? valueOf(variable)?.is : undefined
@@ -104,13 +104,15 @@ export class Reach {
 }
 
 /** Whether a constant derives from the module's own path, which is different on a worker. */
-function isPlace(variable: TopVariable, seen = new Set<TopVariable>()): boolean {
+function isModulePath(variable: TopLevelVariable, seen = new Set<TopLevelVariable>()): boolean {
   if (seen.has(variable) || !variable.isConstant) return false
   seen.add(variable)
   const value = valueOf(variable)
   if (value !== undefined && typeof value.is !== 'string' && !(value.is instanceof URL)) return false
   return variable.module.syntax.mentionsIn(variable).some(mention => {
     const origin = originOf(variable.module, mention)
-    return OWN_PLACE.test(mention.name) || (origin?.kind === 'variable' && isPlace(origin.variable, seen))
+    return (
+      MODULE_PATH.test(mention.name) || (origin?.kind === 'variable' && isModulePath(origin.variable, seen))
+    )
   })
 }

@@ -1,17 +1,17 @@
 import type { OwnModule } from '../program/own-modules.ts'
-import type { PackageName } from '../packages/package-exports.ts'
+import type { PackageReference } from '../packages/package-exports.ts'
 import type { Mention } from '../syntax/mentions.ts'
-import { jobTexts } from './capture-group.ts'
-import type { Mentioned } from './reachability.ts'
+import { jobSources } from './capture-group.ts'
+import type { ModuleMention } from './reachability.ts'
 import { effectsOf } from './top-level.ts'
 
 /** A statement that may configure a package: `dayjs.extend(utc)`, or a call of a user function that contains one. */
 export interface Setting {
-  package: PackageName
+  package: PackageReference
   /** In the module that has the setting. */
   mention: Mention
   /** Where the package is mentioned. */
-  effect: Mentioned
+  effect: ModuleMention
 }
 
 const known = new WeakMap<OwnModule, Setting[]>()
@@ -38,8 +38,8 @@ function findSettings(module: OwnModule): Setting[] {
 }
 
 /** Whether the reference is inside a function that is sent to workers. */
-export function isInJob({ module, mention }: Mentioned): boolean {
+export function isInJob({ module, mention }: ModuleMention): boolean {
   return mention.functions.some(({ start, end }) =>
-    jobTexts.has(module.text.slice(start, end).replace(/^static\s+/, '')),
+    jobSources.has(module.text.slice(start, end).replace(/^static\s+/, '')),
   )
 }

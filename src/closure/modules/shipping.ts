@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
-import { needsOf, type PackageNeed } from '../packages/packages.ts'
+import { dependenciesOf, type PackageNeed } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 
@@ -49,7 +49,7 @@ export function shipmentOf(module: OwnModule): Shipment {
       )
   }
   const packages = [...targets.values()].flatMap(target =>
-    target.kind === 'package' ? needsOf(target.name) : [],
+    target.kind === 'package' ? dependenciesOf(target.name) : [],
   )
   return {
     module: { url, format, text: withAccessors(module), targets: [...targets] },

@@ -1,8 +1,14 @@
-import { FILE_WRITERS, MESH_OPENERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-effects.ts'
+import {
+  FILE_WRITERS,
+  MESH_OPENERS,
+  PROCESS_STARTERS,
+  forbiddenEffectMessage,
+  type ForbiddenEffect,
+} from '../forbidden-effects.ts'
 import { originOf, type Origin } from '../program/origins.ts'
-import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
-import type { Mentioned } from './reachability.ts'
+import type { ModuleMention } from './reachability.ts'
 
 /** Static analysis of the side effects of top-level code. */
 
@@ -14,7 +20,7 @@ export function withImports(...modules: OwnModule[]): Set<OwnModule> {
 }
 
 /** A call or an assignment whose result is unused, on a package or on a variable. */
-export interface Effect extends Mentioned {
+export interface Effect extends ModuleMention {
   on: Origin
 }
 
@@ -23,7 +29,7 @@ export function effectsOf(
   module: OwnModule,
   mention: Mention,
   isResultUnused = false,
-  seen = new Set<TopVariable>(),
+  seen = new Set<TopLevelVariable>(),
 ): Effect[] {
   const isUnused = mention.effect === 'statement' || (isResultUnused && mention.effect === 'result')
   const on = isUnused || mention.isCalled ? originOf(module, mention) : undefined
@@ -45,14 +51,14 @@ export function effectsOf(
 export function forbiddenIn(module: OwnModule, { mayConnect }: { mayConnect: boolean }): string | undefined {
   for (const mention of module.syntax.mentions) {
     if (mention.depth > 0 || mention.isConditional || !mention.isCalled) continue
-    const deed = deedOf(module, mention)
-    if (deed !== undefined && (!mayConnect || deed !== 'sends a request'))
-      return stoppedAt(module.placeOf(mention.start), deed)
+    const effect = forbiddenEffectOf(module, mention)
+    if (effect !== undefined && (!mayConnect || effect !== 'sends a request'))
+      return forbiddenEffectMessage(module.placeOf(mention.start), effect)
   }
   return undefined
 }
 
-function deedOf(module: OwnModule, mention: Mention): Deed | undefined {
+function forbiddenEffectOf(module: OwnModule, mention: Mention): ForbiddenEffect | undefined {
   const origin = originOf(module, mention)
   const name = origin?.members.at(-1) ?? ''
   if (origin?.kind === 'library') return MESH_OPENERS.includes(name) ? `calls ${name}()` : undefined
@@ -74,9 +80,9 @@ const MAIN_CHECK = /import\.meta\.main|require\.main|argv\[1\]/
 /** Whether a top level calls a function that opens a mesh, as an entry file does with `main()`. A worker could not stop that in time. */
 export function startsProgram(module: OwnModule): boolean {
   if (MAIN_CHECK.test(module.text)) return false
-  const seen = new Set<TopVariable>()
-  const opensMesh = (home: OwnModule, mention: Mention): boolean => {
-    const origin = mention.isCalled ? originOf(home, mention) : undefined
+  const seen = new Set<TopLevelVariable>()
+  const opensMesh = (owner: OwnModule, mention: Mention): boolean => {
+    const origin = mention.isCalled ? originOf(owner, mention) : undefined
     if (origin?.kind === 'library')
       return mention.functions.length > 0 && MESH_OPENERS.includes(origin.members.at(-1) ?? '')
     if (origin?.kind !== 'variable' || origin.variable.code !== 'function' || seen.has(origin.variable))

@@ -15,7 +15,7 @@ import {
 import { isObject } from '../value-shape.ts'
 
 /** A portable reference to a value that a package exports. */
-export interface PackageName {
+export interface PackageReference {
   package: string
   /** The version of the package here. */
   version: string
@@ -40,7 +40,7 @@ const LOADS_MAX = 64
 const indexes = new Map<string, Index>()
 const load = createRequire(import.meta.url)
 
-const found = new WeakMap<object, PackageName>()
+const found = new WeakMap<object, PackageReference>()
 
 /** Finds the export path of a package's function; undefined if it is not exported. */
 export function packageExport(
@@ -48,7 +48,7 @@ export function packageExport(
   file: string,
   name: string,
   root: string,
-): PackageName | undefined {
+): PackageReference | undefined {
   const known = found.get(value) ?? search(value, file, name, root)
   if (known !== undefined) found.set(value, known)
   return known
@@ -62,7 +62,7 @@ function* entriesOf(
   root: string,
   manifest: Manifest,
   file: string,
-): Generator<[file: string, name: Pick<PackageName, 'subpath' | 'as'>]> {
+): Generator<[file: string, name: Pick<PackageReference, 'subpath' | 'as'>]> {
   const seen = new Set<string>()
   for (const named of [...entrySubpaths(manifest), undefined]) {
     for (const as of ['import', 'require'] as const) {
@@ -76,10 +76,10 @@ function* entriesOf(
   }
 }
 
-const moduleNames = new Map<string, PackageName>()
+const moduleNames = new Map<string, PackageReference>()
 
 /** Names the exports of a package's module; undefined for a file of no package. */
-export function packageModule(file: string): PackageName | undefined {
+export function packageModule(file: string): PackageReference | undefined {
   const known = moduleNames.get(file)
   const folder = known === undefined ? packagesOf(file).at(-1) : undefined
   const manifest = folder && readManifest(folder.root)
@@ -94,7 +94,7 @@ export function packageModule(file: string): PackageName | undefined {
   return name
 }
 
-function search(value: object, file: string, name: string, root: string): PackageName | undefined {
+function search(value: object, file: string, name: string, root: string): PackageReference | undefined {
   const manifest = readManifest(root)
   if (manifest === undefined) return undefined
   const entries = new Map(entriesOf(root, manifest, file))

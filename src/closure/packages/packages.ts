@@ -2,7 +2,7 @@ import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/index.ts'
 import { LIBRARY_ROOT } from '../own-library.ts'
-import { moduleExports, type PackageName } from './package-exports.ts'
+import { moduleExports, type PackageReference } from './package-exports.ts'
 import {
   entryFile,
   findPackage,
@@ -26,7 +26,7 @@ export interface PackageNeed {
 }
 
 /** A package that a peer lacks, or has in an incompatible version. */
-export interface PackageLack {
+export interface MissingPackage {
   name: string
   wanted?: string
   /** The version that the peer has instead. */
@@ -34,7 +34,7 @@ export interface PackageLack {
 }
 
 export interface PackageCheck {
-  missing: PackageLack[]
+  missing: MissingPackage[]
   /** Warnings about different but compatible versions, without the peer's name. */
   warnings: string[]
 }
@@ -63,7 +63,7 @@ export class Packages {
   }
 
   check(needs: readonly PackageNeed[]): PackageCheck {
-    const missing: PackageLack[] = []
+    const missing: MissingPackage[] = []
     const warnings: string[] = []
     for (const { name, version, root } of needs) {
       const have = (this.#own(root) ?? findPackage(name, this.directory))?.manifest.version
@@ -78,7 +78,7 @@ export class Packages {
   }
 
   /** Resolves a reference in this process. @throws PACKAGE_MISSING */
-  named(name: PackageName): unknown {
+  named(name: PackageReference): unknown {
     if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
     const file = this.fileOf(name)
     const imported = memberAt(namespaces.get(file), name.path)
@@ -94,11 +94,11 @@ export class Packages {
         cause,
       })
     }
-    return (memberAt(exports, name.path) ?? this.#lacks(name)).value
+    return (memberAt(exports, name.path) ?? this.#throwMissingExport(name)).value
   }
 
   /** Imports the module if `named` cannot load it synchronously, as with a top-level await. */
-  async preload(name: PackageName): Promise<void> {
+  async preload(name: PackageReference): Promise<void> {
     try {
       this.named(name)
     } catch {
@@ -112,11 +112,11 @@ export class Packages {
   }
 
   /** @throws PACKAGE_MISSING */
-  fileOf(name: PackageName): string {
-    return this.#locate(name).file ?? this.#lacks(name)
+  fileOf(name: PackageReference): string {
+    return this.#locate(name).file ?? this.#throwMissingExport(name)
   }
 
-  #lacks(named: PackageName): never {
+  #throwMissingExport(named: PackageReference): never {
     const { package: name, version, subpath, path } = named
     const { root, manifest } = this.#locate(named)
     throw new ShoalError(
@@ -128,7 +128,13 @@ export class Packages {
   }
 
   /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
-  #locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
+  #locate({
+    package: name,
+    version,
+    subpath,
+    as,
+    place,
+  }: PackageReference): Found & { file: string | undefined } {
     const own = this.#own(place?.root)
     // The bundle may hold the peer's own copy of an add-on, in another version.
     if (own?.manifest.version === version && place !== undefined)
@@ -197,14 +203,14 @@ export function memberAt(root: unknown, path: readonly string[]): { value: unkno
   return root === undefined ? undefined : { value }
 }
 
-function keyOf({ place, path }: PackageName): string {
+function keyOf({ place, path }: PackageReference): string {
   return JSON.stringify([place?.root, place?.file, path])
 }
 
 /** Records a captured value, and returns its reference with the program's paths: a worker strips its bundle root. */
-export function capturedName(name: PackageName, value: unknown): PackageName {
+export function capturedName(name: PackageReference, value: unknown): PackageReference {
   if (name.place === undefined) return name
-  const { bundleRoot } = packagesHere()
+  const { bundleRoot } = threadPackages()
   const prefix = bundleRoot === undefined ? '' : realPath(bundleRoot)
   const { root, file } = name.place
   const named = {
@@ -217,12 +223,12 @@ export function capturedName(name: PackageName, value: unknown): PackageName {
 }
 
 /** Every peer has Shoal itself. */
-export function needsOf({ package: name, version, place }: PackageName): PackageNeed[] {
+export function dependenciesOf({ package: name, version, place }: PackageReference): PackageNeed[] {
   return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
 }
 
 /** The dependency for `import(name)` from a directory. Workspaces are not shipped, so they get no root. */
-export function importNeed(name: string, directory: string): PackageNeed {
+export function importDependency(name: string, directory: string): PackageNeed {
   const found = findPackage(name, directory)
   if (found === undefined) return { name }
   const { version } = found.manifest
@@ -243,21 +249,21 @@ export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
   return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 
-let here: Packages | undefined
+let current: Packages | undefined
 
 /** The resolver for closures that this thread deserializes. */
-export function packagesHere(): Packages {
-  return (here ??= new Packages())
+export function threadPackages(): Packages {
+  return (current ??= new Packages())
 }
 
 /** Sets where this thread looks for packages. @param directory instead of the working directory */
 export function usePackagesOf(directory: string, bundleRoot?: string): void {
-  here = new Packages(directory, bundleRoot)
+  current = new Packages(directory, bundleRoot)
 }
 
 /** Creates the error for a missing package. @param peer Empty if the executor fills it in later. */
 export function packageMissing(
-  { name, wanted, have }: PackageLack,
+  { name, wanted, have }: MissingPackage,
   directory: string,
   peer: { id: string; name: string } = { id: '', name: '' },
 ): ShoalError<'PACKAGE_MISSING'> {

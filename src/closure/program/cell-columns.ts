@@ -12,7 +12,7 @@ export function noteColumns(file: string, columnOf: ColumnOf): void {
   cells.set(file, columnOf)
 }
 
-export function writtenColumn(file: string, line: number, column: number): number {
+export function originalColumn(file: string, line: number, column: number): number {
   return cells.get(file)?.(line, column) ?? column
 }
 
@@ -32,6 +32,6 @@ function corrected(frame: string): string {
   return frame.replace(
     FRAME,
     (_place, file: string, line: string, column: string) =>
-      `${file}:${line}:${writtenColumn(file, Number(line), Number(column))}`,
+      `${file}:${line}:${originalColumn(file, Number(line), Number(column))}`,
   )
 }

@@ -1,9 +1,9 @@
 import type { Imported, Local } from '../syntax/module-syntax.ts'
-import { cellsSoFar, type OwnModule, type Target, type TopVariable } from './own-modules.ts'
+import { cellsSoFar, type OwnModule, type Target, type TopLevelVariable } from './own-modules.ts'
 
 /** What a name resolves to, through all imports, re-exports and aliases. `members` is the remaining property path. */
 export type Origin = { members: string[] } & (
-  | { kind: 'variable'; variable: TopVariable }
+  | { kind: 'variable'; variable: TopLevelVariable }
   | { kind: 'global'; name: string }
   /** For a user module, its namespace object. */
   | Target
@@ -16,15 +16,15 @@ export function originOf(module: OwnModule, { name, members }: Local, steps = 0)
   if (steps > STEPS_MAX) return undefined
   const declares = ({ syntax }: OwnModule): boolean => syntax.imports.has(name) || syntax.variables.has(name)
   // Cells share their variables.
-  const home =
+  const owner =
     module.format === 'cell' && !declares(module) ? (cellsSoFar().find(declares) ?? module) : module
-  const imported = home.syntax.imports.get(name)
-  if (imported !== undefined) return importOrigin(home, imported, members, steps + 1)
-  const variable = home.variable(name)
+  const imported = owner.syntax.imports.get(name)
+  if (imported !== undefined) return importOrigin(owner, imported, members, steps + 1)
+  const variable = owner.variable(name)
   if (variable === undefined) return { kind: 'global', name, members }
   const { alias, isConstant } = variable
   const other =
-    alias && isConstant && originOf(home, { ...alias, members: [...alias.members, ...members] }, steps + 1)
+    alias && isConstant && originOf(owner, { ...alias, members: [...alias.members, ...members] }, steps + 1)
   // A property of a variable or of a global may have changed since the alias took it.
   const isSame =
     other &&

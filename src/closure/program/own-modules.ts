@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { scriptFile, scriptSources, type InspectedLocation } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
-import { packageModule, requiredModule, type PackageName } from '../packages/package-exports.ts'
+import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
 import { realPath } from '../packages/package-files.ts'
 import { placeIn } from '../source-lines.ts'
 import { ModuleSyntax, type VariableSyntax } from '../syntax/module-syntax.ts'
@@ -19,13 +19,13 @@ import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
 /** What a specifier resolves to. */
 export type Target =
   | { kind: 'own'; module: OwnModule }
-  | { kind: 'package'; file: string; name: PackageName }
+  | { kind: 'package'; file: string; name: PackageReference }
   | { kind: 'builtin'; name: string }
   | { kind: 'library'; path: string }
   /** JSON, or a module that the program has not loaded. */
   | { kind: 'file'; file: string }
 
-export interface TopVariable extends VariableSyntax {
+export interface TopLevelVariable extends VariableSyntax {
   module: OwnModule
 }
 
@@ -45,7 +45,7 @@ export class OwnModule {
   readonly format: ModuleFormat | 'cell'
   readonly #read: () => string
   readonly #targets = new Map<string, Target | undefined>()
-  readonly #variables = new Map<string, TopVariable>()
+  readonly #variables = new Map<string, TopLevelVariable>()
   #text: string | undefined
   #syntax: ModuleSyntax | undefined
 
@@ -78,7 +78,7 @@ export class OwnModule {
     })
   }
 
-  variable(name: string): TopVariable | undefined {
+  variable(name: string): TopLevelVariable | undefined {
     const syntax = this.syntax.variables.get(name)
     if (syntax !== undefined && !this.#variables.has(name))
       this.#variables.set(name, { ...syntax, module: this })

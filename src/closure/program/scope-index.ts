@@ -1,6 +1,11 @@
 import { types } from 'node:util'
 import { inspectCallers, inspectFunction, type ClosureScope } from '../function-inspector.ts'
-import { memberIndex, requiredModule, type Index, type PackageName } from '../packages/package-exports.ts'
+import {
+  memberIndex,
+  requiredModule,
+  type Index,
+  type PackageReference,
+} from '../packages/package-exports.ts'
 import { isObject } from '../value-shape.ts'
 import { exportOrigin, originOf, type Origin } from './origins.ts'
 import {
@@ -10,7 +15,7 @@ import {
   ownModules,
   targetOf,
   type OwnModule,
-  type TopVariable,
+  type TopLevelVariable,
 } from './own-modules.ts'
 import { viteModules } from './vitest-modules.ts'
 
@@ -20,12 +25,12 @@ import { viteModules } from './vitest-modules.ts'
  */
 
 interface PackageImport {
-  name: PackageName
+  name: PackageReference
   index?: Index
 }
 
-const readers = new Map<TopVariable, () => unknown>()
-const constants = new Map<unknown, TopVariable>()
+const readers = new Map<TopLevelVariable, () => unknown>()
+const constants = new Map<unknown, TopLevelVariable>()
 const imports = new Map<object, PackageImport>()
 /** One function of each indexed module, through which its scope can be read again. */
 const witnesses = new Map<OwnModule, Function>()
@@ -33,33 +38,33 @@ const namespaces = new WeakSet<object>()
 const cellImports: { cell: OwnModule; specifier: string; namespace: object }[] = []
 
 /** Indexes the module scopes of these functions. */
-export function learnFrom(functions: Iterable<Function>): void {
-  const learnt = new Set<OwnModule>()
+export function indexScopesOf(functions: Iterable<Function>): void {
+  const indexed = new Set<OwnModule>()
   for (const { cell, specifier, namespace } of cellImports.splice(0)) {
-    if (learnt.size === 0) ownModules()
-    learnt.add(cell)
+    if (indexed.size === 0) ownModules()
+    indexed.add(cell)
     const target = cell.target(specifier)
-    if (target !== undefined) note({ ...target, members: [] }, () => namespace)
+    if (target !== undefined) record({ ...target, members: [] }, () => namespace)
   }
   for (const fn of functions) {
     const { scopes, location } = inspectFunction(fn)
     const module = location && moduleOfScript(location)
-    if (module === undefined || learnt.has(module)) continue
-    learnt.add(module)
+    if (module === undefined || indexed.has(module)) continue
+    indexed.add(module)
     witnesses.set(module, fn)
-    learnScopes(module, scopes, fn)
+    indexScopes(module, scopes, fn)
   }
 }
 
 /** Indexes the scopes on the call stack. No captured function exposes a value that was passed as an argument. */
-export function learnFromCallers(): void {
+export function indexCallerScopes(): void {
   ownModules()
   for (const { url, exports } of viteModules()) {
     const target = targetOf(url)
-    if (target !== undefined) note({ ...target, members: [] }, () => exports)
+    if (target !== undefined) record({ ...target, members: [] }, () => exports)
   }
   for (const caller of inspectCallers(isOwnScript))
-    learnScopes(moduleOfScript(caller)!, caller.scopes, undefined)
+    indexScopes(moduleOfScript(caller)!, caller.scopes, undefined)
 }
 
 /** Records an import of the running cell. A cell's variables are globals, so no scope exposes them. */
@@ -69,7 +74,7 @@ export function noteCellImport(specifier: string, namespace: object): void {
 }
 
 /** @param witness Is inspected again to read the current values of mutable variables. */
-function learnScopes(
+function indexScopes(
   module: OwnModule,
   scopes: readonly ClosureScope[],
   witness: Function | undefined,
@@ -80,8 +85,8 @@ function learnScopes(
     if (value === undefined) continue
     const origin = originOf(module, { name, members: [] })
     if (origin === undefined) continue
-    if (origin.kind !== 'variable' || origin.variable.isConstant) note(origin, () => value.is)
-    else if (witness) note(origin, () => valueIn(module, inspectFunction(witness).scopes, name)?.is)
+    if (origin.kind !== 'variable' || origin.variable.isConstant) record(origin, () => value.is)
+    else if (witness) record(origin, () => valueIn(module, inspectFunction(witness).scopes, name)?.is)
   }
 }
 
@@ -103,13 +108,13 @@ function valueIn(
   }
 }
 
-function note(origin: Origin, read: () => unknown): void {
-  if (origin.kind === 'package') notePackage(origin.file, { ...origin.name, path: origin.members }, read())
-  else if (origin.kind === 'own') noteNamespace(origin.module, read())
-  else if (origin.kind === 'variable' && origin.members.length === 0) noteVariable(origin.variable, read)
+function record(origin: Origin, read: () => unknown): void {
+  if (origin.kind === 'package') recordPackage(origin.file, { ...origin.name, path: origin.members }, read())
+  else if (origin.kind === 'own') recordNamespace(origin.module, read())
+  else if (origin.kind === 'variable' && origin.members.length === 0) recordVariable(origin.variable, read)
 }
 
-function noteVariable(variable: TopVariable, read: () => unknown): void {
+function recordVariable(variable: TopLevelVariable, read: () => unknown): void {
   if (readers.has(variable)) return
   const value = variable.isConstant ? read() : undefined
   // Its module may still be running.
@@ -117,27 +122,27 @@ function noteVariable(variable: TopVariable, read: () => unknown): void {
   readers.set(variable, read)
   if (!isObject(value) && typeof value !== 'symbol') return
   if (constants.get(value)?.module.isEntry !== false) constants.set(value, variable)
-  if (typeof value === 'function' && !witnesses.has(variable.module)) learnUnseen(value)
+  if (typeof value === 'function' && !witnesses.has(variable.module)) indexNewModule(value)
 }
 
-function learnUnseen(fn: Function): void {
+function indexNewModule(fn: Function): void {
   const { scopes, location } = inspectFunction(fn)
   const module = location && moduleOfScript(location)
   if (module === undefined || witnesses.has(module)) return
   witnesses.set(module, fn)
-  learnScopes(module, scopes, fn)
+  indexScopes(module, scopes, fn)
 }
 
-function noteNamespace(module: OwnModule, namespace: unknown): void {
+function recordNamespace(module: OwnModule, namespace: unknown): void {
   if (!isObject(namespace) || namespaces.has(namespace)) return
   namespaces.add(namespace)
   for (const key of keysOf(namespace)) {
     const origin = exportOrigin({ kind: 'own', module }, [key])
-    if (origin !== undefined) note(origin, () => exportOf(namespace, key))
+    if (origin !== undefined) record(origin, () => exportOf(namespace, key))
   }
 }
 
-function notePackage(file: string, name: PackageName, value: unknown): void {
+function recordPackage(file: string, name: PackageReference, value: unknown): void {
   // Loaders wrap CommonJS exports differently. Workers see what `require` returns.
   const required = requiredModule(file)
   if (required !== undefined) return addImport(required.exports, { ...name, path: [] })
@@ -146,7 +151,7 @@ function notePackage(file: string, name: PackageName, value: unknown): void {
   addImport(value, name)
 }
 
-function addImport(value: unknown, name: PackageName): void {
+function addImport(value: unknown, name: PackageReference): void {
   if (isObject(value) && !imports.has(value)) imports.set(value, { name })
 }
 
@@ -164,14 +169,14 @@ function exportOf(namespace: object, key: string): unknown {
 }
 
 /** The top-level constant that holds a value. Constants of entry files are the last choice. */
-export function constantOf(value: unknown): TopVariable | undefined {
+export function constantOf(value: unknown): TopLevelVariable | undefined {
   return constants.get(value)
 }
 
 /** The current value of a variable; undefined if no indexed scope exposes it. */
-export function valueOf(variable: TopVariable): { is: unknown } | undefined {
+export function valueOf(variable: TopLevelVariable): { is: unknown } | undefined {
   const witness = witnesses.get(variable.module)
-  if (!readers.has(variable) && witness !== undefined) learnFrom([witness])
+  if (!readers.has(variable) && witness !== undefined) indexScopesOf([witness])
   const read = readers.get(variable)
   return read && { is: read() }
 }
@@ -180,7 +185,7 @@ export function valueOf(variable: TopVariable): { is: unknown } | undefined {
  * Finds a value among the program's package imports.
  * @param root Restricts the search for nested members to this package.
  */
-export function importedName(value: object, root?: string): PackageName | undefined {
+export function importedName(value: object, root?: string): PackageReference | undefined {
   const direct = imports.get(value)?.name
   if (direct !== undefined) return direct
   for (const [holder, each] of imports) {

@@ -5,11 +5,16 @@ import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { raceAbort, ShoalError } from '../../base/index.ts'
-import { FILE_WRITERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-effects.ts'
+import {
+  FILE_WRITERS,
+  PROCESS_STARTERS,
+  forbiddenEffectMessage,
+  type ForbiddenEffect,
+} from '../forbidden-effects.ts'
 
 /** Catches accidental side effects of top-level code. It is not a sandbox: add-ons and unawaited work get through. */
 
-export interface Loading {
+export interface ModuleLoad {
   /** The job imports values from the module, so it may open connections. Otherwise it only configures packages. */
   isNeeded: boolean
   /** The module's name, for errors when no stack frame has a better location. */
@@ -26,12 +31,12 @@ const SETTINGS_TIMEOUT_MS = 60_000
 
 const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'])
 
-const loading = new AsyncLocalStorage<Loading & { isOver: boolean }>()
+const loading = new AsyncLocalStorage<ModuleLoad & { isOver: boolean }>()
 
 /** @throws CLOSURE_REFUSED while a top level of the program runs */
-export function forbid(deed: Deed): void {
+export function forbid(effect: ForbiddenEffect): void {
   const load = loading.getStore()
-  if (load === undefined || load.isOver || (deed === 'sends a request' && load.isNeeded)) return
+  if (load === undefined || load.isOver || (effect === 'sends a request' && load.isNeeded)) return
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = FRAMES_MAX
   const { stack = '' } = new Error()
@@ -43,12 +48,12 @@ export function forbid(deed: Deed): void {
     place = load.placeOf(frame)
     if (place !== undefined) break
   }
-  const reason = stoppedAt(place ?? load.name, deed)
+  const reason = forbiddenEffectMessage(place ?? load.name, effect)
   throw new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason)
 }
 
 /** Loads a module under guards. One that only configures packages also fails on unhandled errors and on a timeout. */
-export async function guarded(load: Loading, act: () => Promise<unknown>): Promise<void> {
+export async function guarded(load: ModuleLoad, act: () => Promise<unknown>): Promise<void> {
   const state = { ...load, isOver: false }
   const undo: (() => void)[] = []
   const wrap = (
@@ -67,12 +72,12 @@ export async function guarded(load: Loading, act: () => Promise<unknown>): Promi
   const guard = (
     holder: object,
     names: readonly string[],
-    deed: Deed,
+    effect: ForbiddenEffect,
     applies: (args: unknown[]) => boolean = () => true,
   ): void => {
     for (const name of names)
       wrap(holder, name, (args, original) => {
-        if (applies(args)) forbid(deed)
+        if (applies(args)) forbid(effect)
         return original()
       })
   }

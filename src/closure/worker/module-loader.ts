@@ -4,7 +4,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { MESH_OPENERS } from '../forbidden-effects.ts'
 import { topLevels } from '../imported-values.ts'
 import { libraryUrl } from '../own-library.ts'
-import { packagesHere } from '../packages/packages.ts'
+import { threadPackages } from '../packages/packages.ts'
 import { placeIn } from '../source-lines.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 import { forbid } from './load-guards.ts'
@@ -39,12 +39,12 @@ export class ModuleLoader {
   }
 
   add(modules: readonly ShippedModule[]): void {
-    for (const module of modules) this.#modules.set(here(module.url), module)
+    for (const module of modules) this.#modules.set(workerUrl(module.url), module)
   }
 
   /** Runs a module at most once. @param url Its URL in the program. */
   async import(url: string): Promise<void> {
-    const mirrored = here(url)
+    const mirrored = workerUrl(url)
     const format = this.#modules.get(mirrored)?.format
     if (format === 'vite') await this.#vite.import(mirrored)
     else if (format === 'commonjs') createRequire(mirrored)(mirrored)
@@ -56,7 +56,7 @@ export class ModuleLoader {
     const [, name = '', line, column] = /(?:\(|at (?:async )?)([^()]+):(\d+):(\d+)\)?$/.exec(frame) ?? []
     const url = name.startsWith('/') ? pathToFileURL(name).href : name
     const module = url.startsWith('file:')
-      ? (this.#modules.get(url) ?? this.#modules.get(here(url)))
+      ? (this.#modules.get(url) ?? this.#modules.get(workerUrl(url)))
       : undefined
     return module && placeIn(fileURLToPath(module.url), module.text, Number(line) - 1, Number(column) - 1)
   }
@@ -99,13 +99,13 @@ function forbidden(name: string, open: Function): Function {
 }
 
 function urlOfTarget(target: ShippedTarget, importer: ShippedModule): string {
-  if (target.kind === 'own') return here(target.url)
-  if (target.kind === 'package') return pathToFileURL(packagesHere().fileOf(target.name)).href
+  if (target.kind === 'own') return workerUrl(target.url)
+  if (target.kind === 'package') return pathToFileURL(threadPackages().fileOf(target.name)).href
   return target.path === 'index' ? LIBRARY + encodeURIComponent(importer.url) : libraryUrl(target.path)
 }
 
-function here(url: string): string {
-  const { bundleRoot } = packagesHere()
+function workerUrl(url: string): string {
+  const { bundleRoot } = threadPackages()
   return bundleRoot === undefined
     ? url
     : pathToFileURL(join(bundleRoot, fileURLToPath(url))).href + new URL(url).search

@@ -4,7 +4,7 @@ import { hasCode, ShoalError } from '../../base/index.ts'
 import { declareClass } from '../../rows/codec/index.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import { importedValue, topLevels } from '../imported-values.ts'
-import { packagesHere } from '../packages/packages.ts'
+import { threadPackages } from '../packages/packages.ts'
 import { preloadPackages } from '../deserialize/preload.ts'
 import { reviveClosure, reviveValue, type ReviveContext } from '../deserialize/deserialize.ts'
 import { textOf } from '../value-shape.ts'
@@ -74,7 +74,7 @@ export function refreshCopies(copies: readonly VariableCopy[], context: ReviveCo
 
 async function run(step: ModuleStep): Promise<void> {
   if (step.kind === 'everywhere') await runEverywhere(step)
-  else if (step.kind === 'package') await import(pathToFileURL(packagesHere().fileOf(step.name)).href)
+  else if (step.kind === 'package') await import(pathToFileURL(threadPackages().fileOf(step.name)).href)
   else {
     const load = {
       isNeeded: step.isNeeded,

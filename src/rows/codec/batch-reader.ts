@@ -1,7 +1,7 @@
 import { align, malformed } from './batch-format.ts'
 
 /** Limits a varint to eight bytes, which covers 2^53. */
-const COUNT_SCALE_MAX = 0x80 ** 7
+const VARINT_SCALE_MAX = 0x80 ** 7
 
 /** Reads one batch, and checks every length against the batch's end. Positions are relative to the batch's start. */
 export class BatchReader {
@@ -80,7 +80,7 @@ export class BatchReader {
   /** Reads an unsigned LEB128 varint. */
   count(): number {
     let value = 0
-    for (let scale = 1; scale <= COUNT_SCALE_MAX; scale *= 0x80) {
+    for (let scale = 1; scale <= VARINT_SCALE_MAX; scale *= 0x80) {
       const byte = this.byte()
       value += (byte & 0x7f) * scale
       if (byte < 0x80) return value
@@ -89,7 +89,7 @@ export class BatchReader {
   }
 
   /** Reads an item count. Each item takes at least one byte, which bounds it. */
-  countOfRest(): number {
+  itemCount(): number {
     const value = this.count()
     if (value > this.remainingBytes) throw malformed(`${value} values in ${this.remainingBytes} bytes`)
     return value
@@ -100,7 +100,7 @@ export class BatchReader {
   }
 
   /** Reads a length-prefixed string. */
-  countedText(): string {
+  prefixedText(): string {
     const size = this.count()
     const sizeBytes = Math.floor(size / 2)
     return size % 2 === 0 ? this.utf8(sizeBytes) : this.utf16(sizeBytes)

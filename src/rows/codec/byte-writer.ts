@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { align, BATCH_BYTES_MAX } from './batch-format.ts'
 
 /** `reset` drops a larger buffer, so that one huge batch does not pin it for the life of the thread. */
-const KEPT_BYTES_MAX = 16 << 20
+const RETAINED_BYTES_MAX = 16 << 20
 
 /** V8 keeps a typed array of up to this size on its heap, which is many times faster than an ArrayBuffer. */
 const HEAP_BYTES_MAX = 64
@@ -28,7 +28,7 @@ export class ByteWriter {
   }
 
   reset(): void {
-    if (this.#buffer.length > KEPT_BYTES_MAX) this.#use(Buffer.alloc(KEPT_BYTES_MAX >> 4))
+    if (this.#buffer.length > RETAINED_BYTES_MAX) this.#use(Buffer.alloc(RETAINED_BYTES_MAX >> 4))
     this.#length = 0
   }
 
@@ -108,7 +108,7 @@ export class ByteWriter {
   }
 
   /** Writes a length-prefixed string in its canonical encoding (tagged-format.ts). */
-  countedText(text: string): void {
+  prefixedText(text: string): void {
     if (text.length > SHORT_TEXT_UNITS || !this.#shortAscii(text)) this.#anyText(text)
   }
 

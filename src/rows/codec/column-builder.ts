@@ -13,7 +13,7 @@ export type ColumnValues = readonly unknown[] | Float64Array | TextColumn
  * A column of a batch that is being filled. Numbers and short ASCII texts go into typed arrays, so that the
  * garbage collector never sees them. The first value of another kind turns the column into a plain array for good.
  */
-export class OpenColumn {
+export class ColumnBuilder {
   #kind: 'none' | 'numbers' | 'texts' | 'any' = 'none'
   #numbers = NO_NUMBERS
   #texts: TextColumnBuilder | undefined

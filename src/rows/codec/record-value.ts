@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { serialize } from 'node:v8'
 import { declaredId } from './declared-classes.ts'
-import { noteUndeclared } from './undeclared-classes.ts'
+import { recordUndeclared } from './undeclared-classes.ts'
 
 /** Caches the prototypes whose instances are serialized as records. */
 const classes = new WeakSet<object>()
@@ -16,10 +16,10 @@ export function isRecord(value: object): boolean {
   if (typeof prototype === 'object' && prototype !== null) {
     if (declaredId(prototype) !== undefined) return false
     if (!classes.has(prototype)) {
-      if (isNative(value) || !travels(value)) return false
+      if (isNative(value) || !isCloneable(value)) return false
       classes.add(prototype)
     }
-    noteUndeclared(prototype)
+    recordUndeclared(prototype)
     return true
   }
   return !isNative(value)
@@ -40,7 +40,7 @@ function isNative(value: object): boolean {
 }
 
 /** Probes with v8.serialize for internal state, once per class. */
-function travels(value: object): boolean {
+function isCloneable(value: object): boolean {
   try {
     serialize(value)
     return true

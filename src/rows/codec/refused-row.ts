@@ -10,7 +10,7 @@ const PROBE_BYTES = 256
 
 /** Creates the error for the first unserializable value in `rows`, with its path and a remedy. */
 export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError<'VALUE_REFUSED'> {
-  const row = rows.findIndex(value => !travels(value))
+  const row = rows.findIndex(value => !isSerializable(value))
   const found = row < 0 ? { path: '', value: undefined } : descend(rows[row], '', SEARCH_DEPTH_MAX)
   const what = cause instanceof RangeError ? 'nested deeper than the stack' : describe(found.value)
   const where = found.path === '' ? 'an element' : `an element's ${found.path.replace(/^\./, '')}`
@@ -25,7 +25,7 @@ export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError
 function descend(value: unknown, path: string, depth: number): { path: string; value: unknown } {
   if (depth > 0 && typeof value === 'object' && value !== null) {
     for (const [step, part] of [...parts(value), ...extras(value)]) {
-      if (!travels(part)) return descend(part, path + step, depth - 1)
+      if (!isSerializable(part)) return descend(part, path + step, depth - 1)
     }
   }
   return { path, value }
@@ -47,7 +47,7 @@ function extras(value: object): [string, unknown][] {
   return extraNames(value, isRecord(value)).map(name => [`.${name}`, Reflect.get(value, name)])
 }
 
-function travels(value: unknown): boolean {
+function isSerializable(value: unknown): boolean {
   try {
     writeTagged(new ByteWriter(PROBE_BYTES), [value], 1)
     return true

@@ -15,18 +15,18 @@ const builders = new Map<string, RowBuilder>()
 /** @param kinds One letter per column. Each combination gets its own builder. */
 export function tupleBuilder(kinds: string): RowBuilder {
   const shape = `tuple ${kinds}`
-  return remembered(shape, () => generate(kinds.length, values => `[${values.join(',')}]`, shape))
+  return cachedBuilder(shape, () => generate(kinds.length, values => `[${values.join(',')}]`, shape))
 }
 
 export function objectBuilder(names: readonly string[], kinds: string): RowBuilder {
   const shape = `object ${kinds} ${JSON.stringify(names)}`
   const property = (value: string, i: number): string => `${propertyName(names[i]!)}:${value}`
-  return remembered(shape, () =>
+  return cachedBuilder(shape, () =>
     generate(names.length, values => `{${values.map(property).join(',')}}`, kinds),
   )
 }
 
-function remembered(shape: string, make: () => RowBuilder): RowBuilder {
+function cachedBuilder(shape: string, make: () => RowBuilder): RowBuilder {
   const known = builders.get(shape)
   if (known !== undefined) return known
   if (builders.size >= SHAPES_MAX) builders.clear()

@@ -1,7 +1,7 @@
 import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
 import { encodeBatch, encodePairBatch, encodePairBatches } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
-import { OpenColumn } from './column-builder.ts'
+import { ColumnBuilder } from './column-builder.ts'
 import { encodeTextPairs } from './text-pairs.ts'
 import { TextSlices } from './text-slices.ts'
 
@@ -97,20 +97,20 @@ function batchEnd(rows: readonly unknown[], start: number): number {
  * A weakly held pool of full-sized text buffers from finished encoders. Growing new ones in each task would create
  * twice their size in garbage.
  */
-let grownTexts: WeakRef<TextSlices[]> | undefined
-const GROWN_MAX = 16
+let textPool: WeakRef<TextSlices[]> | undefined
+const POOLED_MAX = 16
 
-function offerTexts(texts: TextSlices): void {
+function releaseTexts(texts: TextSlices): void {
   if (texts.capacityBytes < BATCH_TARGET_BYTES / 4 || texts.capacityBytes > 3 * BATCH_TARGET_BYTES) return
-  const grown = grownTexts?.deref()
-  if (grown === undefined) grownTexts = new WeakRef([texts])
-  else if (grown.length < GROWN_MAX) grown.push(texts)
+  const grown = textPool?.deref()
+  if (grown === undefined) textPool = new WeakRef([texts])
+  else if (grown.length < POOLED_MAX) grown.push(texts)
 }
 
 /** A RowEncoder for pairs that avoids allocating [key, value] arrays. */
 export class PairEncoder {
-  readonly #keys = new OpenColumn()
-  readonly #values = new OpenColumn()
+  readonly #keys = new ColumnBuilder()
+  readonly #values = new ColumnBuilder()
   #count = 0
   #estimate = 0
   #chunks: Uint8Array[] = []
@@ -143,7 +143,7 @@ export class PairEncoder {
    */
   appendText(key: unknown, value: unknown, bytes: DataView, start: number, end: number): boolean {
     if (this.#isMixed || typeof key !== 'string' || typeof value !== 'string') return false
-    const texts = (this.#texts ??= grownTexts?.deref()?.pop() ?? new TextSlices())
+    const texts = (this.#texts ??= textPool?.deref()?.pop() ?? new TextSlices())
     if (!texts.appendText(key, value, bytes, start, end)) return false
     if (texts.count === BATCH_ROWS_MAX || texts.sizeBytes >= BATCH_TARGET_BYTES) this.flush()
     return true
@@ -191,7 +191,7 @@ export class PairEncoder {
   /** Returns all pairs encoded, and empties the encoder. */
   finish(): Uint8Array[] {
     this.flush()
-    if (this.#texts !== undefined) offerTexts(this.#texts)
+    if (this.#texts !== undefined) releaseTexts(this.#texts)
     this.#texts = undefined
     return this.take().chunks
   }

@@ -6,7 +6,7 @@ import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.t
  * percent. The high half is the key hash, the low half a second hash function.
  */
 export function wideHash(value: unknown): { high: number; low: number } {
-  return { high: finished(hashKey(value)), low: finished(secondHash(value, 0)) }
+  return { high: avalanche(hashKey(value)), low: avalanche(secondHash(value, 0)) }
 }
 
 const PRIME = 0x5f356495
@@ -73,7 +73,7 @@ function combine(hash: number, part: number): number {
 }
 
 /** MurmurHash3's avalanche finalizer. */
-function finished(hash: number): number {
+function avalanche(hash: number): number {
   let mixed = hash ^ (hash >>> 16)
   mixed = Math.imul(mixed, 0x85ebca6b)
   mixed ^= mixed >>> 13

@@ -170,7 +170,7 @@ test('every truncation of a closure is BAD_MESSAGE', () => {
   expect(outcome(Buffer.concat([sample, Buffer.from([0])]))).toBe('BAD_MESSAGE')
 })
 
-test('bytes changed anywhere revive or are BAD_MESSAGE, nothing else', () => {
+test('bytes changed anywhere deserialize or are BAD_MESSAGE, nothing else', () => {
   let refused = 0
   for (let at = 0; at < sample.length; at++) {
     for (const flip of [1, 0x80, 0xff]) {

@@ -54,7 +54,7 @@ test('a module with a setting counts from when the program has loaded it', async
   expect((await run(f)).plan).toMatch(/\nmodules that run on workers: \S*late\/setup\.mjs$/)
 })
 
-test('data files travel with their module, but not those of variables', async () => {
+test('data files are shipped with their module, but not those of variables', async () => {
   for (const file of ['a.txt', 'b.txt', '.env.local']) project.write(`files/${file}`, '')
   const { f } = await project.program<Exports>(
     'files/read.mjs',

@@ -144,7 +144,7 @@ function need(name: string, version: string): object {
   return { name, version, root: realpathSync(join(folder.directory, 'node_modules', name)) }
 }
 
-describe('what comes from packages travels by name', () => {
+describe('what comes from packages is serialized by name', () => {
   const cases: [name: string, args: unknown[], value: unknown][] = [
     ['named', [4], 8],
     ['byDefault', ['you'], 'hello you'],
@@ -207,7 +207,7 @@ describe('what comes from packages travels by name', () => {
   })
 })
 
-describe('packages that travel', () => {
+describe('shipped packages', () => {
   test.each([
     ['named', 8],
     ['dynamic', 64],

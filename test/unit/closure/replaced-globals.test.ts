@@ -33,7 +33,7 @@ const { warnings } = captured
 console.log(JSON.stringify({ early, values: reviveClosure(encodeClosure(captured))(), warnings }))
 `
 
-test('a global that the program has replaced travels by value, or else with a warning', async () => {
+test('a global that the program has replaced is serialized by value, or else with a warning', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM])
   const { early, values, warnings } = JSON.parse(stdout)
   expect(values).toEqual(['&lt;', '&lt;', 'YQ==!', 'A?', 3, 4, 5])

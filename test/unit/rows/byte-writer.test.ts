@@ -17,7 +17,7 @@ test('the bytes are the same, whichever write makes the buffer grow', () => {
   for (let capacity = 0; capacity < 64; capacity++) expect(written(capacity)).toEqual(written(1_000))
 })
 
-test('a row with more than a megabyte of numbers travels', () => {
+test('a row with more than a megabyte of numbers is serialized', () => {
   const row = Array.from({ length: 200_000 }, (_, i) => i + 0.5)
   expect(decodeRows(encodeRows([row])).join()).toBe(row.join())
 })

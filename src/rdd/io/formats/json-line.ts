@@ -7,7 +7,7 @@ const LONG_DIGITS = /[^\d.](?:\d{12}[\d.]{4}|[\d.]{19})/
 const TEXT_OR_NO_NUMBER = /"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g
 
 /** Placeholder literals for the values that JSON lacks. */
-const STANDS_FOR: Readonly<Record<string, number>> = {
+const PLACEHOLDERS: Readonly<Record<string, number>> = {
   '0e-4096': NaN,
   '1e4096': Infinity,
   '-1e4096': -Infinity,
@@ -18,7 +18,7 @@ const ESCAPED_NAME = /"\\(?:u[\da-f]{4}|[^u])"\s*:/i
 /** Matches a string, with its colon if it is a key. */
 const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
 /** A temporary suffix for such keys during parsing. */
-const LONGER = '\ue000\ue001'
+const KEY_SUFFIX = '\ue000\ue001'
 
 export interface JsonOptions {
   /**
@@ -40,7 +40,7 @@ let rounded: { key: string; source: string } | undefined
 
 /** Returns the line parser of `jsonLines`, which skips empty lines. */
 export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => unknown[] {
-  const revive = decimals === undefined ? noticing : decimals === 'string' ? decimalsAsText : exact
+  const revive = decimals === undefined ? recordRounding : decimals === 'string' ? decimalsAsText : exact
   return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
 }
 
@@ -138,7 +138,7 @@ function parsed(text: string, line: string, revive: Reviver): unknown {
 function withLongerNames(line: string): string {
   return line.replaceAll(TEXT, text => {
     const end = text.lastIndexOf('"')
-    return ESCAPED_NAME.test(text) ? text.slice(0, end) + LONGER + text.slice(end) : text
+    return ESCAPED_NAME.test(text) ? text.slice(0, end) + KEY_SUFFIX + text.slice(end) : text
   })
 }
 
@@ -147,7 +147,7 @@ function withPlainNames(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withPlainNames)
   return Object.fromEntries(
     Object.entries(value).map(([name, member]) => [
-      name.endsWith(LONGER) ? name.slice(0, -LONGER.length) : name,
+      name.endsWith(KEY_SUFFIX) ? name.slice(0, -KEY_SUFFIX.length) : name,
       withPlainNames(member),
     ]),
   )
@@ -155,7 +155,7 @@ function withPlainNames(value: unknown): unknown {
 
 function withoutNames(match: string): string {
   if (match.startsWith('"')) return match
-  const [stand = match] = Object.entries(STANDS_FOR).find(([, value]) => String(value) === match) ?? []
+  const [stand = match] = Object.entries(PLACEHOLDERS).find(([, value]) => String(value) === match) ?? []
   return stand
 }
 
@@ -163,7 +163,7 @@ function withoutNames(match: string): string {
 function exact(_key: string, value: unknown, context?: { source?: string }): unknown {
   const source = context?.source
   if (typeof value !== 'number' || source === undefined) return value
-  if (source in STANDS_FOR) return STANDS_FOR[source]
+  if (source in PLACEHOLDERS) return PLACEHOLDERS[source]
   return Number.isSafeInteger(value) || !/^-?\d+$/.test(source) ? value : BigInt(source)
 }
 
@@ -172,16 +172,16 @@ function isDigit(code: number): boolean {
   return code >= 0x30 && code <= 0x39
 }
 
-function noticing(key: string, value: unknown, context?: { source?: string }): unknown {
+function recordRounding(key: string, value: unknown, context?: { source?: string }): unknown {
   const revived = exact(key, value, context)
   const source = context?.source ?? ''
-  if (typeof revived === 'number' && !(source in STANDS_FOR) && isRounded(source, revived))
+  if (typeof revived === 'number' && !(source in PLACEHOLDERS) && isRounded(source, revived))
     rounded ??= { key, source }
   return revived
 }
 
 function decimalsAsText(key: string, value: unknown, context?: { source?: string }): unknown {
   const source = context?.source ?? ''
-  const isDecimal = typeof value === 'number' && /[.e]/i.test(source) && !(source in STANDS_FOR)
+  const isDecimal = typeof value === 'number' && /[.e]/i.test(source) && !(source in PLACEHOLDERS)
   return isDecimal ? source : exact(key, value, context)
 }

@@ -69,14 +69,14 @@ function fileOf(pair: unknown): [name: string, bytes: Uint8Array] {
 export function namedPart(writer: StreamFunction, ending: string, isPacked: boolean): StreamFunction {
   return async function* (chunks, partition, ...rest) {
     let hasRows = false
-    function* noticed(chunk: Iterable<unknown>): Generator {
+    function* tracked(chunk: Iterable<unknown>): Generator {
       for (const element of chunk) {
         hasRows ||= !isPacked || (element instanceof Uint8Array && element.length > 0)
         yield element
       }
     }
     async function* watched(): Chunks {
-      for await (const chunk of chunks) yield hasRows ? chunk : noticed(chunk)
+      for await (const chunk of chunks) yield hasRows ? chunk : tracked(chunk)
     }
     const held: unknown[] = [{ file: partName(partition, ending) }]
     for await (const pieces of writer(watched(), partition, ...rest)) {

@@ -27,18 +27,18 @@ export function packRows(
   operator?: string,
 ): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
-    const look = new RowsLook()
+    const inferrer = new RowsLook()
     const encoder = new RowEncoder()
     for await (const rows of chunks) {
       for (const row of rows) {
-        look.add(row)
+        inferrer.add(row)
         if (format === 'parquet') hintAtTypedArrays(row, task)
         const full = partitionBy.length === 0 ? row : withFolderValues(row, partitionBy)
         encoder.append(plainRow(format, full, undefined, operator))
         if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
     }
-    yield [encoder.finish(), look.seen()]
+    yield [encoder.finish(), inferrer.seen()]
   }
 }
 
@@ -61,24 +61,24 @@ export function routePacked(partitions: number): StreamFunction {
 /** Merges summaries, and keys a copy of the result for each partition. */
 export function shareSummary(partitions: number): (summaries: Iterable<RowsSeen>) => unknown[] {
   return summaries => {
-    const look = new RowsLook()
-    for (const seen of summaries) look.merge(seen)
-    const merged = look.seen()
+    const inferrer = new RowsLook()
+    for (const schema of summaries) inferrer.merge(schema)
+    const merged = inferrer.seen()
     return Array.from({ length: partitions }, (_, partition) => [partition, merged])
   }
 }
 
 /** Writes packed batches that follow the summary of all partitions. */
-export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): StreamFunction {
+export function writePacked(writerOf: (schema: RowsSeen) => StreamFunction): StreamFunction {
   return async function* (chunks, ...rest) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
-    const { value: seen } = await elements.next()
-    if (seen === undefined || seen instanceof Uint8Array)
+    const { value: schema } = await elements.next()
+    if (schema === undefined || schema instanceof Uint8Array)
       throw new TypeError('packed rows lack their summary')
     async function* rows(): AsyncGenerator<unknown[]> {
       for await (const packed of elements) yield unpackRows(packed)
     }
-    yield* writerOf(seen)(rows(), ...rest)
+    yield* writerOf(schema)(rows(), ...rest)
   }
 }
 

@@ -55,10 +55,10 @@ export class RowsLook {
   }
 }
 
-export function lookAt(rows: readonly unknown[]): RowsSeen {
-  const look = new RowsLook()
-  for (const row of rows) look.add(row)
-  return look.seen()
+export function inferSchema(rows: readonly unknown[]): RowsSeen {
+  const inferrer = new RowsLook()
+  for (const row of rows) inferrer.add(row)
+  return inferrer.seen()
 }
 
 /**
@@ -67,16 +67,16 @@ export function lookAt(rows: readonly unknown[]): RowsSeen {
  */
 export function lookAtRows(rows: number, open: readonly string[]): StreamFunction {
   return async function* (chunks) {
-    const look = new RowsLook()
-    let looked = 0
+    const inferrer = new RowsLook()
+    let sampled = 0
     for await (const chunk of chunks) {
       for (const row of chunk) {
-        look.add(row)
-        looked++
+        inferrer.add(row)
+        sampled++
       }
-      if (looked >= rows && open.every(name => look.hasKind(name))) break
+      if (sampled >= rows && open.every(name => inferrer.hasKind(name))) break
     }
-    yield [look.seen()]
+    yield [inferrer.seen()]
   }
 }
 

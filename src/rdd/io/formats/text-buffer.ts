@@ -12,10 +12,10 @@ export class TextBuffer {
 
   /** The text as UTF-8, valid until `clear`. */
   encode(text: string): Uint8Array {
-    const roomBytes = UNIT_BYTES_MAX * text.length
-    if (this.#buffer === undefined || this.#usedBytes + roomBytes > this.#buffer.length) {
-      if (roomBytes > BYTES_MAX) return Buffer.from(text)
-      this.#buffer = Buffer.allocUnsafeSlow(Math.min(2 * (this.#usedBytes + roomBytes), BYTES_MAX))
+    const neededBytes = UNIT_BYTES_MAX * text.length
+    if (this.#buffer === undefined || this.#usedBytes + neededBytes > this.#buffer.length) {
+      if (neededBytes > BYTES_MAX) return Buffer.from(text)
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(2 * (this.#usedBytes + neededBytes), BYTES_MAX))
       this.#usedBytes = 0
     }
     const start = this.#usedBytes

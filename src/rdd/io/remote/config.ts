@@ -25,7 +25,7 @@ export const REMOTE = {
   /** The maximum backoff, which also caps a server's `Retry-After`. */
   retryMaxMs: 10_000,
   /** The idle timeout, after which a request is retried. */
-  silenceMs: 60_000,
+  idleTimeoutMs: 60_000,
   /** For uploading a part, or completing an upload. */
   writeTimeoutMs: 600_000,
   redirectsMax: 10,

@@ -9,7 +9,7 @@ import type {
 } from '../../plan/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
 import { isRemotePath } from '../../plan/remote-access.ts'
-import type { RemoteFinder } from './remote-resolver.ts'
+import type { RemoteResolver } from './remote-resolver.ts'
 
 /** Adds `s3://` and `https://` paths to a resolver. The code for them is loaded with the first one. */
 export class RemoteFiles implements FileResolver {
@@ -21,7 +21,7 @@ export class RemoteFiles implements FileResolver {
   readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
     this.#inner.holdOutput?.(...given) ?? new DisposableStack()
   readonly #inner: FileResolver
-  #finder: RemoteFinder | undefined
+  #remote: RemoteResolver | undefined
 
   constructor(inner: FileResolver) {
     this.#inner = inner
@@ -43,7 +43,7 @@ export class RemoteFiles implements FileResolver {
     return await this.#byKind(
       paths,
       some => this.#inner.resolveText(some, minPartitions, options),
-      (finder, some) => finder.text(some, minPartitions, options.isWhole === true, options),
+      (resolver, some) => resolver.text(some, minPartitions, options.isWhole === true, options),
     )
   }
 
@@ -51,7 +51,7 @@ export class RemoteFiles implements FileResolver {
     return await this.#byKind(
       paths,
       some => this.#inner.resolveFiles(some, options),
-      (finder, some) => finder.files(some, options),
+      (resolver, some) => resolver.files(some, options),
     )
   }
 
@@ -76,8 +76,8 @@ export class RemoteFiles implements FileResolver {
     end: number,
     options: AbortOptions = {},
   ): AsyncIterable<Uint8Array> {
-    return this.#finder?.has(file) === true
-      ? this.#finder.read(file, start, end, options)
+    return this.#remote?.has(file) === true
+      ? this.#remote.read(file, start, end, options)
       : this.#inner.readStored(file, start, end, options)
   }
 
@@ -90,29 +90,29 @@ export class RemoteFiles implements FileResolver {
 
   /** Adds what the tasks of a plan need to read its remote objects. @param isStored For a detached job: no secrets. */
   async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
-    return (await this.#finder?.withAccess(plan, isStored, options)) ?? plan
+    return (await this.#remote?.withAccess(plan, isStored, options)) ?? plan
   }
 
-  async #loaded(): Promise<RemoteFinder> {
-    const { RemoteFinder } = await import('./remote-resolver.ts')
-    return (this.#finder ??= new RemoteFinder(this.#inner))
+  async #loaded(): Promise<RemoteResolver> {
+    const { RemoteResolver } = await import('./remote-resolver.ts')
+    return (this.#remote ??= new RemoteResolver(this.#inner))
   }
 
   /** Resolves each run of paths of one kind together, and keeps their order. */
   async #byKind<T>(
     paths: readonly string[],
     inner: (paths: readonly string[]) => Promise<T[]>,
-    remote: (finder: RemoteFinder, paths: readonly string[]) => Promise<T[]>,
+    remote: (resolver: RemoteResolver, paths: readonly string[]) => Promise<T[]>,
   ): Promise<T[]> {
     if (!paths.some(isRemotePath)) return await inner(paths)
-    const finder = await this.#loaded()
+    const resolver = await this.#loaded()
     const runs: string[][] = []
     for (const [index, path] of paths.entries()) {
       if (index === 0 || isRemotePath(path) !== isRemotePath(paths[index - 1]!)) runs.push([])
       runs.at(-1)!.push(path)
     }
     const found: T[][] = []
-    for (const run of runs) found.push(await (run.some(isRemotePath) ? remote(finder, run) : inner(run)))
+    for (const run of runs) found.push(await (run.some(isRemotePath) ? remote(resolver, run) : inner(run)))
     return found.flat()
   }
 }

@@ -17,7 +17,7 @@ import {
 import { textSplits, type TextBlock } from '../../plan/inputs/text-splits.ts'
 import { REMOTE } from './config.ts'
 import { blockIdOf, readRemote } from './remote-blocks.ts'
-import { Backoff, mapRequests, remoteFailure, Transient } from './requests.ts'
+import { Backoff, mapRequests, remoteFailure, TransientError } from './requests.ts'
 import type { RemoteObject } from './response-body.ts'
 import { bucketOf } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
@@ -27,7 +27,7 @@ import { openWebFile } from './web-source.ts'
 const NEWLINE = 0x0a
 
 /** Resolves remote paths for one context, and adds the URLs and credentials that plans need. */
-export class RemoteFinder {
+export class RemoteResolver {
   readonly #session: Pick<FileResolver, 'keep' | 'readStored'>
   /** The URLs with secrets, by block id. */
   readonly #urls: Record<string, string> = {}
@@ -97,7 +97,7 @@ export class RemoteFinder {
       return keys.map(each => each.slice(key.length).replace(/\/$/, '')).slice(0, limit)
     } catch (error) {
       // A Delta table whose log seems empty during an outage would be read as plain files.
-      const isRefused = hasCode(error, 'REMOTE_FILE') && !(error.cause instanceof Transient)
+      const isRefused = hasCode(error, 'REMOTE_FILE') && !(error.cause instanceof TransientError)
       if (isRefused || hasCode(error, 'NOT_FOUND')) return []
       throw error
     }

@@ -21,7 +21,7 @@ export function changed(path: string): ShoalError<'NOT_FOUND'> {
 }
 
 /** A retryable failure. */
-export class Transient extends Error {
+export class TransientError extends Error {
   readonly retryAfterMs: number
   readonly isUnreachable: boolean
 
@@ -37,13 +37,13 @@ export function isTransientStatus(status: number): boolean {
 }
 
 /** Classifies an error of a socket or a response body. */
-export function networkFailure(path: string, error: unknown): ShoalError | Transient {
-  if (error instanceof ShoalError || error instanceof Transient) return error
+export function networkFailure(path: string, error: unknown): ShoalError | TransientError {
+  if (error instanceof ShoalError || error instanceof TransientError) return error
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const reason = (error instanceof Error && error.message) || code
   if (/CERT|SIGNATURE|^ERR_(?:TLS|SSL|INVALID)|^EPROTO$/.test(code)) return remoteFailure(path, reason)
   const isUnreachable = code === 'ENOTFOUND' || code === 'ECONNREFUSED'
-  return new Transient(`the connection failed (${reason})`, { isUnreachable })
+  return new TransientError(`the connection failed (${reason})`, { isUnreachable })
 }
 
 /** Exponential backoff with jitter for one operation. */
@@ -64,8 +64,10 @@ export class Backoff {
   /** Waits until the next attempt is due. @throws if the error is permanent or the attempts are used up */
   async after(error: unknown): Promise<void> {
     this.#signal?.throwIfAborted()
-    const failure = hasCode(error, 'TIMEOUT') ? new Transient('the server did not answer in time') : error
-    if (!(failure instanceof Transient)) throw failure
+    const failure = hasCode(error, 'TIMEOUT')
+      ? new TransientError('the server did not answer in time')
+      : error
+    if (!(failure instanceof TransientError)) throw failure
     if (++this.#tries >= (failure.isUnreachable ? REMOTE.unreachableTriesMax : REMOTE.triesMax))
       throw remoteFailure(this.#path, `${failure.message}; gave up after ${this.#tries} attempts`, {
         cause: failure,
@@ -78,9 +80,9 @@ export class Backoff {
   }
 }
 
-export async function retried<T>(
+export async function withRetries<T>(
   path: string,
-  { signal, timeoutMs = REMOTE.silenceMs }: AbortOptions & { timeoutMs?: number },
+  { signal, timeoutMs = REMOTE.idleTimeoutMs }: AbortOptions & { timeoutMs?: number },
   attempt: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   for (const backoff = new Backoff(path, { signal }); ;) {

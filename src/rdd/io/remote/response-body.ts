@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { raceAbort, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
 import { REMOTE } from './config.ts'
-import { Backoff, changed, networkFailure, remoteFailure, Transient } from './requests.ts'
+import { Backoff, changed, networkFailure, remoteFailure, TransientError } from './requests.ts'
 
 /** One version of an object that can be read by ranges. */
 export interface RemoteObject {
@@ -32,7 +32,7 @@ export async function* bodyChunks(
     for (;;) {
       let next: IteratorResult<Uint8Array>
       try {
-        using deadline = withDeadline(path, REMOTE.silenceMs, signal)
+        using deadline = withDeadline(path, REMOTE.idleTimeoutMs, signal)
         next = await raceAbort(chunks.next(), deadline)
       } catch (error) {
         signal?.throwIfAborted()
@@ -91,7 +91,7 @@ async function* resumed(
         backoff.reset()
         yield piece
       }
-      if (at < end) throw new Transient('the response ended early')
+      if (at < end) throw new TransientError('the response ended early')
     } catch (error) {
       if (at < end) await backoff.after(error)
     }
@@ -105,7 +105,7 @@ async function opened(
   end: number,
   { signal }: AbortOptions,
 ): Promise<Readable> {
-  using deadline = withDeadline(path, REMOTE.silenceMs, signal)
+  using deadline = withDeadline(path, REMOTE.idleTimeoutMs, signal)
   const response = await request(`bytes=${start}-${end - 1}`, deadline).catch((error: unknown) =>
     Promise.reject(deadline.reason ?? error),
   )

@@ -57,7 +57,7 @@ export class Bucket {
   }
 
   /** The same bucket under another signal. */
-  under(options: AbortOptions): Bucket {
+  withSignal(options: AbortOptions): Bucket {
     return new Bucket(this.#client, this.#root, this.#name, options)
   }
 
@@ -137,7 +137,7 @@ export class Bucket {
   async delete(Key: string): Promise<void> {
     await this.#client
       .send(this.pathOf(Key), this.#options, (s3, how) => s3.deleteObject({ Bucket: this.#name, Key }, how))
-      .catch(unlessGone)
+      .catch(ignoreNotFound)
   }
 
   async beginUpload(Key: string, writer: string): Promise<Upload> {
@@ -176,7 +176,7 @@ export class Bucket {
       .send(this.pathOf(upload.key), this.#options, (s3, how) =>
         s3.abortMultipartUpload(this.#named(upload), how),
       )
-      .catch(unlessGone)
+      .catch(ignoreNotFound)
   }
 
   /** Lists the multipart uploads in progress. */
@@ -223,6 +223,6 @@ function quoted(tag: string): string {
   return `"${tag.replace(/^(?:W\/)?"|"$/g, '')}"`
 }
 
-function unlessGone(error: unknown): void {
+function ignoreNotFound(error: unknown): void {
   if (!hasCode(error, 'NOT_FOUND')) throw error
 }

@@ -5,7 +5,14 @@ import { raceAbort, type AbortOptions } from '../../../base/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
-import { changed, isTransientStatus, networkFailure, remoteFailure, retried, Transient } from './requests.ts'
+import {
+  changed,
+  isTransientStatus,
+  networkFailure,
+  remoteFailure,
+  withRetries,
+  TransientError,
+} from './requests.ts'
 
 /** The AWS SDK: loading it, its settings and credentials, and its errors. */
 
@@ -82,13 +89,13 @@ export class S3Client {
   async access({ signal }: AbortOptions): Promise<S3Access> {
     return {
       ...this.place,
-      credentials: await retried('s3://', { signal }, each => this.#credentials('s3://', each)),
+      credentials: await withRetries('s3://', { signal }, each => this.#credentials('s3://', each)),
     }
   }
 
   /** Sends a request, and retries transient failures. @throws NOT_FOUND, REMOTE_FILE */
   send<T>(path: string, options: AbortOptions & { timeoutMs?: number }, send: Send<T>): Promise<T> {
-    return retried(path, options, signal => this.sendOnce(path, signal, send))
+    return withRetries(path, options, signal => this.sendOnce(path, signal, send))
   }
 
   /** @throws TransientError, NOT_FOUND, REMOTE_FILE */
@@ -157,7 +164,7 @@ export class S3Client {
     const said = message.startsWith('Unknown') ? '' : ` ${name}: ${message.replace(/\.$/, '')}`
     const reason = `S3 answered ${status}${secrets.reduce((text, secret) => text.replaceAll(secret, '…'), said)}`
     if (isTransientStatus(status) || TRANSIENT_ERRORS.has(name))
-      return new Transient(reason, { retryAfter: $response?.headers['retry-after'] })
+      return new TransientError(reason, { retryAfter: $response?.headers['retry-after'] })
     const hint =
       credentials === 'anonymous'
         ? '; no AWS credentials were found (a detached job uses those of the peers)'

@@ -42,8 +42,8 @@ export async function stageObjects(
 /** Best effort, and also when the bucket's signal has aborted: the caller has a more important error. */
 export async function abortUploads(bucket: Bucket, uploads: readonly Upload[]): Promise<void> {
   using signal = withDeadline('aborting uploads', REMOTE.abortTimeoutMs)
-  const anew = bucket.under({ signal })
-  await mapRequests(uploads, upload => anew.abortUpload(upload)).catch(() => undefined)
+  const cleanup = bucket.withSignal({ signal })
+  await mapRequests(uploads, upload => cleanup.abortUpload(upload)).catch(() => undefined)
 }
 
 interface OpenFile {

@@ -5,7 +5,7 @@ import { invalidPath, ShoalError } from '../../../base/errors.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import { isS3Path, shownPath } from '../../plan/remote-access.ts'
 import { blockIdOf, readRemote } from './remote-blocks.ts'
-import { remoteFailure, Transient } from './requests.ts'
+import { remoteFailure, TransientError } from './requests.ts'
 import type { RemoteObject } from './response-body.ts'
 import { bucketOf, type Bucket } from './s3-bucket.ts'
 import { S3Client } from './s3-client.ts'
@@ -82,7 +82,9 @@ async function* once(path: string, chunks: AsyncIterable<Uint8Array>): AsyncGene
     yield* chunks
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    throw error instanceof Transient ? remoteFailure(path, `${reason}, and the server cannot resume`) : error
+    throw error instanceof TransientError
+      ? remoteFailure(path, `${reason}, and the server cannot resume`)
+      : error
   }
 }
 
@@ -113,7 +115,7 @@ export class S3Target {
     bytes: AsyncIterable<Uint8Array>,
     { overwrite, signal }: AbortOptions & { overwrite: boolean },
   ): Promise<void> {
-    const bucket = this.#bucket.under({ signal })
+    const bucket = this.#bucket.withSignal({ signal })
     const path = bucket.pathOf(key)
     if (!overwrite && (await bucket.head(key)) !== undefined)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already; replace it with --overwrite`)

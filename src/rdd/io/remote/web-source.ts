@@ -7,7 +7,14 @@ import { raceAbort, type AbortOptions } from '../../../base/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
 import { isWebPath, shownPath } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
-import { changed, isTransientStatus, networkFailure, remoteFailure, retried, Transient } from './requests.ts'
+import {
+  changed,
+  isTransientStatus,
+  networkFailure,
+  remoteFailure,
+  withRetries,
+  TransientError,
+} from './requests.ts'
 import { bodyChunks, type RangeRequest, type RemoteObject } from './response-body.ts'
 
 /** Files on web servers. It uses node:http, because `fetch` decodes bodies and so hides which bytes a range has. */
@@ -30,7 +37,7 @@ export type WebFile = { object: RemoteObject } | { chunks: AsyncGenerator<Uint8A
 export async function openWebFile(url: string, options: AbortOptions): Promise<WebFile> {
   const path = shownPath(url)
   if (!URL.canParse(url)) throw invalidPath(path.replace(/(?<=\/\/).*@/, ''), 'it is not a URL')
-  return await retried(path, options, async signal => {
+  return await withRetries(path, options, async signal => {
     let response = await get(url, { range: 'bytes=0-0' }, signal)
     if (response.statusCode === 206 || response.statusCode === 416) {
       response.destroy()
@@ -83,11 +90,11 @@ function decoded(path: string, response: IncomingMessage): Readable {
   throw remoteFailure(path, `the server sent it in the unknown Content-Encoding ${encoding}`)
 }
 
-function refusal(path: string, response: IncomingMessage): ShoalError | Transient {
+function refusal(path: string, response: IncomingMessage): ShoalError | TransientError {
   response.destroy()
   const { statusCode = 0, headers } = response
   const reason = `the server answered ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`.trim()
-  if (isTransientStatus(statusCode)) return new Transient(reason, { retryAfter: headers['retry-after'] })
+  if (isTransientStatus(statusCode)) return new TransientError(reason, { retryAfter: headers['retry-after'] })
   if (statusCode === 404 || statusCode === 410)
     return new ShoalError('NOT_FOUND', { path }, `${path}: ${reason}`)
   return remoteFailure(path, statusCode < 300 ? `${reason}, but not with the file's bytes` : reason)

@@ -5,14 +5,14 @@ import { isRecord } from '../record-value.ts'
 
 /** Decides which objects of a cyclic row are written in full, and which as back-references. */
 export class CycleWriter {
-  readonly #parts: ReadonlyMap<object, number>
+  readonly #components: ReadonlyMap<object, number>
   /** The number of objects started so far. The decoder counts in the same way. */
   #begun = 0
   /** For each object being written: its strongly connected component, and the ids assigned within that component. */
   readonly #scopes: { part: number | undefined; numbers: Map<object, number> }[] = []
 
   constructor(row: object) {
-    this.#parts = cyclicParts(row)
+    this.#components = cyclicComponents(row)
   }
 
   /**
@@ -20,7 +20,7 @@ export class CycleWriter {
    * reached from outside its component is written again, because such sharing may differ between attempts.
    */
   enter(value: object): number | undefined {
-    const part = this.#parts.get(value)
+    const part = this.#components.get(value)
     const outer = this.#scopes.at(-1)
     const scope =
       part !== undefined && outer?.part === part ? outer : { part, numbers: new Map<object, number>() }
@@ -42,11 +42,11 @@ export class CycleWriter {
  * do not depend on how the row was built.
  * @returns The component of each object on a cycle.
  */
-function cyclicParts(row: object): Map<object, number> {
+function cyclicComponents(row: object): Map<object, number> {
   const order = new Map<object, number>()
   const open: object[] = []
   const isOpen = new Set<object>()
-  const parts = new Map<object, number>()
+  const components = new Map<object, number>()
 
   const visit = (value: object): number => {
     const index = order.size
@@ -55,7 +55,7 @@ function cyclicParts(row: object): Map<object, number> {
     isOpen.add(value)
     let low = index
     let isCycle = false
-    for (const next of [...partsOf(value), ...extrasOf(value)]) {
+    for (const next of [...childrenOf(value), ...extrasOf(value)]) {
       if (typeof next !== 'object' || next === null) continue
       if (next === value) isCycle = true
       if (!order.has(next)) low = Math.min(low, visit(next))
@@ -65,12 +65,12 @@ function cyclicParts(row: object): Map<object, number> {
     const members = open.splice(open.lastIndexOf(value))
     for (const member of members) {
       isOpen.delete(member)
-      if (isCycle || members.length > 1) parts.set(member, index)
+      if (isCycle || members.length > 1) components.set(member, index)
     }
     return low
   }
   visit(row)
-  return parts
+  return components
 }
 
 function extrasOf(value: object): unknown[] {
@@ -79,7 +79,7 @@ function extrasOf(value: object): unknown[] {
   )
 }
 
-function partsOf(value: object): Iterable<unknown> {
+function childrenOf(value: object): Iterable<unknown> {
   if (Array.isArray(value)) return value
   if (types.isMap(value)) return [...value].flat()
   if (types.isSet(value)) return value

@@ -23,7 +23,7 @@ export function readTagged(reader: BatchReader, count: number): unknown[] {
 interface Shape {
   names: readonly string[]
   /** `__proto__` is among the names: an assignment would not make it a property. */
-  isOdd: boolean
+  hasProtoKey: boolean
 }
 
 class TaggedDecoder {
@@ -72,7 +72,7 @@ class TaggedDecoder {
       case TAG.float:
         return reader.float64()
       case TAG.text:
-        return reader.countedText()
+        return reader.prefixedText()
       case TAG.bigint:
         return this.#bigint()
       case TAG.array:
@@ -92,7 +92,7 @@ class TaggedDecoder {
       case TAG.date:
         return new Date(this.#number())
       case TAG.regexp:
-        return new RegExp(reader.countedText(), reader.countedText())
+        return new RegExp(reader.prefixedText(), reader.prefixedText())
       case TAG.error:
         return this.#error()
       case TAG.boxed:
@@ -102,7 +102,7 @@ class TaggedDecoder {
       case TAG.extended:
         return this.#extended()
       case TAG.again:
-        return this.#again()
+        return this.#backReference()
       default:
         throw malformed(`a value with the unknown tag ${tag}`)
     }
@@ -116,13 +116,13 @@ class TaggedDecoder {
 
   #bigint(): bigint {
     const isNegative = this.#reader.byte() === 1
-    const digits = this.#reader.copy(this.#reader.countOfRest()).toString('hex')
+    const digits = this.#reader.copy(this.#reader.itemCount()).toString('hex')
     const magnitude = BigInt(`0x0${digits}`)
     return isNegative ? -magnitude : magnitude
   }
 
   #array(): unknown[] {
-    const length = this.#reader.countOfRest()
+    const length = this.#reader.itemCount()
     const values: unknown[] = []
     this.#begin(values)
     for (let i = 0; i < length; i++) {
@@ -135,7 +135,7 @@ class TaggedDecoder {
 
   #sparse(): unknown[] {
     const length = this.#reader.count()
-    const count = this.#reader.countOfRest()
+    const count = this.#reader.itemCount()
     const values: unknown[] = []
     // An invalid length throws RangeError.
     values.length = length
@@ -151,19 +151,20 @@ class TaggedDecoder {
   #instance(): object {
     const index = this.#reader.count()
     if (index > this.#classes.length) throw malformed(`class ${index} of ${this.#classes.length}`)
-    const id = (this.#classes[index] ??= this.#reader.countedText())
+    const id = (this.#classes[index] ??= this.#reader.prefixedText())
     if (this.#reader.byte() !== TAG.record) throw malformed('an instance without fields')
     return this.#record(declaredPrototype(id))
   }
 
   #record(prototype?: object | null): object {
-    const { names, isOdd } = this.#readShape()
+    const { names, hasProtoKey } = this.#readShape()
     const record: Record<string, unknown> = prototype === undefined ? {} : Object.create(prototype)
     this.#begin(record)
     for (let i = 0; i < names.length; i++) {
       const value = this.#value()
       // On an instance, an assignment could call a setter.
-      if (isOdd || prototype !== undefined) Object.defineProperty(record, names[i]!, { value, ...ORDINARY })
+      if (hasProtoKey || prototype !== undefined)
+        Object.defineProperty(record, names[i]!, { value, ...ORDINARY })
       else record[names[i]!] = value
     }
     return record
@@ -174,14 +175,14 @@ class TaggedDecoder {
     const known = this.#shapes[index]
     if (known !== undefined) return known
     if (index !== this.#shapes.length) throw malformed(`shape ${index} of ${this.#shapes.length}`)
-    const names = Array.from({ length: this.#reader.countOfRest() }, () => this.#reader.countedText())
-    const shape = { names, isOdd: names.includes('__proto__') }
+    const names = Array.from({ length: this.#reader.itemCount() }, () => this.#reader.prefixedText())
+    const shape = { names, hasProtoKey: names.includes('__proto__') }
     this.#shapes.push(shape)
     return shape
   }
 
   #map(): Map<unknown, unknown> {
-    const size = this.#reader.countOfRest()
+    const size = this.#reader.itemCount()
     const map = new Map<unknown, unknown>()
     this.#begin(map)
     for (let i = 0; i < size; i++) {
@@ -192,7 +193,7 @@ class TaggedDecoder {
   }
 
   #set(): Set<unknown> {
-    const size = this.#reader.countOfRest()
+    const size = this.#reader.itemCount()
     const set = new Set<unknown>()
     this.#begin(set)
     for (let i = 0; i < size; i++) set.add(this.#value())
@@ -203,7 +204,7 @@ class TaggedDecoder {
     const name = ERROR_NAMES[this.#reader.byte()]
     if (name === undefined) throw malformed('an error of an unknown type')
     const flags = this.#reader.byte()
-    const error = makeError(name, flags & ERROR_HAS.message ? this.#reader.countedText() : undefined)
+    const error = makeError(name, flags & ERROR_HAS.message ? this.#reader.prefixedText() : undefined)
     this.#begin(error)
     if (flags & ERROR_HAS.cause)
       Object.defineProperty(error, 'cause', { value: this.#value(), ...ORDINARY, enumerable: false })
@@ -213,8 +214,8 @@ class TaggedDecoder {
   #extended(): object {
     const value = this.#value()
     if (typeof value !== 'object' || value === null) throw malformed('extra properties of no object')
-    for (let left = this.#reader.countOfRest(); left > 0; left--) {
-      const name = this.#reader.countedText()
+    for (let left = this.#reader.itemCount(); left > 0; left--) {
+      const name = this.#reader.prefixedText()
       const enumerable = this.#reader.byte() === 1
       if (!Reflect.defineProperty(value, name, { ...ORDINARY, enumerable, value: this.#value() }))
         throw malformed(`an extra property called ${name}`)
@@ -232,7 +233,7 @@ class TaggedDecoder {
   #bytes(): object {
     const name = VIEW_NAMES[this.#reader.byte()]
     if (name === undefined) throw malformed('bytes of an unknown type')
-    const bytes = this.#reader.copy(this.#reader.countOfRest())
+    const bytes = this.#reader.copy(this.#reader.itemCount())
     if (name === 'Buffer') return bytes
     return makeView(name, new Uint8Array(bytes).buffer)
   }
@@ -241,7 +242,7 @@ class TaggedDecoder {
     this.#begun?.push(value)
   }
 
-  #again(): object {
+  #backReference(): object {
     const index = this.#reader.count()
     const value = this.#begun?.[index]
     if (value === undefined) throw malformed(`object ${index}, which has not begun`)

@@ -14,10 +14,10 @@ import {
   VIEW_NAMES,
   type ViewName,
 } from './tagged-format.ts'
-import { noteUndeclared } from '../undeclared-classes.ts'
+import { recordUndeclared } from '../undeclared-classes.ts'
 
 /** An unserializable value. The caller converts this to an error that locates it. */
-class Untold extends TypeError {}
+class UnserializableValue extends TypeError {}
 /** Thrown on finding a cycle, to restart the row in cyclic mode. */
 const CYCLE = new Error('the row holds a cycle')
 
@@ -66,8 +66,8 @@ class TaggedEncoder {
       this.#path.length = 0
       if (error !== CYCLE) throw error
       this.#writer.rewind(start)
-      this.#shapes.cut(shapes)
-      this.#classes.cut(classes)
+      this.#shapes.truncate(shapes)
+      this.#classes.truncate(classes)
       this.#shape = -1
       this.#cyclicRow(value)
     }
@@ -85,7 +85,7 @@ class TaggedEncoder {
     switch (typeof value) {
       case 'string':
         writer.byte(TAG.text)
-        writer.countedText(value)
+        writer.prefixedText(value)
         return
       case 'number':
         this.#number(value)
@@ -104,7 +104,7 @@ class TaggedEncoder {
         else this.#object(value)
         return
       default:
-        throw new Untold(`a ${typeof value} cannot be serialized`)
+        throw new UnserializableValue(`a ${typeof value} cannot be serialized`)
     }
   }
 
@@ -159,7 +159,7 @@ class TaggedEncoder {
     this.isExtended = true
     this.#writer.count(names.length)
     for (const name of names) {
-      this.#writer.countedText(name)
+      this.#writer.prefixedText(name)
       this.#writer.byte(isEnumerable(value, name) ? 1 : 0)
       this.#value(Reflect.get(value, name))
     }
@@ -233,7 +233,7 @@ class TaggedEncoder {
     this.#writer.byte(TAG.instance)
     const known = this.#classes.find([id])
     this.#writer.count(known ?? this.#classes.add([id]))
-    if (known === undefined) this.#writer.countedText(id)
+    if (known === undefined) this.#writer.prefixedText(id)
     this.#record(value)
   }
 
@@ -244,7 +244,7 @@ class TaggedEncoder {
     this.#writer.count(this.#shape)
     if (known !== undefined) return
     this.#writer.count(names.length)
-    for (const name of names) this.#writer.countedText(name)
+    for (const name of names) this.#writer.prefixedText(name)
   }
 
   #map(value: ReadonlyMap<unknown, unknown>): void {
@@ -270,7 +270,7 @@ class TaggedEncoder {
     this.#writer.byte(TAG.error)
     this.#writer.byte(Math.max(type, 0))
     this.#writer.byte((message === undefined ? 0 : ERROR_HAS.message) | (hasCause ? ERROR_HAS.cause : 0))
-    if (message !== undefined) this.#writer.countedText(message)
+    if (message !== undefined) this.#writer.prefixedText(message)
     if (hasCause) this.#value(value.cause)
   }
 
@@ -282,25 +282,25 @@ class TaggedEncoder {
       this.#number(Date.prototype.getTime.call(value))
     } else if (ArrayBuffer.isView(value) || types.isArrayBuffer(value)) {
       const name = viewName(value)
-      const bytes = sameNaNs(name, bytesOf(value))
+      const bytes = canonicalNaNs(name, bytesOf(value))
       writer.byte(TAG.bytes)
       writer.byte(VIEW_NAMES.indexOf(name))
       writer.count(bytes.length)
       writer.bytes(bytes)
     } else if (types.isRegExp(value)) {
       writer.byte(TAG.regexp)
-      writer.countedText(value.source)
-      writer.countedText(value.flags)
+      writer.prefixedText(value.source)
+      writer.prefixedText(value.flags)
     } else if (types.isBoxedPrimitive(value) && !types.isSymbolObject(value)) {
       writer.byte(TAG.boxed)
       this.#value(value.valueOf())
-    } else throw new Untold('no plain data')
+    } else throw new UnserializableValue('no plain data')
   }
 }
 
 function noteSubclass(value: object): void {
   const prototype: object | null = Object.getPrototypeOf(value)
-  if (prototype !== null && prototype !== Array.prototype) noteUndeclared(prototype)
+  if (prototype !== null && prototype !== Array.prototype) recordUndeclared(prototype)
 }
 
 /** An error's class is not serialized, so an inherited name must be written explicitly. */
@@ -313,7 +313,7 @@ function viewName(value: ArrayBufferView | ArrayBuffer): ViewName {
   if (Buffer.isBuffer(value)) return 'Buffer'
   const name = Object.prototype.toString.call(value).slice('[object '.length, -1)
   const known = VIEW_NAMES.find(each => each === name)
-  if (known === undefined) throw new Untold(`a ${name} cannot be serialized`)
+  if (known === undefined) throw new UnserializableValue(`a ${name} cannot be serialized`)
   return known
 }
 
@@ -324,7 +324,7 @@ function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
 }
 
 /** Copies numbers, so that all NaNs have the same bits. */
-function sameNaNs(name: ViewName, bytes: Uint8Array): Uint8Array {
+function canonicalNaNs(name: ViewName, bytes: Uint8Array): Uint8Array {
   if (name !== 'Float64Array' && name !== 'Float32Array') return bytes
   const copy = Uint8Array.from(bytes).buffer
   const numbers = name === 'Float64Array' ? new Float64Array(copy) : new Float32Array(copy)

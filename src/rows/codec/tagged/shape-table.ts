@@ -27,7 +27,7 @@ export class ShapeTable {
   }
 
   /** Rolls back to the first `size` shapes. */
-  cut(size: number): void {
+  truncate(size: number): void {
     for (const [key, alike] of this.#shapes) {
       this.#shapes.set(
         key,

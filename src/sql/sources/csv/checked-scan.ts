@@ -6,21 +6,21 @@ import type { Column, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragme
 import type { Database } from '../../duckdb/database.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
-import { nameOf, refusalOf, suspicionOf, type Misfit } from '../inference/type-mismatch.ts'
+import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Staging } from '../files/staged-files.ts'
 import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from '../inference/value-checks.ts'
 
 /** The error that a SELECT raises for a value that conversion would change. */
-const MISFIT = 'a value does not fit its column'
+const MISMATCH = 'a value does not fit its column'
 /** A sequence that advances at each suspect value: the one side effect that an expression can have. */
 export const SUSPECTS = '__suspects'
 const PATH = '__path'
 /** NaN is the largest number in SQL, but pyarrow leaves it out of the statistics by which DuckDB skips row groups. */
 const WITH_NAN = 'can_have_nan = true'
 
-type Found = Misfit & { staging: Staging; type: string; verdict: string }
+type Found = TypeMismatch & { staging: Staging; type: string; verdict: string }
 
 /** Staged files that one call of a reader reads. The SELECT over them checks the values that the query uses. */
 export class CheckedScan {
@@ -74,7 +74,7 @@ export class CheckedScan {
     const scan = split === undefined ? this : await this.#over(split)
     try {
       // Other errors quote the file, which may have the same words.
-      if (error.reason.endsWith(MISFIT)) return await scan.#refusal(database)
+      if (error.reason.endsWith(MISMATCH)) return await scan.#refusal(database)
       if (split === undefined) return await fileError(error, this.files)
       // The query may not have read the values, so malformed records come first.
       for (const item of ['count(*)', 'max(hash(COLUMNS(*)))'])
@@ -88,21 +88,21 @@ export class CheckedScan {
   }
 
   async #refusal(database: Database): Promise<ShoalError | undefined> {
-    const [found] = await this.#misfits(database, CHANGED)
+    const [found] = await this.#mismatches(database, CHANGED)
     if (found === undefined) return undefined
     const { staging, type, verdict } = found
     const { format } = this.#scan
     const line =
       format === 'parquet' ? undefined : await this.#lineOf(database, staging, verdict, found.value)
-    return badContent(staging.file.path, refusalOf(format, { ...found, line }, type))
+    return badContent(staging.file.path, mismatchError(format, { ...found, line }, type))
   }
 
   /** Call if the SELECT has advanced SUSPECTS. */
   async warn(database: Database): Promise<void> {
-    for (const found of await this.#misfits(database, SUSPECT)) {
+    for (const found of await this.#mismatches(database, SUSPECT)) {
       const { host, file } = found.staging
       const topic = `${this.#scan.files[0]!.path} ${nameOf(found.check)}`
-      host.warn(topic, `${file.path}: ${suspicionOf(this.#scan.format, found)}`)
+      host.warn(topic, `${file.path}: ${mismatchWarning(this.#scan.format, found)}`)
     }
   }
 
@@ -155,7 +155,7 @@ export class CheckedScan {
     if (verdicts.length === 0) return raw
     const worst = verdicts.length === 1 ? verdicts[0] : `greatest(${verdicts.join(', ')})`
     return (
-      `CASE WHEN ${worst} IS NULL THEN ${typed(index)} WHEN ${worst} = ${CHANGED} THEN error('${MISFIT}') ` +
+      `CASE WHEN ${worst} IS NULL THEN ${typed(index)} WHEN ${worst} = ${CHANGED} THEN error('${MISMATCH}') ` +
       `WHEN nextval('${SUSPECTS}') > 0 THEN ${typed(index)} END`
     )
   }
@@ -165,7 +165,7 @@ export class CheckedScan {
   }
 
   /** Reads the files again for one value of each check that has this verdict. */
-  async #misfits(database: Database, wanted: number): Promise<Found[]> {
+  async #mismatches(database: Database, wanted: number): Promise<Found[]> {
     const all = this.#columns.flatMap(({ name, type }, index) =>
       (this.#checks.get(folded(name)) ?? []).map(check => ({
         check,
@@ -184,17 +184,17 @@ export class CheckedScan {
     const [row = []] = await database.rows<(string[] | null)[]>(
       `SELECT ${items.join(', ')} FROM ${this.#rows(this.files, [`filename = '${PATH}'`])}`,
     )
-    const misfits: Found[] = []
+    const mismatches: Found[] = []
     for (const [index, each] of all.entries()) {
       const [path, value = '', isParsed] = row[index] ?? []
       const staging = this.files.find(file => file.path === path)
       if (staging?.split !== undefined) {
-        const within = await (await this.#over(staging.split)).#misfits(database, wanted)
-        misfits.push(...within.filter(({ check }) => check === each.check))
+        const within = await (await this.#over(staging.split)).#mismatches(database, wanted)
+        mismatches.push(...within.filter(({ check }) => check === each.check))
       } else if (staging !== undefined)
-        misfits.push({ ...each, staging, value, isParsed: isParsed === 'true' })
+        mismatches.push({ ...each, staging, value, isParsed: isParsed === 'true' })
     }
-    return misfits
+    return mismatches
   }
 
   /** DuckDB numbers records, not lines, so this searches for the value from the record's number on. */

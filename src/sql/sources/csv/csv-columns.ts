@@ -1,15 +1,15 @@
 import { columnsOption, folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
-import { checkOf, classesOf, type Guess, type TextSample } from '../inference/inferred-column.ts'
-import { verifyGuesses } from '../inference/verify-types.ts'
+import { checkOf, classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
+import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, TYPE_OPTIONS, type Dialect } from './csv-dialect.ts'
 import { ofSample, type FileLook, type Findings } from '../files/file-look.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 
 /** Files that begin with the same header. */
-export interface Kind extends Dialect {
+export interface HeaderGroup extends Dialect {
   path: string
   sample: Sample
   files: number[]
@@ -17,15 +17,15 @@ export interface Kind extends Dialect {
 
 /** Infers the column types across all header groups, and how tasks read and check them. */
 export async function csvColumns(
-  kinds: readonly Kind[],
+  groups: readonly HeaderGroup[],
   { database, options }: FileLook,
 ): Promise<Pick<Findings, 'columns' | 'readings' | 'warnings'>> {
   // A header alone would make all columns text.
-  const filled = kinds.filter(({ sample, headLines }) => sample.lines > headLines)
-  const guesses = new Map(filled.map(kind => [kind, guessesOf(kind, options)]))
+  const filled = groups.filter(({ sample, headLines }) => sample.lines > headLines)
+  const inferredColumns = new Map(filled.map(kind => [kind, inferredColumnsOf(kind, options)]))
   const schemas: Schema[] = []
-  for (const kind of filled.length > 0 ? filled : kinds) {
-    const texts = filled.length > 1 ? guesses.get(kind)!.filter(({ type }) => type === 'VARCHAR') : []
+  for (const kind of filled.length > 0 ? filled : groups) {
+    const texts = filled.length > 1 ? inferredColumns.get(kind)!.filter(({ type }) => type === 'VARCHAR') : []
     const seen = await ofSample(
       'csv',
       kind.path,
@@ -34,12 +34,12 @@ export async function csvColumns(
     )
     schemas.push({
       ...kind,
-      empty: new Set(texts.filter(guess => seen.get(guess)!.size === 0).map(({ column }) => column)),
+      empty: new Set(texts.filter(inferred => seen.get(inferred)!.size === 0).map(({ column }) => column)),
     })
   }
   const common = await commonColumns(schemas, { database, isByName: options.isByName, reader: 'read_csv' })
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
-  const all = [...guesses.values()].flat().filter(({ column }) => types.has(folded(column)))
+  const all = [...inferredColumns.values()].flat().filter(({ column }) => types.has(folded(column)))
   adoptTypes(all, types)
   const verification = {
     format: 'csv',
@@ -47,26 +47,28 @@ export async function csvColumns(
     isLenient: options.isLenient,
     sampleRows: options.sampleRows,
   } as const
-  const [{ path, sample } = kinds[0]!] = filled
-  const doubts = await ofSample('csv', path, sample.path, verifyGuesses(all, verification))
+  const [{ path, sample } = groups[0]!] = filled
+  const typeWarnings = await ofSample('csv', path, sample.path, verifyTypes(all, verification))
   for (const { column, type } of all) types.set(folded(column), type)
   const typed = ({ name, type }: Column): Column => ({ name, type: types.get(folded(name)) ?? type })
   const columns = common.columns.map(typed)
   const hasText = all.some(({ type, isEmpty }) => type === 'VARCHAR' && isEmpty !== true)
-  const forms = kinds.flatMap(kind =>
-    [...kind.warnings, ...formWarnings(kind, guesses.get(kind) ?? [], hasText)].map(
+  const forms = groups.flatMap(kind =>
+    [...kind.warnings, ...formWarnings(kind, inferredColumns.get(kind) ?? [], hasText)].map(
       text => `${kind.path}: ${text}`,
     ),
   )
   return {
     columns,
-    readings: kinds.map(kind => readingOf(kind, kind.columns.map(typed), guesses.get(kind) ?? [], options)),
-    warnings: [...forms, ...common.warnings, ...doubts],
+    readings: groups.map(kind =>
+      readingOf(kind, kind.columns.map(typed), inferredColumns.get(kind) ?? [], options),
+    ),
+    warnings: [...forms, ...common.warnings, ...typeWarnings],
   }
 }
 
 /** One for each column without a declared type. */
-function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
+function inferredColumnsOf(kind: HeaderGroup, options: ReaderOptions): InferredColumn[] {
   const { marks } = options
   const asText = columnsOption(kind.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
   const sample: TextSample = {
@@ -76,7 +78,7 @@ function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
     ...(kind.columns.length > 1 && { delimiter: kind.quoting.delimiter }),
   }
   const named = namedColumns(kind.columns, options)
-  return kind.columns.flatMap(({ name, type }): Guess[] => {
+  return kind.columns.flatMap(({ name, type }): InferredColumn[] => {
     if (named.has(folded(name)) || hasNamedFormat(type, options)) return []
     const format = kind.formats.get(type)
     const isNumber = /^(?:BIGINT|DOUBLE|VARCHAR)$/.test(type)
@@ -110,25 +112,33 @@ function namedColumns(columns: readonly Column[], { passed, isAllText }: ReaderO
 }
 
 /** Applies the table's types. A column that was empty also gets the date format of the other files. */
-function adoptTypes(guesses: readonly Guess[], types: ReadonlyMap<string, string>): void {
-  for (const [name, alike] of Map.groupBy(guesses, ({ column }) => folded(column))) {
+function adoptTypes(inferredColumns: readonly InferredColumn[], types: ReadonlyMap<string, string>): void {
+  for (const [name, alike] of Map.groupBy(inferredColumns, ({ column }) => folded(column))) {
     const type = types.get(name)!
-    const format = alike.find(guess => guess.format !== undefined)?.format
+    const format = alike.find(inferred => inferred.format !== undefined)?.format
     const isTime = /^(?:DATE|TIME)/.test(type)
-    for (const guess of alike) {
-      if (isTime) delete guess.marks
-      if (!isTime) delete guess.format
-      else if (guess.type === 'VARCHAR' && format !== undefined) guess.format = format
-      guess.type = type
+    for (const inferred of alike) {
+      if (isTime) delete inferred.marks
+      if (!isTime) delete inferred.format
+      else if (inferred.type === 'VARCHAR' && format !== undefined) inferred.format = format
+      inferred.type = type
     }
   }
 }
 
-function formWarnings(kind: Kind, guesses: readonly Guess[], hasText: boolean): string[] {
+function formWarnings(
+  kind: HeaderGroup,
+  inferredColumns: readonly InferredColumn[],
+  hasText: boolean,
+): string[] {
   const { columns, quoting, isSpaced, hasHeader } = kind
   const warnings: string[] = []
   const { name } = columns.at(-1)!
-  if (hasHeader && /^column\d+$/.test(name) && guesses.some(guess => guess.column === name && guess.isEmpty))
+  if (
+    hasHeader &&
+    /^column\d+$/.test(name) &&
+    inferredColumns.some(inferred => inferred.column === name && inferred.isEmpty)
+  )
     warnings.push(
       `its lines end with a delimiter, which makes an empty column "${name}"; SELECT * EXCLUDE (${name}) leaves it out, ` +
         `and read_csv(path, types = {'${name}': 'VARCHAR'}) keeps it without this warning`,
@@ -142,7 +152,7 @@ function formWarnings(kind: Kind, guesses: readonly Guess[], hasText: boolean): 
 }
 
 /** With %Y in a user's format, 25/03/24 would be read as the year 24. */
-function yearChecks(kind: Kind, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
+function yearChecks(kind: HeaderGroup, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
   const named = namedColumns(columns, options)
   return columns.flatMap(({ name, type }, index): ValueCheck[] => {
     const format = kind.formats.get(type)
@@ -159,14 +169,14 @@ function hasNamedFormat(type: string, { passed }: ReaderOptions): boolean {
 }
 
 function readingOf(
-  kind: Kind,
+  kind: HeaderGroup,
   columns: readonly Column[],
-  guesses: readonly Guess[],
+  inferredColumns: readonly InferredColumn[],
   options: ReaderOptions,
 ): Reading {
   const { isLenient, skipsEmptyRows, footerLines } = options
   const checks = [
-    ...guesses.flatMap(guess => checkOf(guess, 'csv') ?? []),
+    ...inferredColumns.flatMap(inferred => checkOf(inferred, 'csv') ?? []),
     ...yearChecks(kind, columns, options),
   ]
   const asText = new Set(checks.map(({ column }) => column))

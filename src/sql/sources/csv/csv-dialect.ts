@@ -62,14 +62,14 @@ export async function sniffDialect(
   path: string,
   head: string,
   sampled: Sample,
-  look: FileLook,
+  context: FileLook,
 ): Promise<Dialect> {
   const sample = sampled.path
-  const { database, options } = look
+  const { database, options } = context
   const { passed } = options
   const sniffWith = (defaults: Record<string, string>): Promise<Dialect> =>
     sniffDialect(path, head, sampled, {
-      ...look,
+      ...context,
       options: { ...options, passed: new Map([...Object.entries(defaults), ...passed]) },
     })
   // Excel names the delimiter in a line of its own.

@@ -2,37 +2,37 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { Piece } from '../../planner/steps/relation.ts'
-import { csvColumns, type Kind } from './csv-columns.ts'
+import { csvColumns, type HeaderGroup } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'
 import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from '../files/file-look.ts'
 import { HEAD_BYTES, headOf, sampleOf } from '../files/text-sample.ts'
 
 /** How much of each file is retained after its first line, until the files are grouped by header. */
-const KEPT_HEAD_CHARS = 8_192
+const RETAINED_HEAD_CHARS = 8_192
 /** The sample size for finding the header. */
 const HEADER_ROWS = 100
 
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
-export async function csvTable(look: FileLook): Promise<Findings> {
-  const { files, options } = look
-  const heads = await ofEachFile(look, HEAD_BYTES, async file => {
+export async function csvTable(context: FileLook): Promise<Findings> {
+  const { files, options } = context
+  const heads = await ofEachFile(context, HEAD_BYTES, async file => {
     const head = await headOf(file, 'csv', options.encoding)
-    return head.slice(0, head.indexOf('\n') + KEPT_HEAD_CHARS)
+    return head.slice(0, head.indexOf('\n') + RETAINED_HEAD_CHARS)
   })
-  const kinds: Kind[] = []
+  const groups: HeaderGroup[] = []
   const readingOf = files.map(() => -1)
   for (let left = [...files.keys()].filter(index => heads[index]!.trim() !== ''); left.length > 0;) {
-    const kind = await kindOfFirst(left, heads, look)
-    for (const index of kind.files) readingOf[index] = kinds.length
-    kinds.push(kind)
+    const group = await groupOfFirst(left, heads, context)
+    for (const index of group.files) readingOf[index] = groups.length
+    groups.push(group)
     left = left.filter(index => readingOf[index]! < 0)
   }
-  if (kinds.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
+  if (groups.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
   return {
-    ...(await csvColumns(kinds, look)),
+    ...(await csvColumns(groups, context)),
     readingOf,
     pieces: files.flatMap((file, index) => {
-      const quoting = kinds[readingOf[index]!]?.quoting
+      const quoting = groups[readingOf[index]!]?.quoting
       if (quoting === undefined) return []
       // Blocks were split assuming standard quoting. If that was wrong, DuckDB reports an unclosed quote.
       const mayCut = !file.packed && file.cut !== 'binary' && !isWideEncoding(options.encoding)
@@ -57,18 +57,26 @@ function withWholeFooter(pieces: readonly Piece[]): Piece[] {
     : [...pieces]
 }
 
-async function kindOfFirst(left: readonly number[], heads: readonly string[], look: FileLook): Promise<Kind> {
+async function groupOfFirst(
+  left: readonly number[],
+  heads: readonly string[],
+  context: FileLook,
+): Promise<HeaderGroup> {
   const first = left[0]!
-  const { path } = look.files[first]!
-  const sniff = async (files: number[], headBytes: number, rows = look.options.sampleRows): Promise<Kind> => {
+  const { path } = context.files[first]!
+  const sniff = async (
+    files: number[],
+    headBytes: number,
+    rows = context.options.sampleRows,
+  ): Promise<HeaderGroup> => {
     const sample = await sampleOf(
-      files.map(index => look.files[index]!),
-      look,
+      files.map(index => context.files[index]!),
+      context,
       { format: 'csv', headBytes, rows },
     )
-    return { ...(await sniffDialect(path, heads[first]!, sample, look)), path, sample, files }
+    return { ...(await sniffDialect(path, heads[first]!, sample, context)), path, sample, files }
   }
-  const sniffAlike = async ({ headLines }: Kind): Promise<Kind> => {
+  const sniffAlike = async ({ headLines }: HeaderGroup): Promise<HeaderGroup> => {
     const headerOf = (index: number): string =>
       heads[index]!.split('\n', headLines)
         .map(line => `${line}\n`)
@@ -85,7 +93,7 @@ async function kindOfFirst(left: readonly number[], heads: readonly string[], lo
     }
   }
   if (left.length === 1) return await sniff([first], 0)
-  const glance = await sniff([first], 0, HEADER_ROWS)
-  const kind = await sniffAlike(glance)
-  return kind.headLines === glance.headLines ? kind : await sniffAlike(kind)
+  const preview = await sniff([first], 0, HEADER_ROWS)
+  const group = await sniffAlike(preview)
+  return group.headLines === preview.headLines ? group : await sniffAlike(group)
 }

@@ -39,9 +39,9 @@ export async function hasOpenQuote(
   // Files are joined only if their quotes are closed.
   if (quoting === undefined || quoting.quote === '' || split !== undefined) return false
   const key = JSON.stringify([file.fileId, file.blocks.at(-1), range, quoting, footerLines])
-  const isDoubtful = verdicts.get(key) ?? mayEndQuoted(path, quoting)
-  verdicts.set(key, isDoubtful)
-  if (!isDoubtful) return false
+  const isSuspect = verdicts.get(key) ?? mayEndQuoted(path, quoting)
+  verdicts.set(key, isSuspect)
+  if (!isSuspect) return false
   try {
     await database.run(`SELECT count(*) FROM ${reader('csv', [path], strictOptions(options))}`)
     return false

@@ -1,7 +1,7 @@
 import { literal } from '../../duckdb/sql-text.ts'
 import { matches } from './value-checks.ts'
-import type { Doubts } from './inference-warnings.ts'
-import type { Classes, Guess } from './inferred-column.ts'
+import type { InferenceWarnings } from './inference-warnings.ts'
+import type { Classes, InferredColumn } from './inferred-column.ts'
 
 /** Resolves whether 01/02/03 begins with the day, the month or the year, once for all columns and files of a table. */
 
@@ -50,13 +50,16 @@ export function fittingOrders(format: string, classes: Classes): Order[] {
 }
 
 /** Assigns each column its date format, and warns if the values are ambiguous. */
-export function settleOrders(dated: ReadonlyMap<Guess, Classes>, doubts: Doubts): void {
-  const open = [...dated].flatMap(([guess, classes]) => {
-    const { format } = guess
+export function resolveOrders(
+  dated: ReadonlyMap<InferredColumn, Classes>,
+  warnings: InferenceWarnings,
+): void {
+  const open = [...dated].flatMap(([inferred, classes]) => {
+    const { format } = inferred
     if (format === undefined || formatsLike(format).size === 1) return []
-    return [{ guess, classes, format, own: fittingOrders(format, classes) }]
+    return [{ inferred, classes, format, own: fittingOrders(format, classes) }]
   })
-  for (const { guess, classes, format, own } of open) {
+  for (const { inferred, classes, format, own } of open) {
     // Files that contradict each other are each read in their own order.
     const common = own.filter(order => open.every(other => other.own.includes(order)))
     const orders = common.length > 0 ? common : own
@@ -64,24 +67,24 @@ export function settleOrders(dated: ReadonlyMap<Guess, Classes>, doubts: Doubts)
     const isLate = (order: Order): boolean =>
       open.some(other => other.classes.keys().some(name => name.includes(LATE + order)))
     const [order, second] = orders.toSorted((a, b) => Number(isLate(a)) - Number(isLate(b)))
-    guess.format = formats.get(order!)!
+    inferred.format = formats.get(order!)!
     const [example] = classes.values().next().value?.examples ?? []
     if (example === undefined) continue
-    const option = guess.format.includes('%M') ? 'timestampformat' : 'dateformat'
+    const option = inferred.format.includes('%M') ? 'timestampformat' : 'dateformat'
     const isShort = format.includes('%y')
     const isDotted = FORMAT.exec(format)?.[1] === '.'
-    const read = `read as ${guess.format}`
+    const read = `read as ${inferred.format}`
     if (second !== undefined && (isShort || !isDotted))
-      doubts.add(
-        guess,
+      warnings.add(
+        inferred,
         example,
-        `dates that are ${read} could also be ${formats.get(second)}; name the form with read_csv(path, ${option} = '${guess.format}')`,
+        `dates that are ${read} could also be ${formats.get(second)}; name the form with read_csv(path, ${option} = '${inferred.format}')`,
       )
     else if (isShort && (isDotted || classes.keys().some(name => name.includes(FAR + order))))
-      doubts.add(
-        guess,
+      warnings.add(
+        inferred,
         example,
-        `${read}, with years from 1969 to 2068; confirm that with read_csv(path, ${option} = '${guess.format}'), or keep the text with types = {'name': 'VARCHAR'}`,
+        `${read}, with years from 1969 to 2068; confirm that with read_csv(path, ${option} = '${inferred.format}'), or keep the text with types = {'name': 'VARCHAR'}`,
       )
   }
 }

@@ -1,25 +1,28 @@
 import { nameOf, shown } from './type-mismatch.ts'
 import { literal } from '../../duckdb/sql-text.ts'
-import type { Guess } from './inferred-column.ts'
+import type { InferredColumn } from './inferred-column.ts'
 
 /** A warning lists at most this number of columns, and counts the rest. */
 const NAMED_MAX = 8
 
 /** Collects warnings about columns, and merges those with the same text. */
-export class Doubts {
+export class InferenceWarnings {
   readonly #byText = new Map<string, { path: string; examples: Map<string, string> }>()
 
   /**
    * @param text The problem and its remedy, worded for any number of columns. `{'name':` is replaced with the first
    * column's name.
    */
-  add(guess: Guess, example: string, text: string): void {
-    const doubt = this.#byText.get(text) ?? { path: guess.sample.path, examples: new Map<string, string>() }
-    if (!doubt.examples.has(nameOf(guess))) doubt.examples.set(nameOf(guess), example)
-    this.#byText.set(text, doubt)
+  add(inferred: InferredColumn, example: string, text: string): void {
+    const warning = this.#byText.get(text) ?? {
+      path: inferred.sample.path,
+      examples: new Map<string, string>(),
+    }
+    if (!warning.examples.has(nameOf(inferred))) warning.examples.set(nameOf(inferred), example)
+    this.#byText.set(text, warning)
   }
 
-  warnings(): string[] {
+  messages(): string[] {
     return Array.from(this.#byText, ([text, { path, examples }]) => {
       const named = [...examples]
         .slice(0, NAMED_MAX)

@@ -16,7 +16,7 @@ export interface TextSample {
 }
 
 /** The type that DuckDB has inferred for a column, or for a value nested in one. Inference corrects it in place. */
-export interface Guess extends Omit<ValueCheck, 'kind'> {
+export interface InferredColumn extends Omit<ValueCheck, 'kind'> {
   sample: TextSample
   /** The sample has no value for it. */
   isEmpty?: boolean
@@ -25,13 +25,13 @@ export interface Guess extends Omit<ValueCheck, 'kind'> {
 }
 
 /** The values of one class. */
-export interface Seen {
+export interface ValueClass {
   count: number
   /** One value, or many distinct ones for the class OTHER. */
   examples: string[]
 }
 
-export type Classes = Map<string, Seen>
+export type Classes = Map<string, ValueClass>
 
 /** Types whose values are checked. */
 export const CHECKED_TYPE =
@@ -49,17 +49,17 @@ const EXAMPLES_MAX = 100
  * @param recordsMax Limits the records read from an incomplete sample.
  */
 export async function classesOf(
-  guesses: readonly Guess[],
-  classify: (guess: Guess, text: string) => string,
+  inferredColumns: readonly InferredColumn[],
+  classify: (inferred: InferredColumn, text: string) => string,
   database: Database,
   recordsMax = Infinity,
-): Promise<Map<Guess, Classes>> {
-  const all = new Map(guesses.map((guess): [Guess, Classes] => [guess, new Map()]))
-  for (const [{ rows, isComplete }, unsorted] of Map.groupBy(guesses, ({ sample }) => sample)) {
+): Promise<Map<InferredColumn, Classes>> {
+  const all = new Map(inferredColumns.map((inferred): [InferredColumn, Classes] => [inferred, new Map()]))
+  for (const [{ rows, isComplete }, unsorted] of Map.groupBy(inferredColumns, ({ sample }) => sample)) {
     // Columns with the same SQL share one branch, so that a wide table compiles as fast as a narrow one.
-    const sampled: Guess[] = []
+    const sampled: InferredColumn[] = []
     const branches: string[] = []
-    for (const [sql, alike] of Map.groupBy(unsorted, guess => classify(guess, 'v')))
+    for (const [sql, alike] of Map.groupBy(unsorted, inferred => classify(inferred, 'v')))
       branches.push(`WHEN n < ${sampled.push(...alike)} THEN ${sql}`)
     const isNested = sampled.some(({ path }) => path.length > 0)
     const values = sampled.map(({ column, path }) =>
@@ -81,8 +81,8 @@ export async function classesOf(
 }
 
 /** The check that tasks apply to a verified column. Undefined if DuckDB's reader cannot change its values. */
-export function checkOf(guess: Guess, format: 'csv' | 'json'): ValueCheck | undefined {
-  const { sample, isEmpty, isVast, ...check } = guess
+export function checkOf(inferred: InferredColumn, format: 'csv' | 'json'): ValueCheck | undefined {
+  const { sample, isEmpty, isVast, ...check } = inferred
   const { type } = check
   const isNative =
     sample.isComplete &&

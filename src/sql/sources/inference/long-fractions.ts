@@ -2,8 +2,8 @@ import type { Database } from '../../duckdb/database.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
 import { leafVerdict, parsed } from './value-checks.ts'
 import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { Doubts } from './inference-warnings.ts'
-import { classesOf, type Guess } from './inferred-column.ts'
+import { InferenceWarnings } from './inference-warnings.ts'
+import { classesOf, type InferredColumn } from './inferred-column.ts'
 
 /** Fractions with 14 whole digits or 18 in all. The checks let all shorter ones pass. */
 const LONG = [
@@ -23,11 +23,11 @@ const AS_DOUBLE: ValueCheck = { column: '', path: [], kind: 'parsed', type: 'DOU
  * @param records An item of FROM that gives the text of each sampled record as `json`.
  */
 export async function longFractionWarnings(
-  guesses: readonly Guess[],
+  inferredColumns: readonly InferredColumn[],
   records: string,
   database: Database,
 ): Promise<string[]> {
-  if (guesses.length === 0) return []
+  if (inferredColumns.length === 0) return []
   const tokens =
     `SELECT unnest(regexp_extract_all(json, ${literal(TOKEN)})) AS v FROM ${records} ` +
     `WHERE regexp_matches(json, ${literal(LONG)})`
@@ -37,18 +37,18 @@ export async function longFractionWarnings(
   )
   if (found.length === 0) return []
   const written = literalList(found.flat())
-  const asWritten = (_: Guess, text: string): string =>
+  const asWritten = (_: InferredColumn, text: string): string =>
     `coalesce(${written}[list_position(${written}::DOUBLE[], ${parsed(AS_DOUBLE, text)})], '')`
-  const doubts = new Doubts()
-  for (const [guess, classes] of await classesOf(guesses, asWritten, database)) {
+  const warnings = new InferenceWarnings()
+  for (const [inferred, classes] of await classesOf(inferredColumns, asWritten, database)) {
     const example = classes.keys().find(Boolean)
     if (example !== undefined)
-      doubts.add(
-        guess,
+      warnings.add(
+        inferred,
         example,
         'fractions with more digits than a DOUBLE holds are rounded, whatever type is named; only strings in the file keep ' +
           'all digits, and read_json(path, columns = {…}) accepts the rounding without this warning',
       )
   }
-  return doubts.warnings()
+  return warnings.messages()
 }

@@ -4,7 +4,7 @@ import { identifier, literal } from '../../duckdb/sql-text.ts'
 
 /** Messages about a value that does not fit the type of its column. */
 
-export interface Misfit {
+export interface TypeMismatch {
   check: ValueCheck
   /** As text. */
   value: string
@@ -44,8 +44,8 @@ export function typeAdvice(
 }
 
 /** The error message. @param tableType The type of the whole column. */
-export function refusalOf(format: Scan['format'], misfit: Misfit, tableType: string): string {
-  const { check, value, isParsed, line } = misfit
+export function mismatchError(format: Scan['format'], mismatch: TypeMismatch, tableType: string): string {
+  const { check, value, isParsed, line } = mismatch
   const name = nameOf(check)
   if (check.kind === 'widened')
     return (
@@ -56,37 +56,37 @@ export function refusalOf(format: Scan['format'], misfit: Misfit, tableType: str
   const fault = isParsed
     ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
     : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is no ${type}`
-  return `${fault}. The type was inferred from the first records: ${adviceOn(format, misfit)}`
+  return `${fault}. The type was inferred from the first records: ${adviceOn(format, mismatch)}`
 }
 
 /** The warning for a suspect value. */
-export function suspicionOf(format: Scan['format'], misfit: Misfit): string {
-  const { check, value } = misfit
+export function mismatchWarning(format: Scan['format'], mismatch: TypeMismatch): string {
+  const { check, value } = mismatch
   const name = nameOf(check)
   if (check.kind === 'empty')
     return (
       `column "${name}" is empty in the first records, so it is read as ${check.type === 'JSON' ? 'JSON ' : ''}text, ` +
-      `but later ones have values such as ${shown(value)}: ${adviceOn(format, misfit)}`
+      `but later ones have values such as ${shown(value)}: ${adviceOn(format, mismatch)}`
     )
   const fault =
     check.kind === 'double'
       ? `numbers beyond 2^53, such as ${shown(value)}, whose last digits DOUBLE may change`
       : `more digits in ${shown(value)} than ${check.type} holds`
-  return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, check, betterType(misfit))}`
+  return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, check, betterType(mismatch))}`
 }
 
-function adviceOn(format: Scan['format'], misfit: Misfit): string {
-  const named = typeAdvice(format, misfit.check, betterType(misfit))
-  const separated = /^-?(?:[\d.]*\d,\d+|[1-9]\d{0,2}(?:\.\d{3})+)$/.test(misfit.value)
+function adviceOn(format: Scan['format'], mismatch: TypeMismatch): string {
+  const named = typeAdvice(format, mismatch.check, betterType(mismatch))
+  const separated = /^-?(?:[\d.]*\d,\d+|[1-9]\d{0,2}(?:\.\d{3})+)$/.test(mismatch.value)
   if (format === 'csv' && separated)
     return `name the type, as in ${named}, or the form of the numbers, as in decimal_separator = ',', thousands = '.'`
-  if (format === 'csv' && TOTAL_LABEL.test(misfit.value))
+  if (format === 'csv' && TOTAL_LABEL.test(mismatch.value))
     return `read_csv(path, skip_footer = 1) leaves a row of totals out`
   return `name the type, as in ${named}, or infer it from all records with sample_size = -1`
 }
 
 /** A type that holds the value. */
-function betterType({ check: { kind, type, marks }, value }: Misfit): string {
+function betterType({ check: { kind, type, marks }, value }: TypeMismatch): string {
   if (marks?.decimal === ',' && value.includes('.')) return 'VARCHAR'
   const text = value.trim().replace(/^"(.*)"$/s, '$1')
   const isTime = /^(?:DATE|TIME)/.test(type)

@@ -1,16 +1,16 @@
 import type { Database } from '../../duckdb/database.ts'
-import { nameOf, suspicionOf, typeAdvice } from './type-mismatch.ts'
+import { nameOf, mismatchWarning, typeAdvice } from './type-mismatch.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed, PLAIN_NUMBER, plainText, SUSPECT } from './value-checks.ts'
-import { fittingOrders, ordersOf, settleOrders } from './date-orders.ts'
-import { Doubts } from './inference-warnings.ts'
+import { fittingOrders, ordersOf, resolveOrders } from './date-orders.ts'
+import { InferenceWarnings } from './inference-warnings.ts'
 import {
   CHECKED_TYPE,
   classesOf,
   DIGITS_MAX,
   OTHER,
   type Classes,
-  type Guess,
+  type InferredColumn,
   type TextSample,
 } from './inferred-column.ts'
 import { classifyText, SERIAL_DATES, type TextSummary } from '../../../rdd/io/untidy/classifier.ts'
@@ -37,35 +37,38 @@ const FRACTIONAL_SERIAL_MIN = 36_526
  * Verifies DuckDB's inferred types against the samples. A type that would change a value is widened, in all files.
  * @returns warnings about ambiguous values
  */
-export async function verifyGuesses(
-  guesses: readonly Guess[],
+export async function verifyTypes(
+  inferredColumns: readonly InferredColumn[],
   verification: Verification,
 ): Promise<string[]> {
   const { format, database } = verification
-  const doubts = new Doubts()
-  const warnings: string[] = []
-  const classify = (guess: Guess, text: string): string => classOf(guess, text, verification)
+  const warnings = new InferenceWarnings()
+  const rounding: string[] = []
+  const classify = (inferred: InferredColumn, text: string): string => classOf(inferred, text, verification)
   // Any one value can decide text, a date format, a BOOLEAN or a HUGEINT. For other types, tasks check the values
   // skipped here.
-  const needsAll = (guess: Guess): boolean =>
-    isText(guess) || guess.format !== undefined || guess.type === 'BOOLEAN' || guess.type === 'HUGEINT'
-  const open = guesses.filter(guess => isText(guess) || CHECKED_TYPE.test(guess.type))
+  const needsAll = (inferred: InferredColumn): boolean =>
+    isText(inferred) ||
+    inferred.format !== undefined ||
+    inferred.type === 'BOOLEAN' ||
+    inferred.type === 'HUGEINT'
+  const open = inferredColumns.filter(inferred => isText(inferred) || CHECKED_TYPE.test(inferred.type))
   const seen = new Map([
     ...(await classesOf(open.filter(needsAll), classify, database)),
     ...(await classesOf(
-      open.filter(guess => !needsAll(guess)),
+      open.filter(inferred => !needsAll(inferred)),
       classify,
       database,
       verification.sampleRows,
     )),
   ])
-  const typed = new Map(seen.entries().filter(([guess]) => !isText(guess)))
-  const demoted: Guess[] = []
+  const typed = new Map(seen.entries().filter(([inferred]) => !isText(inferred)))
+  const demoted: InferredColumn[] = []
   for (const column of byColumn(typed)) {
-    const { guess, classes } = column
-    const type = await correctedType(column, verification, doubts)
-    const [rounded] = type === guess.type ? (classes.get(`${SUSPECT}`)?.examples ?? []) : []
-    for (const each of column.guesses) {
+    const { inferred, classes } = column
+    const type = await correctedType(column, verification, warnings)
+    const [rounded] = type === inferred.type ? (classes.get(`${SUSPECT}`)?.examples ?? []) : []
+    for (const each of column.inferredColumns) {
       each.type = type
       each.isVast = classes.has('vast')
       if (rounded !== undefined) each.mayRound = true
@@ -75,39 +78,40 @@ export async function verifyGuesses(
       demoted.push(each)
     }
     if (rounded === undefined) continue
-    const misfit = { check: { ...guess, kind: 'parsed' }, value: rounded, isParsed: true } as const
-    warnings.push(`${guess.sample.path}: ${suspicionOf(format, misfit)}`)
+    const mismatch = { check: { ...inferred, kind: 'parsed' }, value: rounded, isParsed: true } as const
+    rounding.push(`${inferred.sample.path}: ${mismatchWarning(format, mismatch)}`)
   }
-  settleOrders(typed, doubts)
-  for (const [guess, classes] of await classesOf(demoted, classify, database)) seen.set(guess, classes)
-  const texts = new Map(guesses.filter(isText).map(guess => [guess, seen.get(guess)!]))
-  const withCommas = lookAtText(texts, format, doubts)
+  resolveOrders(typed, warnings)
+  for (const [inferred, classes] of await classesOf(demoted, classify, database)) seen.set(inferred, classes)
+  const texts = new Map(inferredColumns.filter(isText).map(inferred => [inferred, seen.get(inferred)!]))
+  const withCommas = checkText(texts, format, warnings)
   if (format === 'csv')
-    for (const [guess, classes] of typed) lookAtNumbers(guess, classes, withCommas, doubts)
-  return [...warnings, ...doubts.warnings()]
+    for (const [inferred, classes] of typed) checkNumbers(inferred, classes, withCommas, warnings)
+  return [...rounding, ...warnings.messages()]
 }
 
-function isText({ type }: Guess): boolean {
+function isText({ type }: InferredColumn): boolean {
   return type === 'VARCHAR' || type === 'JSON'
 }
 
-function classOf(guess: Guess, text: string, { format, isLenient }: Verification): string {
-  const { type } = guess
+function classOf(inferred: InferredColumn, text: string, { format, isLenient }: Verification): string {
+  const { type } = inferred
   if (type === 'BOOLEAN') return text
-  if (isText(guess))
+  if (isText(inferred))
     return (
       `CASE WHEN ${text} >= ':' THEN '${OTHER}' ${format === 'csv' ? `WHEN ${matches(text, String.raw`\d\d?`)} THEN 'small'` : ''} ` +
-      `WHEN ${matches(plainText(guess, text), PLAIN_NUMBER)} THEN 'number' ` +
+      `WHEN ${matches(plainText(inferred, text), PLAIN_NUMBER)} THEN 'number' ` +
       `WHEN ${matches(text, String.raw`\s*\d{4}-\d\d-\d\d(?:[ T]\d.*)?`)} THEN 'date' ELSE '${OTHER}' END`
     )
-  const value = parsed(guess, text)
+  const value = parsed(inferred, text)
   const unparsed = isLenient ? `WHEN ${value} IS NULL THEN 'ignored'` : ''
-  if (guess.format !== undefined) return `CASE ${unparsed} WHEN true THEN ${ordersOf(guess.format, text)} END`
-  const verdict = `(${leafVerdict({ ...guess, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
+  if (inferred.format !== undefined)
+    return `CASE ${unparsed} WHEN true THEN ${ordersOf(inferred.format, text)} END`
+  const verdict = `(${leafVerdict({ ...inferred, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
   if (type === 'HUGEINT')
     return `coalesce(${verdict}, CASE WHEN TRY_CAST(${text} AS BIGINT) IS NULL THEN 'wide' ELSE '' END)`
   if (type !== 'BIGINT' && type !== 'DOUBLE') return `coalesce(${verdict}, '')`
-  const mayBeDays = SERIAL_DATES.name.test(nameOf(guess))
+  const mayBeDays = SERIAL_DATES.name.test(nameOf(inferred))
   const serialFrom = (min: number): string =>
     `WHEN ${mayBeDays ? `${value} BETWEEN ${min} AND ${SERIAL_DATES.max}` : 'false'} THEN 'serial'`
   const serial = serialFrom(SERIAL_DATES.min)
@@ -122,7 +126,7 @@ function classOf(guess: Guess, text: string, { format, isLenient }: Verification
     `WHEN ${matches(text, String.raw`-?\d{1,3}`)} THEN 'small'`
   const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
-    `CASE ${guess.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +
+    `CASE ${inferred.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +
     `WHEN ${matches(text, CODE)} THEN 'code' WHEN ${matches(text, POWER)} THEN 'power' ` +
     `ELSE coalesce(${verdict}, CASE ${serial} ${rest} ELSE '' END) END`
   )
@@ -131,16 +135,16 @@ function classOf(guess: Guess, text: string, { format, isLenient }: Verification
 /** A column over all samples. */
 interface Column {
   /** The first that has values. */
-  guess: Guess
-  guesses: Guess[]
+  inferred: InferredColumn
+  inferredColumns: InferredColumn[]
   classes: Classes
   /** For some sample, no order of day, month and year fits. */
   isNoDate: boolean
 }
 
-function byColumn(all: ReadonlyMap<Guess, Classes>): Column[] {
+function byColumn(all: ReadonlyMap<InferredColumn, Classes>): Column[] {
   return Array.from(
-    Map.groupBy(all, ([guess]) => folded(guess.column) + JSON.stringify(guess.path)).values(),
+    Map.groupBy(all, ([inferred]) => folded(inferred.column) + JSON.stringify(inferred.path)).values(),
     group => {
       const classes: Classes = new Map()
       for (const [, own] of group) {
@@ -151,10 +155,10 @@ function byColumn(all: ReadonlyMap<Guess, Classes>): Column[] {
         }
       }
       return {
-        guess: (group.find(([, own]) => own.has(OTHER)) ??
+        inferred: (group.find(([, own]) => own.has(OTHER)) ??
           group.find(([, own]) => own.size > 0) ??
           group[0]!)[0],
-        guesses: group.map(([guess]) => guess),
+        inferredColumns: group.map(([inferred]) => inferred),
         classes,
         isNoDate: group.some(
           ([{ format }, own]) => format !== undefined && fittingOrders(format, own).length === 0,
@@ -164,26 +168,34 @@ function byColumn(all: ReadonlyMap<Guess, Classes>): Column[] {
   )
 }
 
-async function correctedType(column: Column, { database }: Verification, doubts: Doubts): Promise<string> {
-  const { guess, classes, isNoDate } = column
-  if (guess.type === 'BOOLEAN') return booleanType(guess, [...classes.keys()], doubts)
+async function correctedType(
+  column: Column,
+  { database }: Verification,
+  warnings: InferenceWarnings,
+): Promise<string> {
+  const { inferred, classes, isNoDate } = column
+  if (inferred.type === 'BOOLEAN') return booleanType(inferred, [...classes.keys()], warnings)
   const hasCodes = classes.has('code') || (classes.has('power') && !classes.has('fraction'))
   if (isNoDate || hasCodes) return 'VARCHAR'
   // DuckDB takes any JSON integers of both signs for HUGEINT, which tables and Parquet files store as DECIMAL.
-  if (guess.type === 'HUGEINT' && classes.keys().every(name => name === '')) return 'BIGINT'
-  if (!classes.has(`${CHANGED}`)) return guess.type
-  return guess.type === 'DOUBLE' ? await exactType(column.guesses, database) : 'VARCHAR'
+  if (inferred.type === 'HUGEINT' && classes.keys().every(name => name === '')) return 'BIGINT'
+  if (!classes.has(`${CHANGED}`)) return inferred.type
+  return inferred.type === 'DOUBLE' ? await exactType(column.inferredColumns, database) : 'VARCHAR'
 }
 
 /** Without its opposite, NO may as well be a country, and F a sex. */
-function booleanType(guess: Guess, values: readonly string[], doubts: Doubts): string {
+function booleanType(
+  inferred: InferredColumn,
+  values: readonly string[],
+  warnings: InferenceWarnings,
+): string {
   const words = new Set(values.map(value => value.toLowerCase()))
   const [example] = values
   if (example === undefined || ['true', 'false', 'yes'].some(word => words.has(word))) return 'BOOLEAN'
   if (words.has('t') && words.has('f')) return 'BOOLEAN'
   if (words.size > 1 || example === example.toUpperCase()) return 'VARCHAR'
-  doubts.add(
-    guess,
+  warnings.add(
+    inferred,
     example,
     `read as BOOLEAN, although the opposite does not occur; read_csv(path, types = {'name': 'VARCHAR'}) keeps the text, and 'BOOLEAN' confirms it`,
   )
@@ -191,13 +203,13 @@ function booleanType(guess: Guess, values: readonly string[], doubts: Doubts): s
 }
 
 /** For numbers with more digits than a DOUBLE has. */
-async function exactType(guesses: readonly Guess[], database: Database): Promise<string> {
-  const digitsOf = (guess: Guess, raw: string): string => {
-    const text = `trim(${plainText(guess, raw)}, '-+ ')`
+async function exactType(inferredColumns: readonly InferredColumn[], database: Database): Promise<string> {
+  const digitsOf = (inferred: InferredColumn, raw: string): string => {
+    const text = `trim(${plainText(inferred, raw)}, '-+ ')`
     const counts = `strlen(split_part(${text}, '.', 1)) || ' ' || strlen(rtrim(split_part(${text}, '.', 2), '0'))`
     return `CASE WHEN ${matches(text, String.raw`\d*\.?\d*`)} THEN ${counts} ELSE '${DIGITS_MAX} 1' END`
   }
-  const all = [...(await classesOf(guesses, digitsOf, database)).values()].flatMap(classes => [
+  const all = [...(await classesOf(inferredColumns, digitsOf, database)).values()].flatMap(classes => [
     ...classes.keys(),
   ])
   const [whole, scale] = [0, 1].map(part => Math.max(...all.map(name => Number(name.split(' ')[part]))))
@@ -211,14 +223,14 @@ async function exactType(guesses: readonly Guess[], database: Database): Promise
 /**
  * Marks empty columns, and warns about text that looks like another type. @returns the samples that have decimal commas
  */
-function lookAtText(
-  texts: ReadonlyMap<Guess, Classes>,
+function checkText(
+  texts: ReadonlyMap<InferredColumn, Classes>,
   format: Verification['format'],
-  doubts: Doubts,
+  warnings: InferenceWarnings,
 ): Set<TextSample> {
   const withCommas = new Set<TextSample>()
   for (const column of byColumn(texts)) {
-    const { guess, classes } = column
+    const { inferred, classes } = column
     const countOf = (name: string): number => classes.get(name)?.count ?? 0
     const values: TextSummary = {
       numbers: countOf('number') + countOf('small'),
@@ -228,18 +240,18 @@ function lookAtText(
       others: countOf(OTHER),
       examples: classes.get(OTHER)?.examples ?? [],
     }
-    for (const each of column.guesses) each.isEmpty = classes.size === 0
-    if (guess.type === 'JSON') {
+    for (const each of column.inferredColumns) each.isEmpty = classes.size === 0
+    if (inferred.type === 'JSON') {
       const [example] = [...values.examples, ...(classes.get('number')?.examples ?? [])]
       // Numbers beside lists are coordinates of GeoJSON, or the like.
       const isNested = values.examples.some(value => /^[[{]/.test(value))
       const better =
         values.others === 0
-          ? typeAdvice('json', guess, 'DOUBLE')
-          : `${typeAdvice('json', guess, 'VARCHAR')} with TRY_CAST`
+          ? typeAdvice('json', inferred, 'DOUBLE')
+          : `${typeAdvice('json', inferred, 'VARCHAR')} with TRY_CAST`
       if (example !== undefined && !isNested && values.numbers >= Math.max(1, values.others))
-        doubts.add(
-          guess,
+        warnings.add(
+          inferred,
           example,
           `numbers mixed with other values are read as JSON, which sorts as text; name the type, as in ${better}, or 'JSON' to keep it`,
         )
@@ -249,48 +261,48 @@ function lookAtText(
     const hint = flaw && textHint(flaw, format)
     if (flaw === undefined || hint === undefined) continue
     const keeping = format === 'csv' ? `types = {'name': 'VARCHAR'}` : 'columns = {…}'
-    doubts.add(
-      guess,
+    warnings.add(
+      inferred,
       flaw.example,
       `read as text, but these look like ${hint}. ${keeping} keeps the text without this warning`,
     )
-    if (flaw.kind === 'decimal comma' && flaw.hasComma) withCommas.add(guess.sample)
+    if (flaw.kind === 'decimal comma' && flaw.hasComma) withCommas.add(inferred.sample)
   }
   return withCommas
 }
 
 /** Numbers that may mean something else: 1.200 may be 1200, and 45741 a day. */
-function lookAtNumbers(
-  guess: Guess,
+function checkNumbers(
+  inferred: InferredColumn,
   classes: Classes,
   withCommas: ReadonlySet<TextSample>,
-  doubts: Doubts,
+  warnings: InferenceWarnings,
 ): void {
   const [day] = classes.get('serial')?.examples ?? []
   if (day !== undefined && classes.size === 1)
-    doubts.add(
-      guess,
+    warnings.add(
+      inferred,
       day,
-      `these may be a spreadsheet's numbers for days, which DATE '1899-12-30' + n::INTEGER converts; read_csv(path, types = {'name': '${guess.type}'}) confirms that they are numbers`,
+      `these may be a spreadsheet's numbers for days, which DATE '1899-12-30' + n::INTEGER converts; read_csv(path, types = {'name': '${inferred.type}'}) confirms that they are numbers`,
     )
   const [grouped] = (classes.get('grouped 0') ?? classes.get('grouped'))?.examples ?? []
-  if (grouped === undefined || guess.marks !== undefined) return
+  if (grouped === undefined || inferred.marks !== undefined) return
   if (!classes.keys().every(name => /^(?:grouped|small)/.test(name))) return
   const thousands = `read_csv(path, decimal_separator = ',', thousands = '.')`
   // Spreadsheets write semicolons where commas are decimal, and commas where points are.
-  const { delimiter } = guess.sample
+  const { delimiter } = inferred.sample
   const mayBeGrouped =
     delimiter === ';' || (delimiter !== ',' && classes.has('small') && classes.has('grouped 0'))
-  if (withCommas.has(guess.sample)) {
-    guess.marks = { decimal: ',', thousands: '.' }
-    doubts.add(
-      guess,
+  if (withCommas.has(inferred.sample)) {
+    inferred.marks = { decimal: ',', thousands: '.' }
+    warnings.add(
+      inferred,
       grouped,
       `beside decimal commas, the point is read as a thousands separator; ${thousands} confirms that, and types = {'name': 'DOUBLE'} reads a decimal point`,
     )
   } else if (mayBeGrouped)
-    doubts.add(
-      guess,
+    warnings.add(
+      inferred,
       grouped,
       `the point is read as a decimal point, but may separate thousands; ${thousands} reads it so, and types = {'name': 'DOUBLE'} confirms the decimal point`,
     )

@@ -2,17 +2,17 @@ import type { Database } from '../../duckdb/database.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
 import { CHANGED, leafVerdict, matches, parsed } from '../inference/value-checks.ts'
 import type { Column, ValueCheck } from '../../../rdd/plan/fragment.ts'
-import { Doubts } from '../inference/inference-warnings.ts'
+import { InferenceWarnings } from '../inference/inference-warnings.ts'
 import {
   CHECKED_TYPE,
   checkOf,
   classesOf,
-  type Guess,
+  type InferredColumn,
   type TextSample,
 } from '../inference/inferred-column.ts'
 import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
-import { verifyGuesses } from '../inference/verify-types.ts'
+import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import type { FileLook } from '../files/file-look.ts'
 
@@ -44,15 +44,15 @@ export async function jsonColumns(
     /^(?:DATE|TIMESTAMP)/.test(type)
       ? !hasFormat
       : CHECKED_TYPE.test(type) || type === 'VARCHAR' || (type === 'JSON' && !passed.has('maximum_depth'))
-  const guesses = new Map<string, Guess>(
+  const inferredColumns = new Map<string, InferredColumn>(
     leaves.filter(isOpen).map(leaf => [keyOf(leaf), { ...leaf, sample }]),
   )
   // JSON has one spelling for each of these, so the sample cannot contradict them.
-  const isProved = ({ type }: Guess): boolean =>
+  const isProved = ({ type }: InferredColumn): boolean =>
     type === 'BOOLEAN' || (type === 'BIGINT' && !passed.has('convert_strings_to_integers'))
-  const numbers = [...guesses.values()].filter(({ type }) => type === 'DOUBLE' || type === 'JSON')
-  const warnings = await verifyGuesses(
-    [...guesses.values()].filter(guess => !isProved(guess)),
+  const numbers = [...inferredColumns.values()].filter(({ type }) => type === 'DOUBLE' || type === 'JSON')
+  const warnings = await verifyTypes(
+    [...inferredColumns.values()].filter(inferred => !isProved(inferred)),
     { format: 'json', database, isLenient, sampleRows },
   )
   warnings.push(...(await longFractionWarnings(numbers, records, database)))
@@ -61,10 +61,10 @@ export async function jsonColumns(
   const nested = years.filter(({ path }) => path.length > 0).map(check => ({ ...check, sample }))
   warnings.push(...(await shortYearWarnings(nested, database)))
   const checks = [
-    ...[...guesses.values()].flatMap(guess => checkOf(guess, 'json') ?? []),
+    ...[...inferredColumns.values()].flatMap(inferred => checkOf(inferred, 'json') ?? []),
     ...years.filter(({ path }) => path.length === 0),
   ]
-  const verified = (leaf: Leaf): string => guesses.get(keyOf(leaf))?.type ?? leaf.type
+  const verified = (leaf: Leaf): string => inferredColumns.get(keyOf(leaf))?.type ?? leaf.type
   return {
     // In DuckDB's own spelling.
     columns: await database.describe(noRows(mapped(verified))),
@@ -95,19 +95,19 @@ async function yearChecks(
   return checks
 }
 
-async function shortYearWarnings(dates: readonly Guess[], database: Database): Promise<string[]> {
-  const classify = (guess: Guess, text: string): string =>
-    `coalesce((${leafVerdict({ ...guess, kind: 'parsed' }, text, parsed(guess, text), true)})::VARCHAR, '')`
-  const doubts = new Doubts()
-  for (const [guess, classes] of await classesOf(dates, classify, database))
+async function shortYearWarnings(dates: readonly InferredColumn[], database: Database): Promise<string[]> {
+  const classify = (inferred: InferredColumn, text: string): string =>
+    `coalesce((${leafVerdict({ ...inferred, kind: 'parsed' }, text, parsed(inferred, text), true)})::VARCHAR, '')`
+  const warnings = new InferenceWarnings()
+  for (const [inferred, classes] of await classesOf(dates, classify, database))
     for (const example of classes.get(`${CHANGED}`)?.examples ?? [])
-      doubts.add(
-        guess,
+      warnings.add(
+        inferred,
         example,
-        `the %Y of ${guess.format} reads a short year as one before 1000; name %y in ` +
-          `${guess.type === 'DATE' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
+        `the %Y of ${inferred.format} reads a short year as one before 1000; name %y in ` +
+          `${inferred.type === 'DATE' ? 'dateformat' : 'timestampformat'}, or keep the text with read_json(path, columns = {…})`,
       )
-  return doubts.warnings()
+  return warnings.messages()
 }
 
 function keyOf({ column, path }: Omit<Leaf, 'type'>): string {
@@ -123,7 +123,7 @@ export async function hasPlainDates(
   const { leaves, mapped } = await nestedColumns(detected, database)
   const sample = { path: '', isComplete: true, rows: rowsAs(mapped(() => 'VARCHAR')) }
   const day = String.raw`[1-9]\d{3}-\d\d-\d\d`
-  const classify = ({ type }: Guess, text: string): string =>
+  const classify = ({ type }: InferredColumn, text: string): string =>
     type === 'DATE'
       ? `CASE WHEN ${matches(text, day)} THEN 'date' ELSE 'odd' END`
       : `CASE WHEN NOT ${matches(text, String.raw`${day}[ T]\d\d:\d\d:\d\d(?:\.\d{1,6})?Z?`)} THEN 'odd' ` +

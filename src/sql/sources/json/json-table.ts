@@ -22,9 +22,9 @@ const SAMPLED_FILES = 32
 type Form = 'empty' | 'lines' | 'document'
 
 /** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
-export async function jsonTable(look: FileLook): Promise<Findings> {
-  const { files, options } = look
-  const forms = await ofEachFile(look, HEAD_BYTES, async file =>
+export async function jsonTable(context: FileLook): Promise<Findings> {
+  const { files, options } = context
+  const forms = await ofEachFile(context, HEAD_BYTES, async file =>
     formOf(await headOf(file, 'json', options.encoding)),
   )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
@@ -37,21 +37,21 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
       : [...new Set([...filled.slice(0, SAMPLED_FILES), ...filled.slice(-1)])]
   const samples: Sample[] = []
   for await (const file of prefetched(
-    look,
+    context,
     sampled.map(index => files[index]!),
     HEAD_BYTES,
   )) {
     const rows =
       forms[sampled[samples.length]!] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
-    samples.push(await sampleOf([file], look, { format: 'json', headBytes: 0, rows }))
+    samples.push(await sampleOf([file], context, { format: 'json', headBytes: 0, rows }))
   }
   const paths = samples.map(({ path }) => path)
-  const detected = await detect(paths, look).catch(async (error: unknown) => {
+  const detected = await detect(paths, context).catch(async (error: unknown) => {
     for (const [at, path] of paths.entries())
-      await ofSample('json', files[sampled[at]!]!.path, path, detect([path], look))
+      await ofSample('json', files[sampled[at]!]!.path, path, detect([path], context))
     throw error
   })
-  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, look)
+  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, context)
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const { common } = detected
@@ -61,8 +61,8 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
         detected.columns,
         { path: files[filled[0]!]!.path, isComplete: isSure },
         named => reader('json', paths, [...common, columnsOption(named)]),
-        recordsOf(paths, look),
-        look,
+        recordsOf(paths, context),
+        context,
       )
   const readingsOf = (wanted: ValueCheck[]): Reading[] =>
     ['newline_delimited', 'auto'].map(format => ({
@@ -110,9 +110,7 @@ async function detect(
     ...passedOn(options),
     ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
   ]
-  const guessed = ['dateformat', 'timestampformat'].filter(
-    name => !passed.has(name) && !passed.has('columns'),
-  )
+  const unset = ['dateformat', 'timestampformat'].filter(name => !passed.has(name) && !passed.has('columns'))
   const digest = (given: string[]): string =>
     `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
   for (;;) {
@@ -121,7 +119,7 @@ async function detect(
       ...passedOn(options, ['columns', 'auto_detect', 'records']),
       `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
     ]
-    const next = guessed.shift()
+    const next = unset.shift()
     if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
       return { columns, common }
     const rowsAs = (named: Column[]): string => reader('json', paths, [...common, columnsOption(named)])

@@ -33,7 +33,7 @@ export class Archive {
   readonly #entries: ReadonlyMap<string, Entry>
   readonly #signal: AbortSignal | undefined
   readonly #verified = new Set<Entry>()
-  #unpackedBytes = 0
+  #decompressedBytes = 0
 
   private constructor(path: string, zip: ZipFile, entries: readonly Entry[], { signal }: AbortOptions) {
     this.path = path
@@ -66,15 +66,15 @@ export class Archive {
    */
   async verify(parts: readonly string[]): Promise<void> {
     const entries = parts.map(part => this.#entry(part)).filter(entry => !this.#verified.has(entry))
-    for (const { uncompressedSize } of entries) this.#unpackedBytes += uncompressedSize
-    if (this.#unpackedBytes > WORKBOOK_LIMITS.unpackedBytes)
+    for (const { uncompressedSize } of entries) this.#decompressedBytes += uncompressedSize
+    if (this.#decompressedBytes > WORKBOOK_LIMITS.decompressedBytes)
       throw tooLarge(
         this.path,
-        `it decompresses to ${mebibytes(this.#unpackedBytes)}, and the limit is ${mebibytes(WORKBOOK_LIMITS.unpackedBytes)}`,
+        `it decompresses to ${mebibytes(this.#decompressedBytes)}, and the limit is ${mebibytes(WORKBOOK_LIMITS.decompressedBytes)}`,
       )
     for (const entry of entries) {
       let checksum = 0
-      await this.#unpack(entry, chunk => (checksum = crc32(chunk, checksum)))
+      await this.#decompress(entry, chunk => (checksum = crc32(chunk, checksum)))
       if (checksum !== entry.crc32) throw damaged(this.path, `${entry.fileName} has a wrong checksum`)
       this.#verified.add(entry)
     }
@@ -84,7 +84,7 @@ export class Archive {
   async count(part: string, wanted: string, enough: number): Promise<number> {
     await this.verify([part])
     let count = 0
-    await this.#unpack(this.#entry(part), chunk => {
+    await this.#decompress(this.#entry(part), chunk => {
       if (count > enough) return
       const text = chunk.toString('latin1')
       for (let at = text.indexOf(wanted); at >= 0; at = text.indexOf(wanted, at + 1)) count++
@@ -105,7 +105,7 @@ export class Archive {
     xml.onerror = error => {
       throw damaged(this.path, `${part}: ${firstLine(error)}`, error)
     }
-    await this.#unpack(this.#entry(part), chunk => {
+    await this.#decompress(this.#entry(part), chunk => {
       elementBytes += chunk.length
       if (elementBytes > ELEMENT_BYTES_MAX)
         throw tooLarge(this.path, `an element of ${part} has more than ${mebibytes(ELEMENT_BYTES_MAX)}`)
@@ -121,7 +121,7 @@ export class Archive {
     return entry
   }
 
-  async #unpack(entry: Entry, take: (chunk: Buffer) => void): Promise<void> {
+  async #decompress(entry: Entry, take: (chunk: Buffer) => void): Promise<void> {
     try {
       const chunks: AsyncIterable<Buffer> = await this.#zip.openReadStreamPromise(entry)
       for await (const chunk of chunks) {

@@ -23,7 +23,7 @@ export interface Cell {
   /** DuckDB casts it to the type of the kind without loss. */
   text: string
   /** Why the value may not be what the author saw. */
-  doubt?: 'placeholder' | 'no date' | 'rounded'
+  caveat?: 'placeholder' | 'no date' | 'rounded'
   /** Its formula adds up a column. */
   isSum?: boolean
 }
@@ -76,7 +76,7 @@ export function numberCell(stored: string, style: NumberStyle, system: DateSyste
   if (typeof style === 'object' && Number.isSafeInteger(value) && value >= 0)
     return { kind: 'text', text: format(style.padded, value, { nbsp: false, throws: false }) || stored }
   if (typeof style === 'object' || style === 'number') return plainNumber(stored, value)
-  return temporal(value, style, system) ?? { ...plainNumber(stored, value), doubt: 'no date' }
+  return temporal(value, style, system) ?? { ...plainNumber(stored, value), caveat: 'no date' }
 }
 
 function plainNumber(stored: string, value: number): Cell {
@@ -85,7 +85,7 @@ function plainNumber(stored: string, value: number): Cell {
   if (digits === undefined) {
     const cell: Cell = { kind: 'double', text: String(value) }
     return Number.isInteger(value) && ROUNDED_ID.test(value.toExponential())
-      ? { ...cell, doubt: 'rounded' }
+      ? { ...cell, caveat: 'rounded' }
       : cell
   }
   const exact = BigInt(digits)

@@ -42,33 +42,33 @@ export class ColumnValues {
   }
 
   /** Records a cell. @returns its value as text */
-  add({ kind, text, doubt }: Cell, path: string, place: () => string, warn: Warn): string | null {
+  add({ kind, text, caveat }: Cell, path: string, place: () => string, warn: Warn): string | null {
     const { isAllText, ignoresErrors } = this.#options
-    const doubtful = (what: string, remedy: string): void => {
+    const report = (what: string, remedy: string): void => {
       if (!ignoresErrors)
         warn(
-          `${doubt ?? kind} ${folded(this.#name)}`,
+          `${caveat ?? kind} ${folded(this.#name)}`,
           `column "${this.#name}" has ${what} (first in ${place()}); ${remedy}, or accept that with ignore_errors = true`,
         )
     }
     const recompute = 'recalculate and save the workbook in a spreadsheet program'
     if (kind === 'uncomputed') {
-      doubtful('formulas without a stored result, which are read as NULL', recompute)
+      report('formulas without a stored result, which are read as NULL', recompute)
       return null
     }
     if (kind === 'error') {
       if (isAllText) return text
-      doubtful(`errors such as ${text}, which are read as NULL`, 'read them as text with all_varchar = true')
+      report(`errors such as ${text}, which are read as NULL`, 'read them as text with all_varchar = true')
       return null
     }
-    if (doubt === 'placeholder') doubtful('formulas whose stored result 0 may be a placeholder', recompute)
-    if (doubt === 'rounded')
-      doubtful(
+    if (caveat === 'placeholder') report('formulas whose stored result 0 may be a placeholder', recompute)
+    if (caveat === 'rounded')
+      report(
         `numbers such as ${text} that the workbook has stored without their last digits`,
         'store ids as text',
       )
-    if (doubt === 'no date')
-      doubtful(
+    if (caveat === 'no date')
+      report(
         `numbers such as ${text} that have a date format but are no date, and stay numbers`,
         'correct them',
       )

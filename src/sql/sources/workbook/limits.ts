@@ -9,7 +9,7 @@ export const WORKBOOK_LIMITS = {
    * The decompressed size of the parts read from one workbook. It also bounds a sheet's text, with shared strings
    * expanded.
    */
-  unpackedBytes: 256 * 2 ** 20,
+  decompressedBytes: 256 * 2 ** 20,
   /** Rows times columns of the rectangle around a sheet's values. */
   cells: 5_000_000,
   /** DuckDB needs a buffer for each column of a Parquet file. */

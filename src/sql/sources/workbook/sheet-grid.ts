@@ -46,10 +46,10 @@ export class Grid {
   set(row: number, column: number, cell: Cell): void {
     this.cover(row, column)
     this.#chars += cell.text.length
-    if (this.#chars > WORKBOOK_LIMITS.unpackedBytes)
+    if (this.#chars > WORKBOOK_LIMITS.decompressedBytes)
       throw tooLarge(
         this.#path,
-        `its cells have more than ${mebibytes(WORKBOOK_LIMITS.unpackedBytes)} of text`,
+        `its cells have more than ${mebibytes(WORKBOOK_LIMITS.decompressedBytes)} of text`,
       )
     if (!this.#columns.has(column)) this.#columns.set(column, [])
     this.#columns.get(column)![row] = cell
@@ -176,7 +176,7 @@ class SheetReader implements XmlVisitor {
     if (type === 'd') return isoCell(value, this.#styleOf(style))
     const cell = numberCell(value, this.#styleOf(style), this.#workbook.system)
     // XlsxWriter stores 0 as the result of every formula.
-    return hasFormula && this.#workbook.isStale && value === '0' ? { ...cell, doubt: 'placeholder' } : cell
+    return hasFormula && this.#workbook.isStale && value === '0' ? { ...cell, caveat: 'placeholder' } : cell
   }
 
   #lacksString(): never {

@@ -39,7 +39,7 @@ export function sheetTable(reading: Reading): SheetTable | undefined {
     .map(row => ({ row, cells: all.map(column => grid.get(row, column)) }))
   const titles = range === undefined && hasHeader !== false ? titleRows(head) : 0
   const top = head[titles]!.row
-  const isNamed = hasHeader ?? guessHeader(head.slice(titles), warn)
+  const isNamed = hasHeader ?? inferHeader(head.slice(titles), warn)
   const merged = fillMerged(reading, { ...area, top })
   const rows = dataRows(
     filled().filter(row => row > top || (row === top && !isNamed)),
@@ -83,7 +83,7 @@ function columnsOf(grid: Grid, area: Area, range: Area | undefined): number[] {
   return sequence(range.left, range.right)
 }
 
-function guessHeader(rows: readonly HeadRow[], warn: Warn): boolean {
+function inferHeader(rows: readonly HeadRow[], warn: Warn): boolean {
   const verdict = isHeader(rows)
   const isNamed = verdict === 'yes' || verdict === 'likely'
   if (verdict === 'likely' || verdict === 'unlikely')

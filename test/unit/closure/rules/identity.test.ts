@@ -46,7 +46,7 @@ describe('an RDD that is not persisted', () => {
     ])
   })
 
-  test('is counted anew for zipWithIndex when they have changed', async () => {
+  test('is counted again for zipWithIndex when they have changed', async () => {
     let least = 0
     const indexed = createLocal()
       .range(0, 4, 1, 2)

@@ -23,19 +23,19 @@ describe.each(Object.entries(holders))('a property of %s', (_, make) => {
   const value = Object.assign(make(), { extra: [1] })
   const expected = { value: [1], enumerable: true }
 
-  test('travels in closures and broadcasts', async () => {
+  test('is serialized in closures and broadcasts', async () => {
     const shared = mesh.broadcast(value)
     expect(await there(() => [described(value), described(shared.value)])).toMatchObject([expected, expected])
   })
 
-  test('travels in rows', async () => {
+  test('is serialized in rows', async () => {
     const pairs = mesh.parallelize([make(), value], 1).keyBy(() => 1)
     const [[, [plain, extended]]] = await pairs.groupByKey().cache().collect()
     expect([described(plain), described(extended)]).toMatchObject([undefined, expected])
   })
 })
 
-test('a property that is not enumerable travels as such', async () => {
+test('a property that is not enumerable is serialized as such', async () => {
   const values = [{ a: 1 }, () => 1, class {}, [1], new Error('e')].map(each => hidden(each, 'extra', 2))
   const shared = mesh.broadcast(values[0])
   const expected = { value: 2, enumerable: false }
@@ -80,7 +80,7 @@ test('the getter of an object that is a prototype reads the object that inherits
   expect(await there(() => item.gross)).toBe(4)
 })
 
-test('a property of a row that cannot travel is refused by name', async () => {
+test('a property of a row that cannot be serialized is refused by name', async () => {
   await expect(there(() => Object.assign([1], { format: String }))).rejects.toThrow(
     /element's format is the function/,
   )
@@ -112,7 +112,7 @@ describe('a class', () => {
       }
     }
 
-  test('travels with the members that it has now', async () => {
+  test('is serialized with the members that it has now', async () => {
     const Price = makeClass()
     const rate = Reflect.get(Price.prototype, 'rate')
     Price.prototype.rate = function () {

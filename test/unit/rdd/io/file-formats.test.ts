@@ -9,7 +9,7 @@ const LINES = Array.from({ length: 5_000 }, (_, i) => `line ${i} ${'ü'.repeat(i
 const TEXT = LINES.join('\n') + '\n'
 
 describe('sources', () => {
-  test('textFile tells gzip and zstd by the content, and reads each such file as one partition', async () => {
+  test('textFile detects gzip and zstd by the content, and reads each such file as one partition', async () => {
     const local = createLocal({
       files: {
         '/d/a': gzipSync(TEXT),
@@ -148,7 +148,7 @@ describe('sinks', () => {
     }
   })
 
-  test('objects keep what the row codec keeps, in more than one batch, packed or not', async () => {
+  test('objects keep what the row codec keeps, in more than one batch, compressed or not', async () => {
     const rows = [
       new Date(5),
       new Map([[1, { a: [undefined, null] }]]),

@@ -45,7 +45,7 @@ describe('Parquet as other programs write it', () => {
     expect(await read('int64', { integers: 'number' })).toEqual([{ id: 1 }, { id: 2 }])
   })
 
-  test('LZ4 is unpacked', async () => {
+  test('LZ4 is decompressed', async () => {
     expect(await read('lz4')).toEqual([{ id: 1 }, { id: 2 }])
   })
 })

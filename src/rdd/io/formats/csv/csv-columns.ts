@@ -1,16 +1,16 @@
 import { totalLabel } from '../../untidy/classifier.ts'
 import {
   columnLabel,
-  doubtAboutCodes,
-  doubtAboutSerials,
-  doubtAboutText,
+  codeWarning,
+  serialDateWarning,
+  textWarning,
   POINT_OR_THOUSANDS,
   provenDecimal,
   shown,
   typeOption,
   type ColumnKey,
   type ColumnSample,
-  type Doubt,
+  type CsvWarning,
 } from './csv-warnings.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { isEmpty } from './csv-shape.ts'
@@ -59,7 +59,7 @@ export class CsvColumns {
   }
 
   /** Warnings about the inferred types. */
-  doubts(): Doubt[] {
+  warnings(): CsvWarning[] {
     // A total row has a warning of its own.
     const last = this.#sample.records.findLast(values => !isEmpty(values)) ?? []
     const total = totalLabel(last) ? last : undefined
@@ -69,8 +69,8 @@ export class CsvColumns {
       if (source !== 'sample' && !(type === 'number' && this.refusesPoints)) return []
       const all = this.#samples[index]!.values
       const values = total === undefined ? all : all.filter(value => value !== total[index])
-      const doubt = this.#doubt({ key, values }, column, index) ?? this.#mismatch(key, type)
-      return doubt === undefined ? [] : [doubt]
+      const warning = this.#warning({ key, values }, column, index) ?? this.#mismatch(key, type)
+      return warning === undefined ? [] : [warning]
     })
   }
 
@@ -85,16 +85,16 @@ export class CsvColumns {
     return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample' }
   }
 
-  #doubt(sample: ColumnSample, { type, source }: CsvColumn, index: number): Doubt | undefined {
+  #warning(sample: ColumnSample, { type, source }: CsvColumn, index: number): CsvWarning | undefined {
     const { key, values } = sample
     const isNamed = source === 'options'
     const own = type === 'string' ? inferType(values, this.#readers) : type
-    if (own === 'string') return doubtAboutText(sample, this.#readers, this.#options)
+    if (own === 'string') return textWarning(sample, this.#readers, this.#options)
     if (own !== 'number' || values.length === 0) return undefined
     const pattern = this.ambiguousNumbers(index)
     const ambiguous = pattern && values.find(value => pattern.test(value))
-    if (ambiguous !== undefined) return pointDoubt(key, type, ambiguous)
-    return type === 'number' && !isNamed ? (doubtAboutCodes(sample) ?? doubtAboutSerials(sample)) : undefined
+    if (ambiguous !== undefined) return pointWarning(key, type, ambiguous)
+    return type === 'number' && !isNamed ? (codeWarning(sample) ?? serialDateWarning(sample)) : undefined
   }
 
   /** Matches values such as `1.200`. Undefined unless the sample suggests that a point separates thousands in this column. */
@@ -107,7 +107,7 @@ export class CsvColumns {
   }
 
   /** Only a file that was not sampled can differ from the others. */
-  #mismatch(key: ColumnKey, type: CsvType): Doubt | undefined {
+  #mismatch(key: ColumnKey, type: CsvType): CsvWarning | undefined {
     const common = this.#common.get(key) ?? type
     if (common === type) return undefined
     const text = `${columnLabel(key)} is read as ${type} here, but as ${common} in other files. Name one type, as in ${typeOption(key, 'string')}`
@@ -115,7 +115,7 @@ export class CsvColumns {
   }
 }
 
-export function pointDoubt(key: ColumnKey, type: CsvType, value: string): Doubt {
+export function pointWarning(key: ColumnKey, type: CsvType, value: string): CsvWarning {
   const text = `${columnLabel(key)} is read as ${type === 'number' ? 'numbers' : 'text'}, but ${pointAdvice(value)}`
   return [`csv column ${key}`, text]
 }

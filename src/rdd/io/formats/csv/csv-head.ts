@@ -1,10 +1,10 @@
 import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
-import type { Doubt } from './csv-warnings.ts'
+import type { CsvWarning } from './csv-warnings.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 import { CsvRecords } from './csv-records.ts'
-import { emptyDoubt, headerDoubts, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
+import { emptyWarning, headerWarnings, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
 
 /** The dialect and schema derived from the start of a file. Every task derives the same. */
 export interface CsvHead {
@@ -18,7 +18,7 @@ export interface CsvHead {
   columns: CsvColumns
   /** Suggests options that fit the file better. */
   shapeAdvice(): string | undefined
-  doubts(): Doubt[]
+  warnings(): CsvWarning[]
 }
 
 /** The number of records needed to check the header when types are not inferred. */
@@ -52,7 +52,7 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   // Excel takes the delimiter from such a first line.
   const declared = header ? /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i.exec(text)?.[1] : undefined
   const skipped = Math.max(skip, declared === undefined ? 0 : 1)
-  const start = behindLines(text, skipped)
+  const start = offsetAfterLines(text, skipped)
   const body = text.slice(start)
   const delimiter = options.delimiter ?? declared ?? (header ? delimiterOf(body) : ',')
   const syntax = { delimiter, quote, escape }
@@ -70,22 +70,22 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   const names =
     given === undefined ? options.columns : uniqueNames(given.slice(0, given.length - skippedColumns))
   const columns = new CsvColumns({ names, delimiter, records }, options, common)
-  const doubts = (): Doubt[] => {
+  const warnings = (): CsvWarning[] => {
     const shape = advice()
     // With a wrong header, other warnings would be noise.
     if (shape !== undefined) return [['csv shape', shape]]
-    const found = [...headerDoubts(given ?? [], options), ...columns.doubts()]
+    const found = [...headerWarnings(given ?? [], options), ...columns.warnings()]
     if (unused > 0 && options.skipEmpty === undefined)
       found.push(
-        emptyDoubt(`its lines end with a delimiter, which makes the empty column "${names!.at(-1)}"`),
+        emptyWarning(`its lines end with a delimiter, which makes the empty column "${names!.at(-1)}"`),
       )
     return found
   }
-  return { syntax, lines, names, skippedColumns, columns, shapeAdvice: advice, doubts }
+  return { syntax, lines, names, skippedColumns, columns, shapeAdvice: advice, warnings }
 }
 
 /** The offset after the first `lines` lines. */
-export function behindLines(text: string, lines: number): number {
+export function offsetAfterLines(text: string, lines: number): number {
   const lineEnd = /\r\n|\n|\r/g
   for (let line = 0; line < lines; line++) if (!lineEnd.test(text)) return text.length
   return lineEnd.lastIndex

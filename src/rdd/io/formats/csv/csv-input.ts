@@ -7,7 +7,7 @@ import { LineText } from '../../../task/blocks/line-text.ts'
 import { newlinesIn } from '../../../task/blocks/text-place.ts'
 import { DROP_ADVICE, isDropping } from '../bad-record-options.ts'
 import { wholeLines } from '../corrupt-files.ts'
-import { behindLines, headOf, type CsvHead } from './csv-head.ts'
+import { offsetAfterLines, headOf, type CsvHead } from './csv-head.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'
 import { lineCount } from './csv-shape.ts'
@@ -199,7 +199,7 @@ const NEWLINE = 0x0a
 
 /** Line ends are the same bytes in all encodings that are read here. */
 function bytesOfLines(bytes: Buffer, lines: number): number {
-  return lines === 0 ? 0 : behindLines(bytes.toString('latin1'), lines)
+  return lines === 0 ? 0 : offsetAfterLines(bytes.toString('latin1'), lines)
 }
 
 /** Splits bytes after unquoted newlines. */

@@ -57,7 +57,7 @@ export class CsvParser {
 
   /** The start of the line after the most recent record's first line. */
   get secondLine(): number {
-    return this.#behind(this.#firstLineEnd)
+    return this.#afterLineBreak(this.#firstLineEnd)
   }
 
   /** Discards the most recent record, which had quotes, and reparses from its second line. */
@@ -72,7 +72,7 @@ export class CsvParser {
     while (this.#at < text.length) {
       const end = this.#lineEnd(this.#at)
       if (end === this.#at) {
-        this.#at = this.#behind(end)
+        this.#at = this.#afterLineBreak(end)
         continue
       }
       this.#recordStart = this.#at
@@ -80,7 +80,7 @@ export class CsvParser {
       if (this.#nextQuote() >= end) {
         const values = text.slice(this.#at, end).split(this.#syntax.delimiter)
         for (let i = 0; i < values.length; i++) values[i] = retainedString(values[i]!)
-        this.#at = this.#behind(end)
+        this.#at = this.#afterLineBreak(end)
         return values
       }
       this.#firstReturnAt = this.#returnAt
@@ -106,7 +106,7 @@ export class CsvParser {
         this.#at += delimiter.length
         continue
       }
-      this.#at = this.#behind(this.#at)
+      this.#at = this.#afterLineBreak(this.#at)
       return values
     }
   }
@@ -126,8 +126,8 @@ export class CsvParser {
       if (isEscape) {
         const escaped = text[escapeAt + 1] ?? ''
         // Before any other character, the escape is literal.
-        const kept = escaped === quote || escaped === escape ? escaped : escape + escaped
-        value += text.slice(from, escapeAt) + kept
+        const unescaped = escaped === quote || escaped === escape ? escaped : escape + escaped
+        value += text.slice(from, escapeAt) + unescaped
         from = escapeAt + 2
         continue
       }
@@ -153,7 +153,7 @@ export class CsvParser {
   }
 
   /** The offset after the line break at `end`. */
-  #behind(end: number): number {
+  #afterLineBreak(end: number): number {
     return this.#text[end] === '\r' && this.#text[end + 1] === '\n' ? end + 2 : end + 1
   }
 

@@ -1,6 +1,6 @@
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
-import type { Doubt } from './csv-warnings.ts'
+import type { CsvWarning } from './csv-warnings.ts'
 import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type Piece } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
@@ -14,7 +14,7 @@ import { folderColumns } from '../folder-columns.ts'
 /** The batch size in `dropMalformed` mode. */
 const BATCH_ROWS = 2_048
 
-const AMBIGUOUS: Doubt = [
+const AMBIGUOUS: CsvWarning = [
   'csv quotes',
   'a quoted value spans lines that look like records, so its quotes may be mistakes. { multiLine: false } ends every ' +
     'record with its line, { multiLine: true } accepts the value',
@@ -37,8 +37,8 @@ export function csvReader(options: CsvOptions, common: CommonTypes = []): FileRe
   return async function* (input) {
     const text = new CsvInput(input, options)
     const head = isHeadNeeded ? await text.head(common) : headOf('', false, options, common)
-    const warn = ([topic, message]: Doubt): void => input.warn(topic, message)
-    if (input.start === 0) head.doubts().forEach(warn)
+    const warn = ([topic, message]: CsvWarning): void => input.warn(topic, message)
+    if (input.start === 0) head.warnings().forEach(warn)
     const maker = new CsvRows(
       head,
       options,

@@ -1,5 +1,5 @@
 import { totalLabel } from '../../untidy/classifier.ts'
-import { pointAdvice, pointDoubt, type CsvColumn } from './csv-columns.ts'
+import { pointAdvice, pointWarning, type CsvColumn } from './csv-columns.ts'
 import {
   columnLabel,
   dateFormatOptions,
@@ -9,12 +9,12 @@ import {
   POINT_OR_THOUSANDS,
   shown,
   typeOption,
-  type Doubt,
+  type CsvWarning,
 } from './csv-warnings.ts'
 import type { CsvHead } from './csv-head.ts'
 import { isInferring, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'
-import { emptyDoubt, isEmpty, totalDoubt } from './csv-shape.ts'
+import { emptyWarning, isEmpty, totalWarning } from './csv-shape.ts'
 import { inferType, lenientReaders, strictReaders, type ValueReaders } from './csv-types.ts'
 import { isRounded } from '../exact-number.ts'
 
@@ -24,8 +24,8 @@ type Reader = (text: string) => unknown
 export class CsvRows {
   readonly #head: CsvHead
   readonly #options: CsvOptions
-  readonly #ofFolders: object | undefined
-  readonly #warn: (doubt: Doubt) => void
+  readonly #partitionValues: object | undefined
+  readonly #warn: (warning: CsvWarning) => void
   readonly #strict: ValueReaders
   readonly #lenient: ValueReaders
   /** Undefined if no value is converted. */
@@ -39,12 +39,12 @@ export class CsvRows {
   constructor(
     head: CsvHead,
     options: CsvOptions,
-    ofFolders: object | undefined,
-    warn: (doubt: Doubt) => void,
+    partitionValues: object | undefined,
+    warn: (warning: CsvWarning) => void,
   ) {
     this.#head = head
     this.#options = options
-    this.#ofFolders = ofFolders
+    this.#partitionValues = partitionValues
     this.#warn = warn
     this.#strict = strictReaders(options)
     this.#lenient = lenientReaders(this.#strict, options)
@@ -66,14 +66,14 @@ export class CsvRows {
     const row: Record<string, unknown> = {}
     if (this.#readers === undefined) for (let i = 0; i < names.length; i++) row[names[i]!] = values[i]
     else for (let i = 0; i < names.length; i++) row[names[i]!] = this.#value(values, i)
-    return this.#ofFolders === undefined ? row : Object.assign(row, this.#ofFolders)
+    return this.#partitionValues === undefined ? row : Object.assign(row, this.#partitionValues)
   }
 
   /** Call at the end of the file. */
   end(): void {
     const { header, skipFooter } = this.#options
     if (header === true && skipFooter === undefined && totalLabel(this.#last))
-      this.#warn(totalDoubt(this.#last))
+      this.#warn(totalWarning(this.#last))
   }
 
   #skipsEmpty(values: readonly string[]): boolean {
@@ -84,7 +84,7 @@ export class CsvRows {
       const isTextColumn = (columns.all[0]?.type ?? 'string') === 'string'
       return (names !== undefined && names.length !== 1) || (values[0] !== '' && !isTextColumn)
     }
-    if (this.#warnsOfEmpty) this.#warn(emptyDoubt('it has rows of nothing but delimiters'))
+    if (this.#warnsOfEmpty) this.#warn(emptyWarning('it has rows of nothing but delimiters'))
     this.#warnsOfEmpty = false
     return false
   }
@@ -150,7 +150,7 @@ export class CsvRows {
 
   #valueReader(column: CsvColumn, index: number): Reader {
     if (column.source === 'options') return this.#lenient[column.type]
-    if (column.source === 'none') return this.#lateReader(column)
+    if (column.source === 'none') return this.#unsampledReader(column)
     return column.type === 'number' ? this.#numberReader(column, index) : this.#strict[column.type]
   }
 
@@ -169,7 +169,7 @@ export class CsvRows {
         ambiguous.test(text)
       ) {
         ambiguous = undefined
-        this.#warn(pointDoubt(key, 'number', text))
+        this.#warn(pointWarning(key, 'number', text))
       }
       if (isChecked && typeof value === 'number' && isRounded(text, value) && /\d/.test(text)) {
         isChecked = false
@@ -184,7 +184,7 @@ export class CsvRows {
   }
 
   /** Reads a column that was empty in all samples as strings, and warns if its first value suggests another type. */
-  #lateReader({ key }: CsvColumn): Reader {
+  #unsampledReader({ key }: CsvColumn): Reader {
     let isFirst = true
     return text => {
       if (!isFirst || text === '') return text

@@ -1,4 +1,4 @@
-import { paddingDoubt, shown, type Doubt } from './csv-warnings.ts'
+import { paddingWarning, shown, type CsvWarning } from './csv-warnings.ts'
 import type { CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
 
@@ -15,12 +15,12 @@ export function isEmpty(values: Values): boolean {
   return values.every(value => value === '' || value.trim() === '')
 }
 
-export function totalDoubt(values: Values): Doubt {
+export function totalWarning(values: Values): CsvWarning {
   const text = `its last row, ${shown(values.find(value => value !== '') ?? '')}, looks like a total`
   return ['csv total', `${text}. { skipFooter: 1 } skips it, { skipFooter: 0 } keeps it`]
 }
 
-export function emptyDoubt(finding: string): Doubt {
+export function emptyWarning(finding: string): CsvWarning {
   return [
     'csv empty',
     `${finding}. { skipEmpty: true } skips such rows and columns, { skipEmpty: false } keeps them`,
@@ -28,12 +28,12 @@ export function emptyDoubt(finding: string): Doubt {
 }
 
 /** Warnings about the names in a header. */
-export function headerDoubts(names: Values, { trim, types }: CsvOptions): Doubt[] {
+export function headerWarnings(names: Values, { trim, types }: CsvOptions): CsvWarning[] {
   const padded = trim === undefined ? names.find(name => name.trim() !== name) : undefined
   if (padded !== undefined)
-    return [paddingDoubt(`the header has spaces around names, as in ${shown(padded)}`)]
+    return [paddingWarning(`the header has spaces around names, as in ${shown(padded)}`)]
   const typed = typeof types === 'object' && !Array.isArray(types) ? Object.keys(types) : []
-  return typed.flatMap((name): Doubt[] => {
+  return typed.flatMap((name): CsvWarning[] => {
     const alike = names.includes(name)
       ? undefined
       : names.find(each => each.toLowerCase() === name.toLowerCase())

@@ -1,6 +1,6 @@
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
-import { isRecord, lookAt, shallowCopy, type RowsSeen } from '../rows-seen.ts'
+import { isRecord, inferSchema, shallowCopy, type RowsSeen } from '../rows-seen.ts'
 
 export interface CsvSaveOptions {
   /** Starts each part file with the column names, which are `column_1`, `column_2`, … for array rows. @default false */
@@ -36,7 +36,7 @@ export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowsSee
 }
 
 /** Quoted in the header, because readers may detect them as the delimiter. */
-const TELLING = [',', ';', '\t']
+const DETECTED_DELIMITERS = [',', ';', '\t']
 
 /**
  * Formats array or object rows as RFC 4180 CSV, ending each record with `\n`. null and undefined are empty, dates are
@@ -45,7 +45,7 @@ const TELLING = [',', ';', '\t']
 export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
   const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
   const special = anyOf([delimiter, quote])
-  const specialInHead = anyOf([delimiter, quote, ...TELLING])
+  const specialInHead = anyOf([delimiter, quote, ...DETECTED_DELIMITERS])
   const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
   const record = (values: readonly unknown[], needsQuotes: RegExp): string => {
     let text = ''
@@ -67,7 +67,7 @@ export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
       // Plans from older clients carry no inferred columns.
       const copies = Array.from(chunk, shallowCopy)
       rows = copies
-      if (copies.length > 0) layout = csvLayout(given, lookAt(copies))
+      if (copies.length > 0) layout = csvLayout(given, inferSchema(copies))
       valuesOf = rowReader(layout)
     }
     const { columns } = layout

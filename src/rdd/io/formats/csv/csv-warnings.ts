@@ -11,7 +11,7 @@ import { inferType, lenientReaders, strictReaders, type CsvType, type ValueReade
 export type ColumnKey = string | number
 
 /** A job reports one warning per topic, however many files cause it. */
-export type Doubt = readonly [topic: string, text: string]
+export type CsvWarning = readonly [topic: string, text: string]
 
 /** The first values of a column, without empty ones. */
 export interface ColumnSample {
@@ -45,22 +45,22 @@ export function typeOption(key: ColumnKey, type: CsvType): string {
 }
 
 /** Why a column that was inferred as text looks like something else; undefined if it does not. */
-export function doubtAboutText(
+export function textWarning(
   sample: ColumnSample,
   readers: ValueReaders,
   options: CsvOptions,
-): Doubt | undefined {
+): CsvWarning | undefined {
   const { key, values } = sample
   const padded = options.trim === undefined ? paddedValue(values, readers) : undefined
   if (padded !== undefined)
-    return paddingDoubt(`${columnLabel(key)} has spaces around values, as in ${shown(padded)}`)
+    return paddingWarning(`${columnLabel(key)} has spaces around values, as in ${shown(padded)}`)
   const cause = otherSpelling(sample, readers) ?? flawAdvice(values, readers)
   if (cause === undefined) return undefined
   const text = `${columnLabel(key)} is read as text, because ${cause}. ${typeOption(key, 'string')} keeps it text`
   return [`csv column ${key}`, text]
 }
 
-export function paddingDoubt(finding: string): Doubt {
+export function paddingWarning(finding: string): CsvWarning {
   return ['csv padding', `${finding}. { trim: true } removes them, { trim: false } keeps them`]
 }
 
@@ -151,7 +151,7 @@ function summarize(values: readonly string[], readers: ValueReaders): TextSummar
 }
 
 /** Programs print an exponent with a sign, or after a fraction. Without both, `12E3` is more likely a code. */
-export function doubtAboutCodes({ key, values }: ColumnSample): Doubt | undefined {
+export function codeWarning({ key, values }: ColumnSample): CsvWarning | undefined {
   const code = values.find(value => /^\d+E\d+$/.test(value))
   if (code === undefined) return undefined
   return [
@@ -162,7 +162,7 @@ export function doubtAboutCodes({ key, values }: ColumnSample): Doubt | undefine
 }
 
 /** Whether a column of numbers has the serial numbers that spreadsheets use for dates. */
-export function doubtAboutSerials({ key, values }: ColumnSample): Doubt | undefined {
+export function serialDateWarning({ key, values }: ColumnSample): CsvWarning | undefined {
   const { name, min, max } = SERIAL_DATES
   if (typeof key === 'number' || !name.test(key)) return undefined
   if (!values.every(value => Number(value) >= min && Number(value) <= max)) return undefined

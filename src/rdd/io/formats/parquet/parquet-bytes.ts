@@ -1,9 +1,9 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import type { SchemaElement } from 'hyparquet'
 import type { ColumnSource, schemaFromColumnData } from 'hyparquet-writer'
-import { namingType, OPERATOR, ParquetColumn, type Warner } from './parquet-column.ts'
+import { typeExample, OPERATOR, ParquetColumn, type Warner } from './parquet-column.ts'
 import type { ColumnType, ParquetType } from './parquet-types.ts'
-import { isRecord, lookAt, shallowCopy, type ColumnKind, type RowsSeen } from '../rows-seen.ts'
+import { isRecord, inferSchema, shallowCopy, type ColumnKind, type RowsSeen } from '../rows-seen.ts'
 
 export interface ParquetSaveOptions {
   /**
@@ -73,7 +73,7 @@ export async function* parquetBytes(
   const first: unknown[] = []
   let file = named === undefined ? undefined : open(named)
   const write = (): NonNullable<typeof file> => {
-    file ??= open(parquetColumns(lookAt(first)))
+    file ??= open(parquetColumns(inferSchema(first)))
     const { group, writer } = file
     for (const row of first.splice(0)) group.add(row)
     const rowGroupSize = group.rows
@@ -151,7 +151,7 @@ class RowGroup {
     if (unknown !== undefined) {
       throw new TypeError(
         `${this.#operator}(): a row has a column "${unknown}" that the first rows have not: name the columns and their types, ` +
-          namingType(this.#operator, unknown, 'STRING'),
+          typeExample(this.#operator, unknown, 'STRING'),
       )
     }
     if (this.columns.length === 0) throw new TypeError(`${this.#operator}(): a row has no columns`)

@@ -10,7 +10,7 @@ import { isRecord } from '../rows-seen.ts'
 export const OPERATOR = 'saveAsParquet'
 
 /** An example of declaring a column's type with this operator. */
-export function namingType(operator: string, column: string, type: ParquetType): string {
+export function typeExample(operator: string, column: string, type: ParquetType): string {
   const columns = `columns: { ${column}: '${type}', … }`
   if (operator === 'sql') return `{ rows, ${columns} }`
   return `${operator}(${operator === OPERATOR ? 'path' : 'name'}, { ${columns} })`
@@ -107,20 +107,20 @@ export class ParquetColumn {
     if (type.kind === 'list') return this.#list(type.item, value)
     if (type.kind === 'struct') return this.#struct(type.fields, value)
     if (type.name === 'JSON') return this.#json(value)
-    const fitting = FITTING[type.name](value)
+    const fitting = CONVERTERS[type.name](value)
     if (Object.is(fitting, -0)) this.#hasNegativeZero = true
     const isNested = this.#path.length > 1
     // FLOAT columns have always stored such numbers as Infinity.
     const overflows = isNested && type.name === 'FLOAT' && isBeyondFloat(value)
     if (fitting !== undefined && !overflows) return fitting
-    if (isNested) throw this.#misfit(value, `it does not fit ${type.name}`)
-    const remedy = namingType(this.#operator, this.name, holding(type.name, value))
-    throw this.#misfit(value, `name a type that holds all values, ${remedy}`)
+    if (isNested) throw this.#mismatch(value, `it does not fit ${type.name}`)
+    const remedy = typeExample(this.#operator, this.name, suggestedType(type.name, value))
+    throw this.#mismatch(value, `name a type that holds all values, ${remedy}`)
   }
 
   #list(item: ColumnType, value: unknown): unknown[] {
     if (!Array.isArray(value) && !types.isTypedArray(value) && !types.isSet(value))
-      throw this.#misfit(value, 'a list takes an array, a typed array or a Set')
+      throw this.#mismatch(value, 'a list takes an array, a typed array or a Set')
     const items: unknown[] = []
     const last = this.#path.push(0) - 1
     for (const each of value) {
@@ -133,9 +133,9 @@ export class ParquetColumn {
   }
 
   #struct(fields: ReadonlyMap<string, ColumnType>, value: unknown): Record<string, unknown> {
-    if (!isRecord(value)) throw this.#misfit(value, 'a struct takes an object')
+    if (!isRecord(value)) throw this.#mismatch(value, 'a struct takes an object')
     const unknown = Object.keys(value).find(name => !fields.has(name) && value[name] !== undefined)
-    if (unknown !== undefined) throw this.#misfit(value, `the struct has no field "${unknown}"`)
+    if (unknown !== undefined) throw this.#mismatch(value, `the struct has no field "${unknown}"`)
     const entries: [string, unknown][] = []
     for (const [name, type] of fields) {
       this.#path.push(name)
@@ -151,7 +151,7 @@ export class ParquetColumn {
     return Buffer.from(isWritten(value) ? value[JSON_TEXT] : jsonText(value, this.#operator, this.#path))
   }
 
-  #misfit(value: unknown, why: string): TypeError {
+  #mismatch(value: unknown, why: string): TypeError {
     const steps = this.#path.slice(1).map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`))
     const where = steps.length === 0 ? 'in it' : `at ${this.name}${steps.join('')}`
     return new TypeError(
@@ -195,7 +195,7 @@ function described(value: unknown): string {
  * Converts a value for storage; undefined if it does not fit. Dates and bytes are copied, because a generator may reuse
  * them.
  */
-const FITTING: Record<Exclude<ScalarType, 'JSON'>, (value: unknown) => unknown> = {
+const CONVERTERS: Record<Exclude<ScalarType, 'JSON'>, (value: unknown) => unknown> = {
   BOOLEAN: value => (typeof value === 'boolean' ? value : undefined),
   INT32: value => {
     const number = typeof value === 'bigint' ? Number(value) : value
@@ -224,7 +224,7 @@ function numberOf(value: unknown): number | undefined {
 }
 
 /** The type to suggest in an error. JSON accepts mixed values. */
-function holding(type: ScalarType, value: unknown): ParquetType {
+function suggestedType(type: ScalarType, value: unknown): ParquetType {
   const list = listTypeOf(value)
   if (list !== undefined) return list
   const isOfNumbers = type === 'INT32' || type === 'INT64' || type === 'FLOAT' || type === 'DOUBLE'

@@ -169,7 +169,7 @@ describe.runIf(hasS3)('S3', () => {
       expect(await mesh.sql(`from read_csv('${path}', strict_mode = true)`, IN_PARTS).count()).toBe(rows)
     })
 
-    test('Parquet is read by row groups, and a new version is read anew', async () => {
+    test('Parquet is read by row groups, and a new version is read again', async () => {
       using _limits = withLimits({ blockBytes: 16_000 })
       const bucket = await s3.bucket({ 't/a.parquet': await parquetOf(3000), 't/_delta_log/0.json': '{}' })
       const warnings: string[] = []
