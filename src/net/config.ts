@@ -30,7 +30,7 @@ export interface ChannelLimits {
   /** The timeout for the remote's hello. @default 5000 */
   helloTimeoutMs: number
   /** The ping timeout when the remote is reported dead, or a second process claims its identity. @default 1000 */
-  twinTimeoutMs: number
+  livenessTimeoutMs: number
   /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. @default 60_000 */
   bodyIdleTimeoutMs: number
   /** The interval of progress reports, which restart the other end's timeouts. @default 250 */
@@ -68,7 +68,7 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   notesMax: 1024,
   outboundBytesMax: 16 * MIB,
   helloTimeoutMs: 5_000,
-  twinTimeoutMs: 1_000,
+  livenessTimeoutMs: 1_000,
   bodyIdleTimeoutMs: 60_000,
   progressIntervalMs: 250,
   pingIntervalMs: 1_000,
@@ -171,11 +171,11 @@ export const MDNS = {
   /** How often a peer checks whether its address has changed or it has lost its mesh. */
   checkMs: 1_000,
   /** The first interval between the queries of a peer that has lost its mesh. It doubles. */
-  askAgainMs: 2_000,
+  queryRetryMs: 2_000,
   /** The longest interval between such queries. */
-  askAgainMaxMs: 30_000,
+  queryRetryMaxMs: 30_000,
   /** The query interval of a connected peer. It is long because all members reply. */
-  askAlwaysMs: 3_600_000,
+  queryIntervalMs: 3_600_000,
   /** Interfaces on which a peer asks and answers, and addresses taken from one answer. */
   addressesMax: 4,
 } as const

@@ -25,7 +25,7 @@ export interface Hello {
   /** Where a peer listens. */
   addresses: string[]
   /** Identifies a peer's process. Clients omit it. */
-  run?: Run | undefined
+  run?: ProcessInstance | undefined
   /** The token by which a bulk connection joins this channel. Absent if the sender accepts none. */
   bulk?: string | undefined
   /** True when the sender relays for members, and lets itself be reached through them. */
@@ -33,7 +33,7 @@ export interface Hello {
 }
 
 /** Identifies one process of a peer in its hello. Two live ones with one peer id indicate a copied machine image. */
-export interface Run {
+export interface ProcessInstance {
   /** Random. */
   id: string
   /** When the process began, by its wall clock: ms since 1970. */

@@ -31,7 +31,7 @@ export async function dialAsClient(
   dial: ClientDial,
 ): Promise<{ peer: PeerId; socket: TLSSocket }> {
   return await dialEntrance(address, { ...dial, protocol: CLIENT_PROTOCOL }, async (socket, peer, signal) => {
-    await beAdmitted(socket, peer, { ...dial, signal })
+    await authenticate(socket, peer, { ...dial, signal })
     return { peer, socket }
   })
 }
@@ -87,28 +87,28 @@ async function negotiate(socket: Socket, protocol: string, signal: AbortSignal):
   const wanted = [MULTISTREAM, protocol].map(line => Buffer.from(`${line}\n`))
   socket.write(Buffer.concat(wanted.flatMap(line => [Uint8Array.of(line.length), line])))
   for (const line of wanted) {
-    const [length = 0] = await take(socket, 1, signal)
-    const said = await take(socket, length, signal)
+    const [length = 0] = await readExactly(socket, 1, signal)
+    const said = await readExactly(socket, length, signal)
     if (!said.equals(line)) throw new Error(`what answers there is no peer that speaks ${protocol}`)
   }
 }
 
 /** The dialler's side of admission.ts. */
-async function beAdmitted(
+async function authenticate(
   socket: TLSSocket,
   listener: PeerId,
   { identity, secret, signal }: ClientDial,
 ): Promise<void> {
   const nonce = randomBytes(NONCE_BYTES)
   socket.write(nonce)
-  const theirs = await take(socket, NONCE_BYTES, signal)
+  const theirs = await readExactly(socket, NONCE_BYTES, signal)
   const proofs = proofsOf(secret, { peer: identity.id, nonce }, { peer: listener, nonce: theirs })
   socket.write(proofs.dialler)
-  checkListener(await take(socket, PROOF_BYTES, signal), proofs.listener, listener)
+  checkListener(await readExactly(socket, PROOF_BYTES, signal), proofs.listener, listener)
 }
 
 /** Reads exactly `bytes` bytes, and puts back any excess. */
-export async function take(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
+export async function readExactly(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
   let taken = Buffer.alloc(0)
   while (taken.length < bytes) {
     const more: Buffer | null = socket.read()

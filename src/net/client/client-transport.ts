@@ -22,7 +22,7 @@ import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX, che
 import { passingIdentity } from '../security/identity.ts'
 import { readMeshKeyFile } from '../security/mesh-key.ts'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
-import { cutOff, readRecords, writeTogether } from '../rpc/tls-records.ts'
+import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts'
 
 export interface ClientTransportOptions {
   /** The mesh's secret. */
@@ -165,7 +165,7 @@ export class ClientTransport implements AsyncDisposable {
         this.#channels.set(peer, opened)
         // The ping measures the round-trip time.
         opened.check()
-        this.#tell(peer, 'open')
+        this.#notify(peer, 'open')
       },
       onRequest: request => this.#dispatcher.dispatch({ ...request, ...from }),
       onNote: async (type, head) => {
@@ -179,12 +179,12 @@ export class ClientTransport implements AsyncDisposable {
         if (reason !== undefined) logger.debug({ peer, reason: reason.message }, 'connection closed')
         if (this.#channels.get(peer) !== closed) return
         this.#channels.delete(peer)
-        if (!this.#closing.signal.aborted) this.#tell(peer, 'closed')
+        if (!this.#closing.signal.aborted) this.#notify(peer, 'closed')
       },
     })
   }
 
-  #tell(peer: PeerId, state: 'open' | 'closed'): void {
+  #notify(peer: PeerId, state: 'open' | 'closed'): void {
     for (const watcher of this.#watchers) watcher(peer, state)
   }
 }
@@ -199,7 +199,7 @@ function socketPort(socket: Socket): DuplexPort {
     failure = error
   })
   return {
-    send: bytes => writeTogether(socket, bytes),
+    send: bytes => writeCorked(socket, bytes),
     get queuedBytes() {
       return socket.writableLength
     },
@@ -211,6 +211,6 @@ function socketPort(socket: Socket): DuplexPort {
       const cut = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS).unref()
       socket.once('close', () => clearTimeout(cut))
     },
-    abort: error => cutOff(socket, error),
+    abort: error => flushAndDestroy(socket, error),
   }
 }

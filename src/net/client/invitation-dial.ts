@@ -12,7 +12,7 @@ import {
   type InvitationRefusal,
 } from '../security/invitation.ts'
 import { isErrno, textOf } from '../security/secret-file.ts'
-import { dialEntrance, take } from './client-dial.ts'
+import { dialEntrance, readExactly } from './client-dial.ts'
 
 export interface Redeemed {
   meshKey: Uint8Array
@@ -53,7 +53,7 @@ export async function redeemInvitation(
         if (isSent) throw new Error('another address answered first')
         isSent = true
         socket.write(secret)
-        const answer = decodeAnswer(await take(socket, ANSWER_BYTES, open))
+        const answer = decodeAnswer(await readExactly(socket, ANSWER_BYTES, open))
         socket.on('error', () => {}).destroy()
         return { ...answer, address }
       })

@@ -4,7 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isStartable, stop, type PeerDiscovery } from '@libp2p/interface'
 import { sleep, toWire, type Logger, type MeshId } from '../../base/index.ts'
 import { MDNS } from '../config.ts'
-import { LanFinds, privateIpv4 } from './lan-finds.ts'
+import { DiscoveredAddresses, privateIpv4 } from './lan-finds.ts'
 import type { PeerTransport } from '../libp2p/peer-transport.ts'
 
 export interface LanDiscoveryInit {
@@ -27,7 +27,7 @@ export function serviceTag(meshId: MeshId): string {
  */
 export class LanDiscovery implements AsyncDisposable {
   readonly #init: LanDiscoveryInit
-  readonly #finds: LanFinds
+  readonly #discovered: DiscoveredAddresses
   readonly #stopped = new AbortController()
   readonly #running: Promise<void>
   readonly #responders: PeerDiscovery[] = []
@@ -35,7 +35,7 @@ export class LanDiscovery implements AsyncDisposable {
 
   constructor(init: LanDiscoveryInit) {
     this.#init = init
-    this.#finds = new LanFinds(init.transport)
+    this.#discovered = new DiscoveredAddresses(init.transport)
     this.#running = this.#run()
   }
 
@@ -48,17 +48,17 @@ export class LanDiscovery implements AsyncDisposable {
     const { transport, isLost } = this.#init
     const { signal } = this.#stopped
     let known = ''
-    let pauseMs: number = MDNS.askAgainMs
+    let pauseMs: number = MDNS.queryRetryMs
     let askAtMs = 0
     while (!signal.aborted) {
       const own = [...new Set(transport.listening().flatMap(address => privateIpv4(address) ?? []))]
       const hasMoved = own.join() !== known
-      if (hasMoved || !isLost()) pauseMs = MDNS.askAgainMs
+      if (hasMoved || !isLost()) pauseMs = MDNS.queryRetryMs
       if (hasMoved || (isLost() && performance.now() >= askAtMs)) {
         known = own.join()
         askAtMs = performance.now() + pauseMs
-        pauseMs = Math.min(pauseMs * 2, MDNS.askAgainMaxMs)
-        await this.#ask(own.slice(0, MDNS.addressesMax)).catch((error: unknown) => this.#warn(error))
+        pauseMs = Math.min(pauseMs * 2, MDNS.queryRetryMaxMs)
+        await this.#query(own.slice(0, MDNS.addressesMax)).catch((error: unknown) => this.#warn(error))
       } else askAtMs = Math.min(askAtMs, performance.now() + pauseMs)
       await sleep(MDNS.checkMs, { signal }).catch(() => {})
     }
@@ -66,16 +66,16 @@ export class LanDiscovery implements AsyncDisposable {
   }
 
   /** The library asks once when it starts, and has no other way to ask on demand. */
-  async #ask(interfaces: readonly string[]): Promise<void> {
+  async #query(interfaces: readonly string[]): Promise<void> {
     await stop(...this.#responders.splice(0))
     if (interfaces.length === 0) return
     const { mdns } = await import('@libp2p/mdns')
     const { transport, meshId } = this.#init
-    const create = mdns({ serviceTag: serviceTag(meshId), interval: MDNS.askAlwaysMs })
+    const create = mdns({ serviceTag: serviceTag(meshId), interval: MDNS.queryIntervalMs })
     for (const address of interfaces) {
       const responder = create(transport.host.services.discovery)
       responder.addEventListener('peer', ({ detail }) =>
-        this.#finds.take(detail.id.toString(), detail.multiaddrs.map(String)),
+        this.#discovered.take(detail.id.toString(), detail.multiaddrs.map(String)),
       )
       this.#responders.push(responder)
       await this.#startAt(responder, address)

@@ -17,7 +17,7 @@ export function privateIpv4(address: string): string | undefined {
  * Adds mDNS results to the address book. Any host on the LAN can reply, so they are only hints that TLS and admission
  * verify. They add no peers, and are limited so as not to evict the addresses that members announce.
  */
-export class LanFinds {
+export class DiscoveredAddresses {
   readonly #book: AddressBook
   /** The addresses that are known only from each peer's last mDNS reply. */
   readonly #added = new Map<PeerId, string[]>()

@@ -38,7 +38,7 @@ type EncrypterFactory<Components> = (components: Components) => ConnectionEncryp
  * peer ids and both nonces, so that it can be neither relayed nor reflected nor replayed. The listener proves itself
  * only after it has checked the dialler.
  */
-export function admitted<Components>(
+export function withAdmission<Components>(
   inner: EncrypterFactory<Components>,
   keys: KeyRing,
   logger: Logger,

@@ -8,7 +8,7 @@ import { soleStream } from './sole-stream.ts'
 export const bulkMuxer = soleStream(BULK_PROTOCOL)
 
 /** libp2p skips negotiation for a muxer that the dial specifies. This wrapper negotiates it with the remote. */
-export function namingBulk<Components>(
+export function withBulkNegotiation<Components>(
   inner: (components: Components) => ConnectionEncrypter,
 ): (components: Components) => ConnectionEncrypter {
   return components => {

@@ -34,7 +34,7 @@ export class GossipTopics {
     this.#logger = logger
     pubsub.addEventListener('message', ({ detail: message }) => {
       if (message.type !== 'signed' || message.data.byteLength > bytesMax) return
-      this.#hear(message.topic, asPeerId(message.from.toString()), message.data)
+      this.#deliver(message.topic, asPeerId(message.from.toString()), message.data)
     })
   }
 
@@ -57,7 +57,7 @@ export class GossipTopics {
     this.#listeners.set(topic, [listener])
   }
 
-  #hear(topic: string, from: PeerId, data: Uint8Array): void {
+  #deliver(topic: string, from: PeerId, data: Uint8Array): void {
     for (const listener of this.#listeners.get(topic) ?? []) {
       try {
         listener(from, data)

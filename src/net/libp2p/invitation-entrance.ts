@@ -8,7 +8,7 @@ import type { KeyRing } from '../security/key-ring.ts'
  * The only protocol that needs no mesh key. It reads a secret, sends one reply, and always fails libp2p's upgrade, so
  * that the connection gets no muxer and no other protocol.
  */
-export function invitationEntrance(tls: () => ConnectionEncrypter, keys: KeyRing): () => ConnectionEncrypter {
+export function invitationAcceptor(tls: () => ConnectionEncrypter, keys: KeyRing): () => ConnectionEncrypter {
   return () => {
     const encrypter = tls()
     return {

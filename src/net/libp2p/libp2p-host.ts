@@ -15,11 +15,11 @@ import { createLibp2p } from 'libp2p'
 import { ShoalError } from '../../base/index.ts'
 import type { Logger } from '../../base/index.ts'
 import { isLoopback } from '../address-text.ts'
-import { admitted } from './admission.ts'
-import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
+import { withAdmission } from './admission.ts'
+import { bulkMuxer, withBulkNegotiation } from './bulk-entrance.ts'
 import { makeCertificate } from '../security/certificate.ts'
 import type { CircuitComponents } from '../circuit/circuits.ts'
-import { invitationEntrance } from './invitation-entrance.ts'
+import { invitationAcceptor } from './invitation-entrance.ts'
 import { rawKey } from '../security/identity.ts'
 import { KeyRing } from '../security/key-ring.ts'
 import { meshTls } from './mesh-tls.ts'
@@ -84,7 +84,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
   const dialOpts: DialOptions = dialFrom === undefined ? {} : { localAddress: dialFrom }
   const keys = options.secret instanceof KeyRing ? options.secret : new KeyRing(options.secret)
   const tls = meshTls(makeCertificate(options.key))
-  const secured = admitted(tls, keys, options.logger)
+  const secured = withAdmission(tls, keys, options.logger)
   let host: Host | undefined
   try {
     host = await createLibp2p<HostServices>({
@@ -94,7 +94,11 @@ export async function createHost(options: HostOptions): Promise<Host> {
       // This filter affects only identify. Peers learn addresses from hellos, gossip and the log.
       addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
       transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
-      connectionEncrypters: [namingBulk(secured), clientEntrance(secured), invitationEntrance(tls, keys)],
+      connectionEncrypters: [
+        withBulkNegotiation(secured),
+        clientAcceptor(secured),
+        invitationAcceptor(tls, keys),
+      ],
       streamMuxers: [
         yamux({
           // Frame channels send their own pings.
@@ -164,7 +168,7 @@ function gossip() {
  * Accepts clients. The handshakes are those of peers, but the connection then carries one frame channel without a
  * muxer, so that a client need not load libp2p (client-dial.ts).
  */
-function clientEntrance<Components>(
+function clientAcceptor<Components>(
   inner: (components: Components) => ConnectionEncrypter,
 ): (components: Components) => ConnectionEncrypter {
   return components => {

@@ -6,7 +6,7 @@ import type { FrameChannel } from '../rpc/frame-channel.ts'
 import type { PeerDialler } from './peer-dialler.ts'
 import type { Path, PeerPaths } from './peer-paths.ts'
 
-export interface PathKeeperInit {
+export interface PathManagerInit {
   self: PeerId
   paths: PeerPaths
   addresses: AddressBook
@@ -17,15 +17,15 @@ export interface PathKeeperInit {
 }
 
 /** Maintains the connections to wanted peers: redials missing ones, and replaces silent and relayed paths. */
-export class PathKeeper {
-  readonly #init: PathKeeperInit
+export class PathManager {
+  readonly #init: PathManagerInit
   readonly #timer: NodeJS.Timeout
   /** When a direct dial was last tried for each relayed path. */
   readonly #triedMs = new WeakMap<Path, number>()
   /** The peers to keep connected; undefined: all whose addresses are known. */
   wanted: (() => Iterable<PeerId>) | undefined
 
-  constructor(init: PathKeeperInit) {
+  constructor(init: PathManagerInit) {
     this.#init = init
     this.#timer = setInterval(() => {
       this.#redial()
@@ -39,9 +39,9 @@ export class PathKeeper {
 
   /** Drops the connections with a peer that do not answer a ping. */
   disconnect(peer: PeerId): void {
-    const timeoutMs = this.#init.channelLimits.twinTimeoutMs
+    const timeoutMs = this.#init.channelLimits.livenessTimeoutMs
     for (const { channel } of this.#init.paths.of(peer)) {
-      void channel.isAlive(timeoutMs).then(isAlive => (isAlive ? undefined : channel.giveUpSilent(timeoutMs)))
+      void channel.isAlive(timeoutMs).then(isAlive => (isAlive ? undefined : channel.abortSilent(timeoutMs)))
     }
   }
 
@@ -63,7 +63,7 @@ export class PathKeeper {
     for (const { channel } of others) channel.check()
     const silentMs = Math.min(...others.map(({ channel }) => channel.silentMs))
     if (silentMs >= suspectMs) this.#dial(peer)
-    else if (silent.exchanges === 0 && silentMs < 2 * pingIntervalMs) silent.giveUpSilent(suspectMs)
+    else if (silent.exchanges === 0 && silentMs < 2 * pingIntervalMs) silent.abortSilent(suspectMs)
   }
 
   #redial(): void {

@@ -24,17 +24,17 @@ import {
   HELLO_VERSION,
   NAME_CHARS_MAX,
   checkRelease,
-  type Run,
+  type ProcessInstance,
 } from '../hello.ts'
 import { restartGossip } from './gossip-topics.ts'
 import type { Role } from '../hello.ts'
 import type { Host } from './libp2p-host.ts'
-import { PathKeeper } from './path-keeper.ts'
+import { PathManager } from './path-keeper.ts'
 import { PeerDialler } from './peer-dialler.ts'
 import { PeerPaths } from './peer-paths.ts'
 import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
-import { judgeTwins, rivalsOf } from './twin-judge.ts'
+import { resolveIdentityConflict, conflictingPaths } from './twin-judge.ts'
 import { encodeError } from '../rpc/wire-error.ts'
 
 /** A remote with an open channel. */
@@ -62,7 +62,7 @@ export interface PeerChannelsInit {
   onNote: (from: PeerId, role: Role, type: string, head: Uint8Array) => Promise<void>
   onChange: (peer: PeerId, state: 'open' | 'closed') => void
   /** Called when another process has this peer's identity, and this one must stop. */
-  onTaken: (error: ShoalError) => void
+  onIdentityTaken: (error: ShoalError) => void
 }
 
 /** How many streams this peer may have open on one connection: the live channel, and those that are closing. */
@@ -72,7 +72,7 @@ export const CHANNEL_STREAMS_MAX = 8
 export class PeerChannels {
   readonly #init: PeerChannelsInit
   readonly #name: string
-  readonly #run: Run = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
+  readonly #run: ProcessInstance = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
   readonly #budgets = newBudgets()
   readonly paths = new PeerPaths()
   /** All channels with their connections, including those still in the handshake. */
@@ -80,7 +80,7 @@ export class PeerChannels {
   #meshId: MeshId | undefined
   readonly addresses: AddressBook
   readonly dialler: PeerDialler
-  readonly keeper: PathKeeper
+  readonly pathManager: PathManager
 
   constructor(init: PeerChannelsInit) {
     this.#init = init
@@ -93,7 +93,7 @@ export class PeerChannels {
       unused: peer => this.#unused(peer),
       open: (connection, signal) => this.#openChannel(connection, signal),
     })
-    this.keeper = new PathKeeper({
+    this.pathManager = new PathManager({
       ...init,
       paths: this.paths,
       addresses: this.addresses,
@@ -131,7 +131,7 @@ export class PeerChannels {
   }
 
   close(): void {
-    this.keeper.close()
+    this.pathManager.close()
     for (const channel of this.#channels.keys()) channel.close()
   }
 
@@ -173,7 +173,7 @@ export class PeerChannels {
   }
 
   /** Accepts an inbound stream, unless it exceeds the client limit. */
-  take(stream: Stream, connection: Connection): void {
+  accept(stream: Stream, connection: Connection): void {
     if (connection.multiplexer === BULK_PROTOCOL) {
       // The dialler has taken its end already.
       if (connection.direction === 'inbound')
@@ -200,7 +200,7 @@ export class PeerChannels {
     const relay = relayOf(connection)
     const isLocal = relay === undefined ? isOfThisHost(connection.remoteAddr.toString()) : undefined
     /** Pending while an identity conflict between two processes is being resolved. */
-    let judged: Promise<void> | undefined
+    let conflict: Promise<void> | undefined
     const { dispatcher, onNote } = this.#init
     const channel = new FrameChannel({
       port: streamPort(stream),
@@ -223,13 +223,13 @@ export class PeerChannels {
         checkRelease(hello)
         this.#meshId ??= hello.meshId
         role = hello.role
-        judged = this.#admit(
+        conflict = this.#admit(
           { peer, hello, channel: opened, connection, token, relay, openedMs: performance.now() },
           isLocal,
         )
       },
       onRequest: async request => {
-        if (judged !== undefined) await judged
+        if (conflict !== undefined) await conflict
         return await dispatcher.dispatch({
           type: request.type,
           head: request.head,
@@ -243,7 +243,7 @@ export class PeerChannels {
         })
       },
       onNote: async (type, head) => {
-        if (judged !== undefined) await judged
+        if (conflict !== undefined) await conflict
         await onNote(peer, role, type, head)
       },
       classOf: (type, head) => dispatcher.classOf(type, head),
@@ -253,7 +253,7 @@ export class PeerChannels {
       paced: !toClient,
       onSuspect: (isSuspect, silent) => {
         if (role !== 'peer') return
-        if (isSuspect) this.keeper.onSuspect(peer, silent)
+        if (isSuspect) this.pathManager.onSuspect(peer, silent)
         else this.dialler.onRecovered(peer, silent)
       },
       onClose: (reason, closed) => this.#onClosed(peer, closed, connection, reason),
@@ -300,14 +300,14 @@ export class PeerChannels {
 
   /** Makes a path usable. @returns a promise if an identity conflict must be resolved first */
   #admit(path: Path, isLocal: boolean | undefined): Promise<void> | undefined {
-    const rivals = rivalsOf(path, this.paths.of(path.peer))
+    const rivals = conflictingPaths(path, this.paths.of(path.peer))
     if (rivals.length === 0) {
       this.#onOpen(path, isLocal)
       return undefined
     }
     const { channelLimits, logger } = this.#init
-    return judgeTwins(path, rivals, { timeoutMs: channelLimits.twinTimeoutMs, logger }).then(() =>
-      path.channel.open ? this.#onOpen(path, isLocal) : undefined,
+    return resolveIdentityConflict(path, rivals, { timeoutMs: channelLimits.livenessTimeoutMs, logger }).then(
+      () => (path.channel.open ? this.#onOpen(path, isLocal) : undefined),
     )
   }
 
@@ -316,7 +316,7 @@ export class PeerChannels {
     if (relay !== undefined) this.#init.logger.info({ peer, relay }, `reaches ${hello.name} through a relay`)
     const isFirst = this.paths.add(path)
     // Pinging measures the new path, and detects a dead older one, which may be why the remote dialled.
-    this.keeper.check(peer)
+    this.pathManager.check(peer)
     if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
     if (hello.bulk !== undefined)
       channel.bulk.enable(
@@ -332,11 +332,11 @@ export class PeerChannels {
       // Either end may be the one that was refused.
       const abort = (): void => abortConnection(connection, reason)
       if (reason.details.peer === this.#init.self) {
-        this.#init.onTaken(reason)
+        this.#init.onIdentityTaken(reason)
         abort()
       } else {
         // An abort would discard the refusal before the remote has read it. The remote ends the connection when it has.
-        setTimeout(abort, this.#init.channelLimits.twinTimeoutMs).unref()
+        setTimeout(abort, this.#init.channelLimits.livenessTimeoutMs).unref()
       }
     } else if (hasCode(reason, 'MESH_MISMATCH')) {
       this.#init.logger.warn({ peer, reason: reason.message }, `${shortPeer(peer)} is of another mesh`)

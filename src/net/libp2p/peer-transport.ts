@@ -114,8 +114,8 @@ export class PeerTransport implements Transport, AsyncDisposable {
       logger: options.logger,
       closing: this.#closing.signal,
       onNote: (from, role, type, head) => this.#onNote(from, role, type, head),
-      onChange: (peer, state) => this.#tell(peer, state),
-      onTaken: error => this.#taken.resolve(error),
+      onChange: (peer, state) => this.#notify(peer, state),
+      onIdentityTaken: error => this.#taken.resolve(error),
     })
   }
 
@@ -138,7 +138,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     await host.handle(
       FRAME_PROTOCOL,
       (stream, connection) => {
-        transport.#channels.take(stream, connection)
+        transport.#channels.accept(stream, connection)
       },
       { maxInboundStreams: CHANNEL_STREAMS_MAX, maxOutboundStreams: CHANNEL_STREAMS_MAX },
     )
@@ -189,17 +189,17 @@ export class PeerTransport implements Transport, AsyncDisposable {
 
   /** Drops the connections of a peer that is reported dead, unless they answer a ping promptly. */
   disconnect(peer: PeerId): void {
-    this.#channels.keeper.disconnect(peer)
+    this.#channels.pathManager.disconnect(peer)
   }
 
   /** Pings all peers, as after a change of this host's addresses. Connections that stay silent are replaced. */
   checkConnections(): void {
-    this.#channels.keeper.checkAll()
+    this.#channels.pathManager.checkAll()
   }
 
   /** Sets the peers to keep connected. Until then they are all peers whose addresses are known. */
   setWantedPeers(wanted: () => Iterable<PeerId>): void {
-    this.#channels.keeper.wanted = wanted
+    this.#channels.pathManager.wanted = wanted
   }
 
   /** Sets the peers that may relay and be relayed. Initially there are none. */
@@ -228,14 +228,14 @@ export class PeerTransport implements Transport, AsyncDisposable {
         onProgress,
       })
     }
-    const packed = pack(head)
+    const encoded = pack(head)
     if (to === this.self) {
-      return parseReply(type, await this.#callSelf(type.name, packed, options))
+      return parseReply(type, await this.#callSelf(type.name, encoded, options))
     }
     const channel =
       this.#channels.live(to) ?? (await this.#dialBefore(to, `${type.name} to ${to}`, timeoutMs, signal))
     const bodyClass = type.bodyClass ?? 'fetch'
-    return parseReply(type, await channel.call(type.name, packed, { ...options, bodyClass, timeoutMs }))
+    return parseReply(type, await channel.call(type.name, encoded, { ...options, bodyClass, timeoutMs }))
   }
 
   #callSelf(type: string, head: Uint8Array, options: CallOptions): Promise<ChannelReply> {
@@ -253,28 +253,28 @@ export class PeerTransport implements Transport, AsyncDisposable {
   }
 
   send<Request>(to: PeerId, type: MessageType<Request, void>, head: Request): void {
-    const packed = pack(head)
+    const encoded = pack(head)
     const { headBytesMax } = this.#channelLimits
     // Check here, so that the caller gets the error even without a connection.
-    if (packed.byteLength > headBytesMax)
-      throw tooLarge(`head of ${type.name}`, packed.byteLength, headBytesMax)
+    if (encoded.byteLength > headBytesMax)
+      throw tooLarge(`head of ${type.name}`, encoded.byteLength, headBytesMax)
     if (to === this.self) {
-      setImmediate(() => this.#onNote(this.self, 'peer', type.name, packed))
+      setImmediate(() => this.#onNote(this.self, 'peer', type.name, encoded))
       return
     }
     // Notes that wait for a dial go first, also when the channel has just opened.
     const waiting = this.#notesWaiting.get(to)
     if (waiting !== undefined) {
-      waiting.push({ type: type.name, head: packed })
+      waiting.push({ type: type.name, head: encoded })
       if (waiting.length > this.#limits.notesWaitingMax) waiting.shift()
       return
     }
     const live = this.#channels.live(to)
     if (live !== undefined) {
-      live.note(type.name, packed)
+      live.note(type.name, encoded)
       return
     }
-    this.#notesWaiting.set(to, [{ type: type.name, head: packed }])
+    this.#notesWaiting.set(to, [{ type: type.name, head: encoded }])
     this.#channels.dialler.connect(to).then(
       channel => {
         for (const note of this.#takeNotes(to)) channel.note(note.type, note.head)
@@ -396,7 +396,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     }
   }
 
-  #tell(peer: PeerId, state: 'open' | 'closed'): void {
+  #notify(peer: PeerId, state: 'open' | 'closed'): void {
     for (const watcher of this.#watchers) {
       try {
         watcher(peer, state)

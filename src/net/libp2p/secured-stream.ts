@@ -2,7 +2,7 @@ import type { TLSSocket } from 'node:tls'
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream } from '@libp2p/utils'
 import { raceAbort } from '../../base/index.ts'
-import { cutOff, readRecords, writeTogether } from '../rpc/tls-records.ts'
+import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts'
 
 /**
  * Makes an encrypted socket a connection of libp2p. When either it or the TCP connection below ends, the other one
@@ -40,13 +40,13 @@ export class SecuredStream extends AbstractMessageStream {
     let sentBytes = 0
     for (const bytes of data) {
       sentBytes += bytes.byteLength
-      if (!writeTogether(this.#socket, bytes)) return { sentBytes, canSendMore: false }
+      if (!writeCorked(this.#socket, bytes)) return { sentBytes, canSendMore: false }
     }
     return { sentBytes, canSendMore: true }
   }
 
   sendReset(error: Error): void {
-    cutOff(this.#socket)
+    flushAndDestroy(this.#socket)
     this.#below.abort(error)
   }
 

@@ -25,15 +25,15 @@ export function streamPort(stream: Stream): DuplexPort {
       stream.addEventListener('drain', listener)
     },
     onClose(listener) {
-      let told = false
-      const tell = (error?: Error): void => {
-        if (told) return
-        told = true
+      let isClosed = false
+      const notify = (error?: Error): void => {
+        if (isClosed) return
+        isClosed = true
         listener(error)
       }
-      stream.addEventListener('close', event => tell(event.error))
+      stream.addEventListener('close', event => notify(event.error))
       stream.addEventListener('remoteCloseWrite', () => {
-        tell()
+        notify()
         shut(stream)
       })
     },

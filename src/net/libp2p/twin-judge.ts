@@ -1,9 +1,9 @@
 import { type Logger, ShoalError, type PeerId } from '../../base/index.ts'
 import type { Path } from './peer-paths.ts'
-import type { Run } from '../hello.ts'
+import type { ProcessInstance } from '../hello.ts'
 
 /** The paths that belong to another process with the newcomer's identity. */
-export function rivalsOf(newcomer: Path, present: readonly Path[]): Path[] {
+export function conflictingPaths(newcomer: Path, present: readonly Path[]): Path[] {
   const { run } = newcomer.hello
   return present.filter(
     ({ hello }) => run !== undefined && hello.run !== undefined && hello.run.id !== run.id,
@@ -15,7 +15,7 @@ export function rivalsOf(newcomer: Path, present: readonly Path[]): Path[] {
  * just died, and its connection is half open. If it is alive, a data directory was copied: the younger process is
  * refused, or each could break the other's promises.
  */
-export async function judgeTwins(
+export async function resolveIdentityConflict(
   newcomer: Path,
   rivals: readonly Path[],
   { timeoutMs, logger }: { timeoutMs: number; logger: Logger },
@@ -23,7 +23,7 @@ export async function judgeTwins(
   const alive = await Promise.all(rivals.map(({ channel }) => channel.isAlive(timeoutMs)))
   const rival = rivals[alive.indexOf(true)]
   if (rival === undefined) {
-    for (const { channel } of rivals) channel.giveUpSilent(timeoutMs)
+    for (const { channel } of rivals) channel.abortSilent(timeoutMs)
     return
   }
   const { peer, hello } = newcomer
@@ -39,7 +39,7 @@ export async function judgeTwins(
 }
 
 /** The younger of two live processes loses, since it is usually the copy. */
-function isYounger(run: Run, other: Run): boolean {
+function isYounger(run: ProcessInstance, other: ProcessInstance): boolean {
   return run.startedMs === other.startedMs ? run.id > other.id : run.startedMs > other.startedMs
 }
 

@@ -6,7 +6,7 @@ import { FrameWriter } from './frame-writer.ts'
 import type { DuplexPort } from './frame-writer.ts'
 import type { LinkRate } from './link-meter.ts'
 import { violation } from './refusals.ts'
-import { SilenceWatch } from './silence-watch.ts'
+import { LivenessMonitor } from './silence-watch.ts'
 
 /** What a bulk connection needs of the channel that it serves. */
 export interface BulkOwner {
@@ -43,12 +43,12 @@ export class BulkConnection {
   readonly #options: BulkConnectionOptions
   /** First the hello timeout, and then the dialler's idle check. */
   #timer: NodeJS.Timeout
-  #open: { owner: BulkOwner; watch: SilenceWatch } | undefined
+  #open: { owner: BulkOwner; watch: LivenessMonitor } | undefined
   readonly writer: FrameWriter
   /** Bodies that this end is sending here. */
   #bodies = 0
   /** Bytes written up to the end of the last body. */
-  #owedBytes = 0
+  #lastBodyEnd = 0
   #wasUsed = true
   #state: 'open' | 'leaving' | 'closed' = 'open'
 
@@ -64,7 +64,7 @@ export class BulkConnection {
     })
     port.onBytes(bytes => {
       if (this.#state === 'closed') return
-      this.#open?.watch.heard(bytes.byteLength)
+      this.#open?.watch.onReceived(bytes.byteLength)
       try {
         parser.push(bytes)
       } catch (error) {
@@ -88,7 +88,7 @@ export class BulkConnection {
   endBody(): void {
     this.#bodies -= 1
     this.#wasUsed = true
-    this.#owedBytes = this.writer.meter.writtenBytes
+    this.#lastBodyEnd = this.writer.meter.writtenBytes
     this.writer.ping()
     this.#answerGoodbye()
   }
@@ -102,8 +102,8 @@ export class BulkConnection {
     return this.#options.token !== undefined
   }
 
-  get #isOwing(): boolean {
-    return this.#bodies > 0 || this.writer.meter.confirmedBytes < this.#owedBytes
+  get #hasUnconfirmedBodies(): boolean {
+    return this.#bodies > 0 || this.writer.meter.confirmedBytes < this.#lastBodyEnd
   }
 
   #onFrame(kind: FrameKind, id: number, payload: Uint8Array): void {
@@ -138,10 +138,10 @@ export class BulkConnection {
     clearTimeout(this.#timer)
     if (this.#isDialler) this.#timer = setInterval(() => this.#leaveIfIdle(), limits.bulkIdleMs).unref()
     else this.writer.write(encodeFrame(FRAME.hello, 0))
-    const watch = new SilenceWatch({
+    const watch = new LivenessMonitor({
       limits: { ...limits, idleLimitMs: limits.bulkSilenceLimitMs },
       restLimitMs: limits.bulkSilenceLimitMs,
-      isBusy: () => this.#isOwing,
+      isBusy: () => this.#hasUnconfirmedBodies,
       ping: () => this.writer.ping(),
       onSilent: limitMs => this.#onSilent(limitMs),
     })
@@ -153,7 +153,7 @@ export class BulkConnection {
   }
 
   #leaveIfIdle(): void {
-    const isIdle = !this.#wasUsed && !this.#isOwing
+    const isIdle = !this.#wasUsed && !this.#hasUnconfirmedBodies
     this.#wasUsed = false
     if (!isIdle || this.#state !== 'open') return
     this.#state = 'leaving'
@@ -170,12 +170,12 @@ export class BulkConnection {
     this.#abort(new ShoalError('TIMEOUT', { what, timeoutMs }))
   }
 
-  #abort(error: Error, isLoss = this.#isOwing): void {
+  #abort(error: Error, isLoss = this.#hasUnconfirmedBodies): void {
     this.#shut(error, isLoss)
     this.#options.port.abort(error)
   }
 
-  #shut(error: Error | undefined, isLoss = this.#isOwing): void {
+  #shut(error: Error | undefined, isLoss = this.#hasUnconfirmedBodies): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     clearTimeout(this.#timer)

@@ -44,7 +44,7 @@ export class BulkLane implements BulkOwner {
   #ask: (() => void) | undefined
   #askedMs = -Infinity
   /** Bytes of large bodies that had to use the control connection. */
-  #strayBytes = 0
+  #controlBodyBytes = 0
   #movedOut = 0
   /** The number of the remote's moves seen on the control connection. */
   #movedIn = 0
@@ -106,7 +106,7 @@ export class BulkLane implements BulkOwner {
   onMoved(count: number): void {
     this.#movedIn = count
     for (const [id, held] of this.#held) {
-      if (!this.#isTold(held.count)) continue
+      if (!this.#hasSeenMove(held.count)) continue
       this.#held.delete(id)
       this.#heldBytes -= HELD_FRAME_BYTES
       for (const { kind, payload } of held.frames) {
@@ -128,7 +128,7 @@ export class BulkLane implements BulkOwner {
     if (this.#isClosed || this.#connections.length > 1) return connection.close()
     this.#connections = [...this.#connections, connection]
     this.#askedMs = -Infinity
-    this.#strayBytes = 0
+    this.#controlBodyBytes = 0
   }
 
   onProgress(receivedBytes: number): void {
@@ -136,7 +136,7 @@ export class BulkLane implements BulkOwner {
   }
 
   onMovedIn(id: number, count: number): void {
-    if (this.#isTold(count)) return
+    if (this.#hasSeenMove(count)) return
     this.#hold(0)
     this.#held.set(id, { count, frames: [] })
   }
@@ -160,8 +160,8 @@ export class BulkLane implements BulkOwner {
   #move(id: number, bytes: number, hasBegun: boolean): BulkConnection | undefined {
     const bulk = this.#usable
     if (bulk === undefined) {
-      this.#strayBytes += bytes
-      if (this.#strayBytes >= this.#options.limits.bulkAfterBytes) this.want()
+      this.#controlBodyBytes += bytes
+      if (this.#controlBodyBytes >= this.#options.limits.bulkAfterBytes) this.want()
       return undefined
     }
     bulk.beginBody()
@@ -173,7 +173,7 @@ export class BulkLane implements BulkOwner {
   }
 
   /** Counts are u32, and wrap around. */
-  #isTold(count: number): boolean {
+  #hasSeenMove(count: number): boolean {
     return ((count - this.#movedIn) | 0) <= 0
   }
 

@@ -23,7 +23,7 @@ import type { ChannelRequest } from './inbound-requests.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import type { ChannelCallOptions, ChannelReply } from './outbound-requests.ts'
 import { connectionLost, tooLarge, violation } from './refusals.ts'
-import { SilenceWatch } from './silence-watch.ts'
+import { LivenessMonitor } from './silence-watch.ts'
 import { decodeError, encodeError } from './wire-error.ts'
 
 export interface ChannelOptions {
@@ -70,7 +70,7 @@ export class FrameChannel {
   readonly #port: DuplexPort
   readonly #limits: ChannelLimits
   readonly #writer: FrameWriter
-  readonly #watch: SilenceWatch
+  readonly #liveness: LivenessMonitor
   readonly #outbound: OutboundRequests
   readonly #inbound: InboundRequests
   readonly #opened = Promise.withResolvers<void>()
@@ -81,7 +81,7 @@ export class FrameChannel {
   #notesQueued = 0
   #notesHandled = 0
   /** Called when bytes of the remote arrive. */
-  readonly #onHeard = new Set<() => void>()
+  readonly #receiveListeners = new Set<() => void>()
   /** Notes that wait for a free handler, at most `notesMax`. Further ones are dropped. */
   readonly #notesHeld: FrameMessage[] = []
 
@@ -98,7 +98,7 @@ export class FrameChannel {
     port.onBytes(bytes => {
       if (this.#closed !== undefined) return
       this.#receivedBytes += bytes.byteLength
-      this.#heard(bytes.byteLength)
+      this.#onReceived(bytes.byteLength)
       try {
         parser.push(bytes)
       } catch (error) {
@@ -111,15 +111,15 @@ export class FrameChannel {
       remote,
       outboundBytesMax: limits.outboundBytesMax,
       paced: options.paced ?? false,
-      onFailure: error => this.#giveUp(error),
+      onFailure: error => this.#abort(error),
     })
-    this.#watch = new SilenceWatch({
+    this.#liveness = new LivenessMonitor({
       limits,
       restLimitMs: options.toClient === true ? limits.clientRestLimitMs : limits.peerRestLimitMs,
       isBusy: () => this.exchanges > 0,
       ping: () => this.#writer.ping(),
       onSuspect: isSuspect => options.onSuspect?.(isSuspect, this),
-      onSilent: limitMs => this.giveUpSilent(limitMs),
+      onSilent: limitMs => this.abortSilent(limitMs),
     })
     const writer = this.#writer
     this.bulk = new BulkLane({
@@ -127,14 +127,14 @@ export class FrameChannel {
       limits,
       onProgress: bytes => {
         this.#receivedBytes += bytes
-        this.#heard(0)
+        this.#onReceived(0)
       },
       onBodyFrame: (kind, id, payload) => this.#onFrame(kind, id, payload),
-      onLoss: error => this.#giveUp(error),
+      onLoss: error => this.#abort(error),
     })
     const carrier = this.bulk.carrier.bind(this.bulk)
     const bodies = new BodyStreams({ writer, carrier, budgets, limits })
-    const onBegin = (): void => this.#watch.begin()
+    const onBegin = (): void => this.#liveness.begin()
     const { requestsMax, headBytesMax } = limits
     const firstId = options.dialler ? 1 : 2
     this.#outbound = new OutboundRequests({
@@ -179,12 +179,12 @@ export class FrameChannel {
 
   /** True once a response has been outstanding for `suspectMs`. */
   get isSuspect(): boolean {
-    return this.#watch.isSuspect
+    return this.#liveness.isSuspect
   }
 
   /** Time since bytes of the remote last arrived. */
   get silentMs(): number {
-    return performance.now() - this.#watch.heardMs
+    return performance.now() - this.#liveness.receivedMs
   }
 
   /** The total of the control and bulk connections. */
@@ -203,7 +203,7 @@ export class FrameChannel {
 
   /** Rejects with CONNECTION_LOST, TIMEOUT, CANCELLED, BUSY, TOO_LARGE, or what the remote answered. */
   call(type: string, head: Uint8Array, options: ChannelCallOptions): Promise<ChannelReply> {
-    const refusal = this.#closed ?? this.#misfit(type, head)
+    const refusal = this.#closed ?? this.#validate(type, head)
     return refusal === undefined ? this.#outbound.call(type, head, options) : Promise.reject(refusal)
   }
 
@@ -213,11 +213,11 @@ export class FrameChannel {
    * @throws TOO_LARGE, BAD_MESSAGE
    */
   note(type: string, head: Uint8Array): boolean {
-    const misfit = this.#misfit(type, head)
-    if (misfit !== undefined) throw misfit
+    const invalid = this.#validate(type, head)
+    if (invalid !== undefined) throw invalid
     if (this.#closed !== undefined || this.#notesQueued >= this.#limits.notesMax) return false
     this.#notesQueued += 1
-    this.#watch.noted()
+    this.#liveness.onNoteSent()
     this.#writer.whenWritableFirst(head.byteLength, () => {
       this.#notesQueued -= 1
       this.#writer.write(encodeRequest(FRAME.note, 0, type, head, [], false))
@@ -227,23 +227,23 @@ export class FrameChannel {
 
   /** Pings the remote, which becomes suspect if it stays silent. */
   check(): void {
-    this.#watch.check()
+    this.#liveness.check()
   }
 
   /** Pings the remote. @returns false on a timeout, or if the channel closes */
   async isAlive(timeoutMs: number): Promise<boolean> {
     const heard = Promise.withResolvers<boolean>()
-    const tell = (): void => heard.resolve(true)
+    const notify = (): void => heard.resolve(true)
     // After a pause of this process, the reply may have arrived but be unread.
     const timer = setTimeout(() => setImmediate(() => heard.resolve(false)), timeoutMs)
-    this.#onHeard.add(tell)
+    this.#receiveListeners.add(notify)
     if (this.#closed === undefined) this.check()
     else heard.resolve(false)
     try {
       return (await heard.promise) && this.open
     } finally {
       clearTimeout(timer)
-      this.#onHeard.delete(tell)
+      this.#receiveListeners.delete(notify)
     }
   }
 
@@ -253,7 +253,7 @@ export class FrameChannel {
     this.#port.close()
   }
 
-  #misfit(type: string, head: Uint8Array): ShoalError | undefined {
+  #validate(type: string, head: Uint8Array): ShoalError | undefined {
     const { headBytesMax } = this.#limits
     if (head.byteLength > headBytesMax) return tooLarge(`head of ${type}`, head.byteLength, headBytesMax)
     if (Buffer.byteLength(type) <= NAME_BYTES_MAX) return undefined
@@ -263,9 +263,9 @@ export class FrameChannel {
 
   // ---- frames ----
 
-  #heard(bytes: number): void {
-    this.#watch.heard(bytes)
-    for (const tell of this.#onHeard) tell()
+  #onReceived(bytes: number): void {
+    this.#liveness.onReceived(bytes)
+    for (const notify of this.#receiveListeners) notify()
   }
 
   #isOurs(id: number): boolean {
@@ -364,13 +364,13 @@ export class FrameChannel {
   }
 
   /** Aborts the channel because the remote has been silent for `timeoutMs`. */
-  giveUpSilent(timeoutMs: number): void {
+  abortSilent(timeoutMs: number): void {
     if (this.#closed !== undefined) return
-    this.#giveUp(new ShoalError('TIMEOUT', { what: `a sign of ${this.#options.remote}`, timeoutMs }))
+    this.#abort(new ShoalError('TIMEOUT', { what: `a sign of ${this.#options.remote}`, timeoutMs }))
   }
 
   /** Closes the channel because the remote is gone. */
-  #giveUp(error: Error): void {
+  #abort(error: Error): void {
     this.#lose(error)
     this.#port.abort(error)
   }
@@ -383,7 +383,7 @@ export class FrameChannel {
     if (this.#closed !== undefined) return
     this.#closed = error
     clearTimeout(this.#helloTimer)
-    this.#watch.stop()
+    this.#liveness.stop()
     this.#opened.reject(error)
     this.#outbound.failAll(error)
     this.#inbound.failAll(error)

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/index.ts'
 import type { ChannelLimits } from '../config.ts'
-import { keepable } from './tls-records.ts'
+import { compacted } from './tls-records.ts'
 
 /**
  * The frames of a channel: `[u32 payload length][u32 exchange id][u8 kind][payload]`, big-endian. An exchange is one
@@ -277,8 +277,8 @@ function decodeRest(payload: Uint8Array, headAt: number, limits: PayloadLimits):
   if (inlineBytes > limits.inlineBodyBytesMax || (bodyFollows && inlineBytes > 0)) {
     throw malformed(`${inlineBytes} bytes follow the head`)
   }
-  const kept = keepable(payload.slice(headAt))
-  return { head: kept.subarray(0, headBytes), inline: kept.subarray(headBytes), bodyFollows }
+  const bytes = compacted(payload.slice(headAt))
+  return { head: bytes.subarray(0, headBytes), inline: bytes.subarray(headBytes), bodyFollows }
 }
 
 function writeRest(frame: Buffer, at: number, head: Uint8Array, inline: readonly Uint8Array[]): void {

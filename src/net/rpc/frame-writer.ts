@@ -67,7 +67,7 @@ export class FrameWriter {
 
   /** Runs `write` now, or in turn when the port takes more. @returns false when it runs later */
   whenWritable(write: () => void): boolean {
-    if (this.#closed || (this.#waiting.length + this.#notes.length === 0 && this.#hasRoom())) {
+    if (this.#closed || (this.#waiting.length + this.#notes.length === 0 && this.#isWritable())) {
       write()
       return true
     }
@@ -77,7 +77,7 @@ export class FrameWriter {
 
   /** As `whenWritable`, for a one-way message. Votes, heartbeats and probes are small, and do not wait for the window. */
   whenWritableFirst(bytes: number, write: () => void): void {
-    const fits = bytes <= COPY_BYTES_MAX ? !this.#blocked : this.#hasRoom()
+    const fits = bytes <= COPY_BYTES_MAX ? !this.#blocked : this.#isWritable()
     if (this.#closed || (this.#notes.length === 0 && fits)) write()
     else this.#notes.push(write)
   }
@@ -99,7 +99,7 @@ export class FrameWriter {
     if (this.#options.paced !== true || bytes.byteLength <= SLICE_BYTES_MIN) return this.#dataFrame(id, bytes)
     const sliceBytes = Math.max(SLICE_BYTES_MIN, Math.floor(this.meter.windowBytes(clock()) / 4))
     for (let at = 0; at < bytes.byteLength && !this.#closed; at += sliceBytes) {
-      if (at > 0 && !this.#hasRoom()) {
+      if (at > 0 && !this.#isWritable()) {
         this.#waiting.unshift(() => this.data(id, bytes.subarray(at)))
         return
       }
@@ -144,7 +144,7 @@ export class FrameWriter {
   }
 
   /** If this returns false, a drain or a pong will follow. */
-  #hasRoom(): boolean {
+  #isWritable(): boolean {
     if (this.#blocked) return false
     if (this.#options.paced !== true || !this.meter.isWindowFull(clock)) return true
     if (this.meter.unpingedBytes >= COPY_BYTES_MAX) this.ping()
@@ -196,7 +196,7 @@ export class FrameWriter {
   }
 
   #writeWaiting(): void {
-    while (this.#notes.length + this.#waiting.length > 0 && this.#hasRoom()) {
+    while (this.#notes.length + this.#waiting.length > 0 && this.#isWritable()) {
       const write = this.#notes.shift() ?? this.#waiting.shift()
       write?.()
     }

@@ -90,12 +90,12 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
   /** Stops reading, notifies the sender, and drops later chunks. Does nothing after the end. */
   cancel(): void {
     if (this.#state === 'failed' || this.#state === 'cancelled' || this.#settled) return
-    const toldNobodyYet = this.#state === 'open'
+    const wasOpen = this.#state === 'open'
     this.#state = 'cancelled'
     this.#settle()
     this.#waiting?.resolve(DONE as IteratorResult<Uint8Array, undefined>)
     this.#waiting = undefined
-    if (toldNobodyYet) this.#options.onCancel()
+    if (wasOpen) this.#options.onCancel()
   }
 
   next(): Promise<IteratorResult<Uint8Array, undefined>> {

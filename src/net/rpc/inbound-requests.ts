@@ -38,13 +38,13 @@ export interface InboundRequestsOptions {
   onBegin: () => void
 }
 
-interface Served {
+interface ServedRequest {
   what: string
   controller: AbortController | undefined
   /** The reason for which the request was aborted, also when no handler has asked for a signal. */
   aborted: ShoalError | undefined
   /** When the handler's progress was last reported. */
-  toldMs: number
+  reportedMs: number
   requestBody?: IncomingBody
   replyBody?: OutboundBody
 }
@@ -52,7 +52,7 @@ interface Served {
 /** The requests of the remote, each from its head to the end of our answer's body. */
 export class InboundRequests {
   readonly #options: InboundRequestsOptions
-  readonly #served = new Map<number, Served>()
+  readonly #served = new Map<number, ServedRequest>()
   /** Number of running handlers, those included whose caller has given up. */
   #handling = 0
 
@@ -78,11 +78,11 @@ export class InboundRequests {
       writer.control(encodeFrame(FRAME.error, id, encodeError(busy('requests', requestsMax))))
       return
     }
-    const served: Served = {
+    const served: ServedRequest = {
       what: `${message.type} from ${remote}`,
       controller: undefined,
       aborted: undefined,
-      toldMs: -Infinity,
+      reportedMs: -Infinity,
     }
     this.#served.set(id, served)
     if (message.type === ECHO) return this.#answer(id, served, { head: new Uint8Array() })
@@ -135,7 +135,7 @@ export class InboundRequests {
 
   // ---- one request ----
 
-  #handle(id: number, served: Served, request: ChannelRequest): void {
+  #handle(id: number, served: ServedRequest, request: ChannelRequest): void {
     this.#handling += 1
     this.#options.onRequest(request).then(
       answer => {
@@ -149,16 +149,16 @@ export class InboundRequests {
     )
   }
 
-  #onProgress(id: number, served: Served): void {
+  #onProgress(id: number, served: ServedRequest): void {
     const { writer, progressIntervalMs } = this.#options
     const nowMs = performance.now()
-    if (nowMs - served.toldMs < progressIntervalMs || this.#served.get(id) !== served) return
-    served.toldMs = nowMs
+    if (nowMs - served.reportedMs < progressIntervalMs || this.#served.get(id) !== served) return
+    served.reportedMs = nowMs
     served.requestBody?.body.restartTimeout()
     writer.control(encodeCredit(id, 0))
   }
 
-  #answer(id: number, served: Served, answer: RawAnswer): void {
+  #answer(id: number, served: ServedRequest, answer: RawAnswer): void {
     const { writer, bodies, headBytesMax } = this.#options
     const { head, body } = answer
     const what = `the reply to ${served.what}`
@@ -180,7 +180,7 @@ export class InboundRequests {
     })
   }
 
-  #answerError(id: number, served: Served, error: unknown): void {
+  #answerError(id: number, served: ServedRequest, error: unknown): void {
     const { writer } = this.#options
     writer.whenWritable(() => {
       if (this.#served.get(id) !== served) return
@@ -190,13 +190,13 @@ export class InboundRequests {
   }
 
   /** Ends the exchange after the reply is sent, and cancels the rest of the request's body. */
-  #finish(id: number, served: Served): void {
+  #finish(id: number, served: ServedRequest): void {
     if (this.#served.get(id) !== served) return
     this.#served.delete(id)
     served.requestBody?.body.cancel()
   }
 
-  #abort(id: number, served: Served, error: ShoalError): void {
+  #abort(id: number, served: ServedRequest, error: ShoalError): void {
     this.#served.delete(id)
     served.aborted = error
     served.controller?.abort(error)

@@ -5,7 +5,7 @@ import { encodeCredit } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import { InboundBody } from './inbound-body.ts'
 import { violation } from './refusals.ts'
-import { keepable } from './tls-records.ts'
+import { compacted } from './tls-records.ts'
 
 export interface IncomingBodiesOptions {
   writer: FrameWriter
@@ -123,7 +123,7 @@ export class IncomingBodies {
         this.#receivedBytes += bytes.byteLength
         if (!body.open) return
         addCredit(-bytes.byteLength)
-        body.push(keepable(bytes))
+        body.push(compacted(bytes))
       },
     }
   }

@@ -55,10 +55,10 @@ export class LinkRate {
   /** Adds a sample. */
   add(bytes: number, ms: number, nowMs: number): void {
     const timed = this.#timed
-    const kept = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
+    const decay = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
     this.#timed = {
-      bytes: timed.bytes * kept + bytes,
-      ms: timed.ms * kept + ms,
+      bytes: timed.bytes * decay + bytes,
+      ms: timed.ms * decay + ms,
       totalBytes: timed.totalBytes + bytes,
       atMs: nowMs,
     }

@@ -40,7 +40,7 @@ export class OutboundBody {
 
   /** Starts pulling; never rejects. */
   start(): void {
-    this.#run().catch((error: unknown) => this.#give(error))
+    this.#run().catch((error: unknown) => this.#fail(error))
   }
 
   /** Even a grant of 0 bytes signals progress and restarts the timeout. */
@@ -102,7 +102,7 @@ export class OutboundBody {
   async #credited(): Promise<void> {
     const { what, idleTimeoutMs } = this.#options
     const timer = setTimeout(() => {
-      this.#give(new ShoalError('TIMEOUT', { what, timeoutMs: idleTimeoutMs }, `nobody read ${what}`))
+      this.#fail(new ShoalError('TIMEOUT', { what, timeoutMs: idleTimeoutMs }, `nobody read ${what}`))
     }, idleTimeoutMs)
     try {
       await new Promise<void>(resolve => {
@@ -115,7 +115,7 @@ export class OutboundBody {
   }
 
   /** Ends the body with an error, which the reader gets. */
-  #give(error: unknown): void {
+  #fail(error: unknown): void {
     if (this.#stopped) return
     this.#options.carrier.fail(error)
     this.stop()

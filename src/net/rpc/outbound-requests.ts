@@ -39,7 +39,7 @@ export interface OutboundRequestsOptions {
   onBegin: () => void
 }
 
-interface Asked {
+interface PendingCall {
   what: string
   bodyClass: BodyClass
   /** False once the reply's head is here. */
@@ -61,7 +61,7 @@ const ID_MAX = 0xffff_fffd
 /** The calls of this end of a channel, each from its request to the end of the reply's body. */
 export class OutboundRequests {
   readonly #options: OutboundRequestsOptions
-  readonly #asked = new Map<number, Asked>()
+  readonly #calls = new Map<number, PendingCall>()
   readonly #link: TimedLink
   #nextId: number
   /** The outstanding echo, its waiters, and the waiters for the next one. */
@@ -80,13 +80,13 @@ export class OutboundRequests {
   }
 
   get size(): number {
-    return this.#asked.size
+    return this.#calls.size
   }
 
   call(type: string, head: Uint8Array, options: ChannelCallOptions): Promise<ChannelReply> {
     return new Promise((resolve, reject) => {
       const { remote, requestsMax, writer, onBegin } = this.#options
-      if (this.#asked.size >= requestsMax) return reject(busy(`calls to ${remote}`, requestsMax))
+      if (this.#calls.size >= requestsMax) return reject(busy(`calls to ${remote}`, requestsMax))
       const { signal, timeoutMs, onProgress } = options
       const refusal = abortReason(signal, type)
       if (refusal !== undefined) return reject(refusal)
@@ -95,7 +95,7 @@ export class OutboundRequests {
       const giveUp = (error: Error): void => this.#giveUp(id, error)
       const onAbort = (): void => giveUp(abortReason(signal, what)!)
       signal?.addEventListener('abort', onAbort, { once: true })
-      const asked: Asked = {
+      const call: PendingCall = {
         what,
         bodyClass: options.bodyClass,
         waiting: true,
@@ -112,75 +112,75 @@ export class OutboundRequests {
         onProgress,
         unlisten: () => signal?.removeEventListener('abort', onAbort),
         write: () => {
-          if (this.#asked.get(id) === asked) this.#write(id, asked, type, head, options.body)
+          if (this.#calls.get(id) === call) this.#write(id, call, type, head, options.body)
         },
       }
-      this.#asked.set(id, asked)
+      this.#calls.set(id, call)
       onBegin()
-      writer.whenWritable(asked.write)
+      writer.whenWritable(call.write)
     })
   }
 
   /** Fails all calls, as the channel is gone. */
   failAll(error: Error): void {
-    for (const [id, asked] of this.#asked) this.#fail(id, asked, error)
+    for (const [id, call] of this.#calls) this.#fail(id, call, error)
   }
 
   // ---- frames of the remote ----
 
   onReply(id: number, message: FrameMessage): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined) return this.#onEcho(id)
-    if (!asked.waiting) throw violation('a second reply to one request')
-    asked.waiting = false
-    asked.timer.stop()
+    const call = this.#calls.get(id)
+    if (call === undefined) return this.#onEcho(id)
+    if (!call.waiting) throw violation('a second reply to one request')
+    call.waiting = false
+    call.timer.stop()
     if (!message.bodyFollows) {
-      this.#finish(id, asked)
-      asked.resolve({ head: message.head, body: inlineBody(message.inline) })
+      this.#finish(id, call)
+      call.resolve({ head: message.head, body: inlineBody(message.inline) })
       return
     }
-    asked.replyBody = this.#options.bodies.receive(id, {
-      what: `the body of the reply to ${asked.what}`,
-      bodyClass: asked.bodyClass,
+    call.replyBody = this.#options.bodies.receive(id, {
+      what: `the body of the reply to ${call.what}`,
+      bodyClass: call.bodyClass,
       isReadInTurn: true,
-      onCancel: () => this.#giveUp(id, new ShoalError('CANCELLED', { what: asked.what })),
-      onProgress: asked.onProgress,
+      onCancel: () => this.#giveUp(id, new ShoalError('CANCELLED', { what: call.what })),
+      onProgress: call.onProgress,
     })
-    asked.resolve({ head: message.head, body: asked.replyBody.body })
+    call.resolve({ head: message.head, body: call.replyBody.body })
   }
 
   onData(id: number, bytes: Uint8Array): void {
-    this.#asked.get(id)?.replyBody?.push(bytes)
+    this.#calls.get(id)?.replyBody?.push(bytes)
   }
 
   /** The reply has arrived whole. The exchange is over, also when its reader is not done. */
   onEnd(id: number): void {
-    const asked = this.#asked.get(id)
-    if (asked?.replyBody === undefined) return
-    asked.replyBody.body.end()
-    this.#finish(id, asked)
+    const call = this.#calls.get(id)
+    if (call?.replyBody === undefined) return
+    call.replyBody.body.end()
+    this.#finish(id, call)
   }
 
   onError(id: number, error: ShoalError): void {
-    const asked = this.#asked.get(id)
+    const call = this.#calls.get(id)
     // An error completes an echo too: BUSY, or UNKNOWN_MESSAGE from a client of 0.2.0.
-    if (asked === undefined) this.#onEcho(id)
-    else this.#fail(id, asked, error)
+    if (call === undefined) this.#onEcho(id)
+    else this.#fail(id, call, error)
   }
 
   /** Any credit, also of 0 bytes, says that the remote makes progress with the call. */
   onCredit(id: number, bytes: number): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined) return
-    asked.requestBody?.grant(bytes)
-    if (asked.waiting) asked.timer.restart()
-    else asked.replyBody?.body.restartTimeout()
-    asked.onProgress?.()
+    const call = this.#calls.get(id)
+    if (call === undefined) return
+    call.requestBody?.grant(bytes)
+    if (call.waiting) call.timer.restart()
+    else call.replyBody?.body.restartTimeout()
+    call.onProgress?.()
   }
 
   /** The remote needs no more of the request's body. Its reply may still come. */
   onCancel(id: number): void {
-    this.#asked.get(id)?.requestBody?.stop()
+    this.#calls.get(id)?.requestBody?.stop()
   }
 
   // ---- echoes: one at a time, for all calls that want one ----
@@ -209,13 +209,13 @@ export class OutboundRequests {
     do {
       if (this.#nextId > ID_MAX) this.#nextId = this.#options.firstId
       this.#nextId += 2
-    } while (this.#asked.has(this.#nextId - 2))
+    } while (this.#calls.has(this.#nextId - 2))
     return this.#nextId - 2
   }
 
   #write(
     id: number,
-    asked: Asked,
+    call: PendingCall,
     type: string,
     head: Uint8Array,
     body: AsyncIterable<Uint8Array> | undefined,
@@ -225,28 +225,28 @@ export class OutboundRequests {
     const follows = body !== undefined && inline === undefined
     writer.write(encodeRequest(FRAME.request, id, type, head, inline ?? [], follows))
     if (!follows) return
-    asked.requestBody = bodies.send(id, `the body of ${asked.what}`, body, () => delete asked.requestBody)
+    call.requestBody = bodies.send(id, `the body of ${call.what}`, body, () => delete call.requestBody)
   }
 
   /** Fails the call and sends CANCEL to the remote. */
   #giveUp(id: number, error: Error): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined) return
-    this.#fail(id, asked, error)
+    const call = this.#calls.get(id)
+    if (call === undefined) return
+    this.#fail(id, call, error)
     this.#options.writer.control(encodeFrame(FRAME.cancel, id))
   }
 
-  #fail(id: number, asked: Asked, error: Error): void {
-    this.#finish(id, asked)
-    asked.reject(error)
-    asked.replyBody?.body.fail(error)
+  #fail(id: number, call: PendingCall, error: Error): void {
+    this.#finish(id, call)
+    call.reject(error)
+    call.replyBody?.body.fail(error)
   }
 
-  #finish(id: number, asked: Asked): void {
-    this.#asked.delete(id)
-    asked.timer.stop()
-    asked.unlisten()
-    this.#options.writer.forget(asked.write)
-    asked.requestBody?.stop()
+  #finish(id: number, call: PendingCall): void {
+    this.#calls.delete(id)
+    call.timer.stop()
+    call.unlisten()
+    this.#options.writer.forget(call.write)
+    call.requestBody?.stop()
   }
 }

@@ -1,6 +1,6 @@
 import type { ChannelLimits } from '../config.ts'
 
-export interface SilenceWatchOptions {
+export interface LivenessMonitorOptions {
   limits: Pick<ChannelLimits, 'pingIntervalMs' | 'keepAliveMs' | 'suspectMs' | 'idleLimitMs'>
   /** The silence limit while no request is in flight. */
   restLimitMs: number
@@ -19,21 +19,21 @@ const TRANSFER_BYTES = 4096
  * Detects a silent remote. It checks every second while requests are in flight or a message is unanswered, and
  * otherwise sends one ping every `keepAliveMs`.
  */
-export class SilenceWatch {
-  readonly #options: SilenceWatchOptions
-  #looking: NodeJS.Timeout | undefined
+export class LivenessMonitor {
+  readonly #options: LivenessMonitorOptions
+  #pollTimer: NodeJS.Timeout | undefined
   #keepAlive: NodeJS.Timeout | undefined
   #isStopped = false
   #isSuspect = false
-  #heardMs = 0
+  #receivedMs = 0
   #pingedMs = 0
-  #lookedMs = 0
+  #polledMs = 0
   /** When the wait for a response began. Cleared by any inbound bytes. */
   #awaitedMs: number | undefined
   /** When the current period with requests in flight began. */
   #busyMs: number | undefined
 
-  constructor(options: SilenceWatchOptions) {
+  constructor(options: LivenessMonitorOptions) {
     this.#options = options
     this.#keepAliveAfter(options.limits.pingIntervalMs)
   }
@@ -44,14 +44,14 @@ export class SilenceWatch {
   }
 
   /** When bytes of the remote last arrived, by `performance.now()`. */
-  get heardMs(): number {
-    return this.#heardMs
+  get receivedMs(): number {
+    return this.#receivedMs
   }
 
-  heard(bytes: number): void {
-    this.#heardMs = performance.now()
+  onReceived(bytes: number): void {
+    this.#receivedMs = performance.now()
     this.#awaitedMs = undefined
-    if (bytes >= TRANSFER_BYTES && this.#heardMs - this.#pingedMs >= this.#options.limits.pingIntervalMs)
+    if (bytes >= TRANSFER_BYTES && this.#receivedMs - this.#pingedMs >= this.#options.limits.pingIntervalMs)
       this.#ping()
     if (!this.#isSuspect) return
     this.#isSuspect = false
@@ -61,13 +61,13 @@ export class SilenceWatch {
   /** Starts monitoring, until no request is in flight. */
   begin(): void {
     this.#busyMs ??= performance.now()
-    this.#startLooking()
+    this.#startPolling()
   }
 
   /** Called for each one-way message. Most are replies or get one, so they cause no ping. */
-  noted(): void {
-    if (this.#looking !== undefined) return
-    if (performance.now() - this.#heardMs > this.#options.limits.pingIntervalMs) this.#await()
+  onNoteSent(): void {
+    if (this.#pollTimer !== undefined) return
+    if (performance.now() - this.#receivedMs > this.#options.limits.pingIntervalMs) this.#await()
   }
 
   /** Pings the remote and expects a response. */
@@ -79,7 +79,7 @@ export class SilenceWatch {
   stop(): void {
     this.#isStopped = true
     clearTimeout(this.#keepAlive)
-    this.#stopLooking()
+    this.#stopPolling()
   }
 
   /** The first pings come sooner: they measure the round trip. */
@@ -98,29 +98,29 @@ export class SilenceWatch {
 
   #await(): void {
     this.#awaitedMs ??= performance.now()
-    this.#startLooking()
+    this.#startPolling()
   }
 
-  #startLooking(): void {
-    if (this.#looking !== undefined || this.#isStopped) return
-    this.#lookedMs = performance.now()
-    this.#looking = setInterval(() => this.#look(), this.#options.limits.pingIntervalMs).unref()
+  #startPolling(): void {
+    if (this.#pollTimer !== undefined || this.#isStopped) return
+    this.#polledMs = performance.now()
+    this.#pollTimer = setInterval(() => this.#poll(), this.#options.limits.pingIntervalMs).unref()
   }
 
-  #stopLooking(): void {
-    clearInterval(this.#looking)
-    this.#looking = undefined
+  #stopPolling(): void {
+    clearInterval(this.#pollTimer)
+    this.#pollTimer = undefined
   }
 
-  #look(): void {
+  #poll(): void {
     const { pingIntervalMs, suspectMs, idleLimitMs } = this.#options.limits
     const nowMs = performance.now()
     if (!this.#options.isBusy()) this.#busyMs = undefined
-    if (this.#busyMs !== undefined) this.#awaitedMs ??= Math.max(this.#heardMs, this.#busyMs)
-    if (this.#awaitedMs === undefined) return this.#stopLooking()
+    if (this.#busyMs !== undefined) this.#awaitedMs ??= Math.max(this.#receivedMs, this.#busyMs)
+    if (this.#awaitedMs === undefined) return this.#stopPolling()
     // Discount a pause of this process, during which the remote's bytes may have gone unread.
-    const lateMs = nowMs - this.#lookedMs - pingIntervalMs
-    this.#lookedMs = nowMs
+    const lateMs = nowMs - this.#polledMs - pingIntervalMs
+    this.#polledMs = nowMs
     if (lateMs > pingIntervalMs / 2) this.#awaitedMs = Math.min(nowMs, this.#awaitedMs + lateMs)
     const silentMs = nowMs - this.#awaitedMs
     if (Math.min(silentMs, nowMs - (this.#busyMs ?? nowMs)) >= idleLimitMs)

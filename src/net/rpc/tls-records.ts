@@ -46,7 +46,7 @@ function joined(records: readonly Uint8Array[], bytes: number): Uint8Array {
  * wake-up.
  * @returns false when the socket is full
  */
-export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
+export function writeCorked(socket: Writable, bytes: Uint8Array): boolean {
   if (socket.writableCorked === 0) {
     socket.cork()
     queueMicrotask(() => socket.uncork())
@@ -55,12 +55,12 @@ export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
 }
 
 /** Uncorks and destroys a socket. The last frame may carry the reason. */
-export function cutOff(socket: Writable, error?: Error): void {
+export function flushAndDestroy(socket: Writable, error?: Error): void {
   socket.uncork()
   socket.destroy(error)
 }
 
 /** Copies the bytes if they are a small view that would pin a large buffer. */
-export function keepable(bytes: Uint8Array): Uint8Array {
+export function compacted(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > Math.max(RECORD_BYTES, 4 * bytes.byteLength) ? Buffer.from(bytes) : bytes
 }

@@ -44,16 +44,16 @@ export function makeCertificate(peerKey: KeyObject): Certificate {
     ],
   })
   const algorithm = new Sequence({ value: [new ObjectIdentifier({ value: ECDSA_WITH_SHA256 })] })
-  const nobody = new Sequence()
+  const emptyName = new Sequence()
   const signed = new Sequence({
     value: [
       tagged(0, new Integer({ value: VERSION_3 })),
       // The leading 1 makes the serial number positive and minimally encoded.
       new Integer({ valueHex: bufferOf(Buffer.concat([Uint8Array.of(1), randomBytes(SERIAL_BYTES)])) }),
       algorithm,
-      nobody,
+      emptyName,
       new Sequence({ value: [at('1970-01-01T00:00:00Z'), at('9999-12-31T23:59:59Z')] }),
-      nobody,
+      emptyName,
       fromBER(spki).result,
       tagged(3, new Sequence({ value: [extension] })),
     ],

@@ -20,8 +20,8 @@ export interface Identity {
  */
 export async function loadIdentity(directory: string): Promise<Identity> {
   const path = join(directory, IDENTITY_FILE)
-  const kept = await readSecretFile(path)
-  if (kept !== undefined) return fromSeed(kept)
+  const stored = await readSecretFile(path)
+  if (stored !== undefined) return fromSeed(stored)
   const seed = randomBytes(SECRET_BYTES)
   if (await createSecretFile(path, seed)) return fromSeed(seed)
   return loadIdentity(directory)

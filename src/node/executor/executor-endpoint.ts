@@ -40,7 +40,7 @@ interface ExecutorEndpointParts extends WorkerParts {
   results: ResultSender
   store: OutputStore
   /** Called when the requester has received a result that was stored here. */
-  onTaken(jobId: string, partition: number): Promise<void>
+  onIdentityTaken(jobId: string, partition: number): Promise<void>
 }
 
 /** The executor's message handlers. Messages of a deposed leader are rejected with STALE_LEADER. */
@@ -106,7 +106,7 @@ export class ExecutorEndpoint {
     this.#transport.handle(fetchBuckets, ({ head }) => shuffles.serve(head))
     this.#transport.handle(fetchResult, ({ head }) => results.serve(head))
     this.#transport.handle(acceptResult, async ({ head }) => {
-      await this.#parts.onTaken(head.jobId, head.partition)
+      await this.#parts.onIdentityTaken(head.jobId, head.partition)
       return {}
     })
   }

@@ -2,7 +2,7 @@ import type { Logger, PeerId, Resources, Transport } from '../../base/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import type { TaskPlace } from '../peer-options.ts'
 import type { PutPart } from './results/part-files.ts'
-import type { WithAnswer } from './results/result-offers.ts'
+import type { Piggyback } from './results/result-offers.ts'
 
 export interface ExecutorPorts {
   transport: Transport
@@ -31,7 +31,7 @@ export interface ExecutorPorts {
   replicaTargets(key: string): PeerId[]
   deliver: Deliver
   /** On the leader, small results are piggybacked on the reply that their requester is waiting for. */
-  withAnswer: WithAnswer
+  withAnswer: Piggyback
   /** Live peers, including this one. */
   peers(): readonly PeerId[]
   log: Logger

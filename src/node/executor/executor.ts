@@ -10,7 +10,7 @@ import { ExecutorJobs } from './executor-jobs.ts'
 import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
 import { LinkReports } from './link-reports.ts'
 import type { WorkerUsage } from './pool/task-host.ts'
-import { WorkerPool, type TaskTally } from './pool/worker-pool.ts'
+import { WorkerPool, type TaskCounters } from './pool/worker-pool.ts'
 import { AccumulatorSender } from './results/accumulator-sender.ts'
 import { OutcomeHandler } from './results/outcome-handler.ts'
 import { ResultSender, type ResultOwner } from './results/result-sender.ts'
@@ -58,8 +58,8 @@ export class Executor {
     }))
     const jobs = new ExecutorJobs({ transport, packages, bundles, name })
     const wanted = (jobId: string, job: ResultOwner): boolean => jobs.get(jobId) === job
-    const onTaken = this.#onTaken.bind(this)
-    const tellKept = this.#reportCacheChanges.bind(this)
+    const onIdentityTaken = this.#onTaken.bind(this)
+    const reportCacheChanges = this.#reportCacheChanges.bind(this)
 
     const store = (this.#store = new OutputStore({
       directory: options.outputDirectory,
@@ -73,7 +73,7 @@ export class Executor {
         replicaTargets: key => ports.replicaTargets(key),
         share: entry => this.#pool.shareCached(entry),
         unshare: key => this.#pool.unshareCached(key),
-        tell: tellKept,
+        reportChanges: reportCacheChanges,
         log,
       },
       {
@@ -95,7 +95,16 @@ export class Executor {
       log,
     }))
 
-    const results = new ResultSender({ self, store, deliver, withAnswer, onTaken, wanted, signal, log })
+    const results = new ResultSender({
+      self,
+      store,
+      deliver,
+      withAnswer,
+      onIdentityTaken,
+      wanted,
+      signal,
+      log,
+    })
     const updates = new AccumulatorSender({ deliver, wanted, signal, log })
     const output = routeTaskOutput(ports, { peer, signal, log })
     const parts = new TaskParts({
@@ -104,7 +113,14 @@ export class Executor {
       dataDirectory: options.dataDirectory,
       draftPartitionBytes: () => ports.draftPartitionBytes(),
     })
-    const outcomes = (this.#outcomes = new OutcomeHandler({ peer, store, parts, results, updates, tellKept }))
+    const outcomes = (this.#outcomes = new OutcomeHandler({
+      peer,
+      store,
+      parts,
+      results,
+      updates,
+      reportCacheChanges,
+    }))
     const links = new LinkReports(ports)
     const reports = new TaskReports({
       transport,
@@ -138,7 +154,7 @@ export class Executor {
       log,
     })
     this.#attempts = attempts
-    const endpointParts = { ...workerParts, attempts, bundles, pool, results, store, onTaken }
+    const endpointParts = { ...workerParts, attempts, bundles, pool, results, store, onIdentityTaken }
     this.#endpoint = new ExecutorEndpoint(transport, endpointParts)
   }
 
@@ -167,7 +183,7 @@ export class Executor {
     return this.#pool.resourcesInUse
   }
 
-  get tally(): Readonly<TaskTally> {
+  get tally(): Readonly<TaskCounters> {
     return this.#pool.tally
   }
 
@@ -205,7 +221,7 @@ export class Executor {
       await this.#ports.transport.call(leader, partitionsKept, { term: this.#endpoint.term, kept }, options)
     } catch {
       // They go with the next task report instead.
-      this.#cached.giveBack(kept)
+      this.#cached.restoreChanges(kept)
     }
   }
 

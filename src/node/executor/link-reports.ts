@@ -11,7 +11,7 @@ interface LinkReportsPorts {
 export class LinkReports {
   readonly #ports: LinkReportsPorts
   /** The rates to live peers as last reported in `#term`. */
-  #told = new Map<PeerId, number>()
+  #reported = new Map<PeerId, number>()
   #term = 0
 
   constructor(ports: LinkReportsPorts) {
@@ -20,16 +20,16 @@ export class LinkReports {
 
   /** An unchanged rate is an old sample, and must not count as a new one. */
   takeChanges(term: number): LinkRate[] {
-    const before = term === this.#term ? this.#told : undefined
+    const before = term === this.#term ? this.#reported : undefined
     this.#term = term
-    this.#told = new Map()
+    this.#reported = new Map()
     const changes: LinkRate[] = []
     for (const peer of this.#ports.peers()) {
       const { bytesPerSecond, rttMs = 0 } = this.#ports.transport.linkTo(peer) ?? {}
       if (bytesPerSecond === undefined || bytesPerSecond < 1) continue
       // Within one host, the rate only reflects CPU load.
       if (rttMs < SCHEDULER.roundTripMinMs && !this.#ports.isFar(peer)) continue
-      this.#told.set(peer, bytesPerSecond)
+      this.#reported.set(peer, bytesPerSecond)
       if (before?.get(peer) !== bytesPerSecond) changes.push({ peer, bytesPerSecond })
     }
     return changes

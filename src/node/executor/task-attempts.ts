@@ -154,7 +154,7 @@ export class TaskAttempts {
           : await this.#compute(job, task, plan, values)
       // First, so that the requester has seen all printed lines when the job ends.
       await output.flush(jobId)
-      await cached.copied(jobId)
+      await cached.replicated(jobId)
       ended = await outcomes.handle(job, task, shuffle, outcome)
     } catch (error) {
       ended = { type: 'failed', error: toWire(error) }

@@ -13,9 +13,9 @@ import type { TaskParts } from './results/task-parts.ts'
 import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 
 /** Printed in the program's output above an error that came after its attempt had ended. */
-const STRAY_NOTE = 'unhandled error after its task had finished:'
+const UNCAUGHT_NOTE = 'unhandled error after its task had finished:'
 /** Lines printed of such an error; the rest are stack frames. */
-const STRAY_LINES_MAX = 10
+const UNCAUGHT_LINES_MAX = 10
 
 export interface WorkerParts {
   broadcasts: Broadcasts
@@ -65,12 +65,12 @@ function workerServices(
         : ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
     readSmallBlocks: (blockIds, signal, onRemote) => ports.readSmallBlocks(blockIds, signal, onRemote),
     fetchBuckets: (locations, reduce, signal) => shuffles.fetch(locations, reduce, signal),
-    keptRoom: (task, place, key, bytes) => cache.room(task, place, key, bytes),
+    keptRoom: (task, place, key, bytes) => cache.reserve(task, place, key, bytes),
     keepPartition: (task, content) => {
       const job = jobs.get(task.jobId)
       // The partition of a job that has been released would never be dropped.
       if (job === undefined) cached.refuse(content)
-      else cached.keep(task, { id: task.jobId, session: job.session }, content)
+      else cached.put(task, { id: task.jobId, session: job.session }, content)
     },
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
     fetchKept: (key, holders, signal) => cached.fetch(key, holders, signal),
@@ -87,11 +87,11 @@ function workerServices(
         ports.log.warn({ from: 'task', jobId: attempt?.jobId }, text)
         return
       }
-      const lines = [STRAY_NOTE, ...text.split('\n')].slice(0, STRAY_LINES_MAX)
+      const lines = [UNCAUGHT_NOTE, ...text.split('\n')].slice(0, UNCAUGHT_LINES_MAX)
       const errors = lines.map(text => ({ level: 'error' as const, text }))
       output.add(job, attempt.jobId, attempt.id, errors)
     },
     onConsole: text => ports.log.info({ from: 'task' }, text.trimEnd()),
-    onWorkerEnd: prefix => cached.threadEnded(prefix),
+    onWorkerEnd: prefix => cached.onWorkerExit(prefix),
   }
 }

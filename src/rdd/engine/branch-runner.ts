@@ -7,12 +7,12 @@ import type { NodeId, PlanNode } from '../plan/plan.ts'
 import { MEMORY_LEVEL } from '../plan/storage-level.ts'
 import { keptBlockId } from '../plan/task.ts'
 import {
-  keptBlocks,
+  cachedBlocks,
   pairDecoder,
   rowDecoder,
   type BlockSource,
   type PulledRows,
-  joiningDecoder,
+  coalescingDecoder,
 } from '../task/blocks/block-source.ts'
 import { rangeBlock, type SourceShape } from '../task/blocks/block.ts'
 import {
@@ -28,7 +28,7 @@ import {
 import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from '../task/config.ts'
 import type { FileReader } from '../io/formats/file-input.ts'
-import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
+import { cogrouping, aggregatorOf, type Aggregator } from './tables/folding.ts'
 import { fileRows } from './sources/file-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
@@ -57,7 +57,7 @@ export interface Destination<State> {
   /**
    * Everything that the sink's code depends on, as plain data. Stages with equal steps and signatures share a pipeline.
    */
-  recipe?: unknown
+  signature?: unknown
   state: State
   hooks?: SinkHooks
   /** The sink fills a table, whose content does not depend on where blocks end. */
@@ -97,7 +97,7 @@ export class BranchRunner {
   async #driveFrom<State>(
     branch: Branch,
     source: BlockSource,
-    { name, sink, recipe, state, hooks, lastStep }: Destination<State>,
+    { name, sink, signature, state, hooks, lastStep }: Destination<State>,
   ): Promise<void> {
     const make = (unique: string): Pipeline<State> => {
       const steps = branch.steps.map(step => this.#resolve(step))
@@ -105,8 +105,8 @@ export class BranchRunner {
       return new Pipeline<State>(this.#shapeOf(branch), steps, sink(), unique)
     }
     const share = (unique: string): Pipeline<State> =>
-      this.#functions.alike([this.#shapeOf(branch), branch.steps, recipe], () => make(unique))
-    const pipeline = this.#functions.once(`${branch.path} ${name}`, recipe === undefined ? make : share)
+      this.#functions.shared([this.#shapeOf(branch), branch.steps, signature], () => make(unique))
+    const pipeline = this.#functions.once(`${branch.path} ${name}`, signature === undefined ? make : share)
     await pipeline.run(source, state, this.#task, hooks, branch.indexes)
   }
 
@@ -160,14 +160,14 @@ export class BranchRunner {
 
   encoderHooks(branch: Branch, result: ResultRows): SinkHooks {
     const flush = (): void => result.encoder.flush()
-    return { block: this.everyFew(branch, flush, () => result.measure()) }
+    return { block: this.blockHook(branch, flush, () => result.measure()) }
   }
 
   /**
    * Creates a hook that accounts for memory after each block. Every few blocks it also releases the strings of earlier
    * ones.
    */
-  everyFew(branch: Branch, release: () => void, measure: () => void): (isPart: boolean) => void {
+  blockHook(branch: Branch, release: () => void, measure: () => void): (isPart: boolean) => void {
     const every = this.#shapeOf(branch).kind === 'lines' ? ENGINE.releaseTextBlocks : ENGINE.releaseRowBlocks
     let blocks = 0
     return isPart => {
@@ -246,7 +246,7 @@ export class BranchRunner {
         return isUnion ? this.#concatenated(leaf, partition) : this.#zipped(leaf, node, partition)
       }
       case 'cartesian':
-        return this.#crossed(leaf, node, partition)
+        return this.#cartesian(leaf, node, partition)
       case 'steps':
       case 'union':
       case 'prune':
@@ -268,33 +268,40 @@ export class BranchRunner {
     const known = await kept.read(key, input.holders[keptBlockId(key)] ?? [])
     if (known !== undefined) {
       this.#task.metrics.cacheHits++
-      if (Symbol.iterator in known) return { kind: 'blocks', blocks: keptBlocks(known) }
+      if (Symbol.iterator in known) return { kind: 'blocks', blocks: cachedBlocks(known) }
       const memory = this.#task.holding(operatorName(node))
       return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
     }
-    if (node.op === 'kept') throw lost(node, partition)
-    const keeper = new PartitionWriter(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
+    if (node.op === 'kept') throw checkpointLost(node, partition)
+    const writer = new PartitionWriter(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
       const runner = new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
-      return { kind: 'blocks', blocks: keptBlocks(await runner.#keep(branch, keeper, operatorName(node))) }
+      return {
+        kind: 'blocks',
+        blocks: cachedBlocks(await runner.#computeForCache(branch, writer, operatorName(node))),
+      }
     } catch (error) {
-      keeper.abandon()
+      writer.abandon()
       throw error
     }
   }
 
-  async #keep(branch: Branch, keeper: PartitionWriter, operator: string): Promise<Iterable<Uint8Array>> {
+  async #computeForCache(
+    branch: Branch,
+    writer: PartitionWriter,
+    operator: string,
+  ): Promise<Iterable<Uint8Array>> {
     const encoder = new RowEncoder()
-    const holding = this.#task.holding(operator)
+    const reservation = this.#task.holding(operator)
     // Encoded rows are drained after each slice, which bounds their size.
-    const measure = (): void => holding.hold(encoder.heldBytes - holding.bytes)
-    const slice = (): Promise<void> | undefined => keeper.take(encoder)
-    const hooks = { slice, block: this.everyFew(branch, () => encoder.flush(), measure) }
+    const measure = (): void => reservation.hold(encoder.heldBytes - reservation.bytes)
+    const slice = (): Promise<void> | undefined => writer.take(encoder)
+    const hooks = { slice, block: this.blockHook(branch, () => encoder.flush(), measure) }
     const state: EncoderState = { encoder }
-    await this.drive(branch, { name: 'keep', recipe: 'keep', sink: () => encoderSink, state, hooks })
-    const chunks = await keeper.finish(encoder)
-    holding.hold(-holding.bytes)
+    await this.drive(branch, { name: 'cache', signature: 'cache', sink: () => encoderSink, state, hooks })
+    const chunks = await writer.finish(encoder)
+    reservation.hold(-reservation.bytes)
     return chunks
   }
 
@@ -319,15 +326,15 @@ export class BranchRunner {
     const chunks = this.#buckets(id, partition)
     const memory = this.#task.holding(operator)
     const combine = reduceSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
-    const decoder = combine !== null || fillsTable ? joiningDecoder : pairDecoder
+    const decoder = combine !== null || fillsTable ? coalescingDecoder : pairDecoder
     const source: BlockSource = { kind: 'chunks', chunks, decoder, memory }
     if (combine === null) return source
-    const folding = this.#functions.once(`folding ${id}`, () => {
-      return foldingOf(node.combine, ref => this.#functions.resolve(ref))
+    const aggregator = this.#functions.once(`aggregator ${id}`, () => {
+      return aggregatorOf(node.combine, ref => this.#functions.resolve(ref))
     })
-    return this.#tabulated({ operator, folding }, async (state, hooks) => {
+    return this.#aggregated({ operator, aggregator }, async (state, hooks) => {
       const pipeline = this.#functions.once(`merge ${id}`, unique =>
-        this.#functions.alike(
+        this.#functions.shared(
           ['merge', operator, node.combine],
           () => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), unique),
         ),
@@ -340,18 +347,18 @@ export class BranchRunner {
   async #cogrouped(node: Node<'cogroup'>, branch: Branch): Promise<BlockSource> {
     const operator = operatorName(node)
     const sides = node.parents.length
-    return this.#tabulated(
-      { operator, folding: cogrouping(sides), join: branch.join },
+    return this.#aggregated(
+      { operator, aggregator: cogrouping(sides), join: branch.join },
       async (state, hooks) => {
         for (const [side, parent] of node.parents.entries()) {
           const sink = (): SinkCode => cogroupSink(side, sides, operator)
           const name = `cogroup ${node.fingerprint} ${side}`
-          const recipe = ['cogroup', operator, side, sides]
+          const signature = ['cogroup', operator, side, sides]
           state.isClosed = side > 0 && needsLeftKeys(branch)
           await this.drive(branchOf(this.#task.plan, parent, branch.partition), {
             name,
             sink,
-            recipe,
+            signature,
             state,
             hooks,
             isTable: true,
@@ -372,7 +379,7 @@ export class BranchRunner {
   }
 
   async #rows(input: PartitionOf): Promise<RowIterator> {
-    return new RowIterator(await (await this.#pull(input)).now())
+    return new RowIterator(await (await this.#pull(input)).sync())
   }
 
   #concatenated(id: NodeId, partition: number): BlockSource {
@@ -394,19 +401,19 @@ export class BranchRunner {
     return await returnedSource(fn(iterators, partition), operatorName(node), this.#task)
   }
 
-  async #crossed(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
+  async #cartesian(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
     const memory = this.#task.holding(operatorName(node))
     return await cartesianSource(() => this.#rows(left), await this.#rows(right), memory)
   }
 
-  async #tabulated(
-    { operator, folding, join }: { operator: string; folding: Folding; join?: Branch['join'] },
+  async #aggregated(
+    { operator, aggregator, join }: { operator: string; aggregator: Aggregator; join?: Branch['join'] },
     fill: (state: GroupState, hooks: SinkHooks) => Promise<void>,
   ): Promise<BlockSource> {
     const task = this.#task
-    const holdings = { keys: task.holding(operator), values: task.holding(operator) }
-    const spilling = new SpillingTable(folding, holdings, () => task.checkCancelled())
+    const reservations = { keys: task.holding(operator), values: task.holding(operator) }
+    const spilling = new SpillingTable(aggregator, reservations, () => task.checkCancelled())
     const state: GroupState = { table: spilling.table, spilling, valueBytes: 0, seen: 0, isClosed: false }
     await fill(state, { block: () => spilling.measure(state) })
     const onGroup = (values: number, key: unknown): void => task.countGroup(values, key)
@@ -424,7 +431,7 @@ export class BranchRunner {
   }
 }
 
-function lost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> {
+function checkpointLost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> {
   const operator = operatorName(node)
   return new ShoalError(
     'CHECKPOINT_LOST',

@@ -121,24 +121,24 @@ const SHARED: Record<string, BuiltinMaker> = {
  * @param deserialize Returns the function of a closure, possibly a new one for each call.
  * @param name Names the recompiled builtins. Unique in the thread.
  */
-export function resolveFunction(ref: FunctionRef, revive: (ref: ClosureRef) => Fn, name: string): Fn {
-  if (ref.kind === 'closure') return revive(ref)
+export function resolveFunction(ref: FunctionRef, deserialize: (ref: ClosureRef) => Fn, name: string): Fn {
+  if (ref.kind === 'closure') return deserialize(ref)
   // A view would keep the whole encoded plan in memory as long as the function lives.
   const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? new Uint8Array(arg) : arg))
-  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, revive, name)), ...args]
+  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, deserialize, name)), ...args]
   const record = Object.hasOwn(RECORD_BUILTINS, ref.name) ? RECORD_BUILTINS[ref.name] : undefined
-  if (record !== undefined) return call(rebuilt(record, name), parts)
+  if (record !== undefined) return call(recompiled(record, name), parts)
   const shared = Object.hasOwn(SHARED, ref.name) ? SHARED[ref.name] : undefined
   if (shared !== undefined) return call(shared, parts)
   const reason = `the plan names the builtin function "${ref.name}", which this peer does not have`
   throw new ShoalError('PLAN_INVALID', { reason }, `${reason}: it was made by another version of Shoal`)
 }
 
-function rebuilt(maker: BuiltinMaker, name: string): BuiltinMaker {
-  const text = `'use strict'\nreturn (${String(maker)})`
+function recompiled(factory: BuiltinMaker, name: string): BuiltinMaker {
+  const text = `'use strict'\nreturn (${String(factory)})`
   return (generateFunction([], text, name) as () => BuiltinMaker)()
 }
 
-function call(maker: BuiltinMaker, parts: readonly unknown[]): Fn {
-  return (maker as (...parts: readonly unknown[]) => Fn)(...parts)
+function call(factory: BuiltinMaker, parts: readonly unknown[]): Fn {
+  return (factory as (...parts: readonly unknown[]) => Fn)(...parts)
 }

@@ -1,6 +1,6 @@
 import { generateFunction } from '../../rows/codec/generated-function.ts'
 import {
-  blocksNow,
+  syncBlocksOf,
   blocksOf,
   returnedBlocks,
   type BlockSource,
@@ -34,7 +34,7 @@ export type ResolvedStep =
 type YieldLoop = Loop<YieldState, IterableIterator<unknown>>
 
 /** A pipeline breaker: a step over a whole partition, with the fused loop that feeds it. */
-type Head =
+type PipelineBreaker =
   | (Extract<ResolvedStep, { op: 'sort' }> & { loop: Loop<RowsState>; keysOf: KeysOf })
   | (Extract<ResolvedStep, { op: 'mapPartitions' | 'stream' }> & { loop: YieldLoop })
 
@@ -60,7 +60,7 @@ export interface SinkHooks {
  * sink.
  */
 export class Pipeline<State, Result = number> {
-  readonly #heads: Head[] = []
+  readonly #breakers: PipelineBreaker[] = []
   readonly #last: Loop<State, Result>
 
   /** @param name Unique in the thread. */
@@ -72,9 +72,9 @@ export class Pipeline<State, Result = number> {
         fused.push(step)
         continue
       }
-      const part = `${name}#${this.#heads.length}`
+      const part = `${name}#${this.#breakers.length}`
       const spec = { source: shape, steps: fused, sink: step.op === 'sort' ? rowsSink : yieldSink }
-      this.#heads.push(
+      this.#breakers.push(
         step.op === 'sort'
           ? { ...step, loop: compileLoop<RowsState>(spec, part), keysOf: compileKeys(step.by, part) }
           : { ...step, loop: compileLoop<YieldState, IterableIterator<unknown>>(spec, part) },
@@ -94,7 +94,7 @@ export class Pipeline<State, Result = number> {
     hooks: SinkHooks = {},
     indexes: readonly number[] = [],
   ): Promise<void> {
-    const last = await this.#throughHeads(source, context, indexes)
+    const last = await this.#runBreakers(source, context, indexes)
     await drive(this.#last, last, state, context, last === source && isInput(source), hooks)
   }
 
@@ -105,41 +105,41 @@ export class Pipeline<State, Result = number> {
     context: PipelineContext,
     indexes: readonly number[],
   ): Promise<PulledRows> {
-    const last = await this.#throughHeads(source, context, indexes)
+    const last = await this.#runBreakers(source, context, indexes)
     const isSource = last === source && isInput(source)
     return {
-      later: () => streamedSlices(this.#last, last, context, isSource),
-      now: async () => slices(this.#last, await blocksNow(last), context, isSource),
+      stream: () => streamedSlices(this.#last, last, context, isSource),
+      sync: async () => slices(this.#last, await syncBlocksOf(last), context, isSource),
     }
   }
 
   /** @param indexes The partition index that each function over a partition gets. Further ones get the task's. */
-  async #throughHeads(
+  async #runBreakers(
     source: BlockSource,
     context: PipelineContext,
     indexes: readonly number[],
   ): Promise<BlockSource> {
     const partitions = indexes.values()
     let current = source
-    for (const head of this.#heads) {
+    for (const breaker of this.#breakers) {
       const isSource = current === source && isInput(source)
-      if (head.op === 'sort') {
-        const sort = new ExternalSort(context.holding(head.operator), head.keysOf, head.ascending)
+      if (breaker.op === 'sort') {
+        const sort = new ExternalSort(context.holding(breaker.operator), breaker.keysOf, breaker.ascending)
         const slice = (): undefined => sort.measure()
-        await drive(head.loop, current, sort.state, context, isSource, { slice })
+        await drive(breaker.loop, current, sort.state, context, isSource, { slice })
         current = { kind: 'blocks', blocks: sort.sorted(() => context.checkCancelled()) }
-      } else if (head.op === 'stream') {
-        const input = streamedSlices(head.loop, current, context, isSource)
-        const blocks = streamedBlocks(head.fn as StreamFunction, input, context, partitions.next().value)
-        current = { kind: 'stream', blocks, memory: context.holding(head.operator) }
+      } else if (breaker.op === 'stream') {
+        const input = streamedSlices(breaker.loop, current, context, isSource)
+        const blocks = streamedBlocks(breaker.fn as StreamFunction, input, context, partitions.next().value)
+        current = { kind: 'stream', blocks, memory: context.holding(breaker.operator) }
       } else {
-        const input = new RowIterator(slices(head.loop, await blocksNow(current), context, isSource))
+        const input = new RowIterator(slices(breaker.loop, await syncBlocksOf(current), context, isSource))
         try {
-          const returned = (head.fn as (rows: RowIterator, partition: number) => unknown)(
+          const returned = (breaker.fn as (rows: RowIterator, partition: number) => unknown)(
             input,
             partitions.next().value ?? context.partition,
           )
-          current = await returnedSource(returned, head.operator, context, input)
+          current = await returnedSource(returned, breaker.operator, context, input)
         } catch (error) {
           failedAt(input, error)
           throw error
@@ -200,7 +200,7 @@ async function drive<State>(
   for await (const block of blocksOf(source)) {
     for (let position = block.start; position >= 0 && position < block.end;) {
       context.checkCancelled()
-      const next = watched(loop, block, position, state, context)
+      const next = runSlice(loop, block, position, state, context)
       if (isSource) countRead(block, position, next, context)
       const written = hooks.slice?.()
       if (written !== undefined) await written
@@ -212,7 +212,7 @@ async function drive<State>(
   }
 }
 
-function watched<State>(
+function runSlice<State>(
   loop: Loop<State>,
   block: Block,
   position: number,

@@ -20,25 +20,25 @@ export interface FinishedRows {
 export class ResultRows {
   readonly encoder = new RowEncoder()
   readonly #memory: MemoryHolding
-  readonly #openKept: () => SpillFile
+  readonly #openOutput: () => SpillFile
   readonly #fileBytesMin: number
   #file: SpillFile | undefined
   /** Batches that could not be written. They follow those in the file. */
-  #refused: Uint8Array = NO_BYTES
+  #unwritten: Uint8Array = NO_BYTES
   #writtenBytes = 0
   #checksum = 0
 
   /** @param fileBytesMin Results of at least this size go to a file, unless the disk is full. */
-  constructor(memory: MemoryHolding, openKept: () => SpillFile, fileBytesMin = Infinity) {
+  constructor(memory: MemoryHolding, openOutput: () => SpillFile, fileBytesMin = Infinity) {
     this.#memory = memory
-    this.#openKept = openKept
+    this.#openOutput = openOutput
     this.#fileBytesMin = fileBytesMin
   }
 
   /** Charges the encoded rows to the task, or moves them to the file. */
   measure(): void {
-    if (this.#refused.length === 0 && this.encoder.encodedBytes >= this.#fileBytesMin) this.#tryWrite()
-    if (this.#memory.tryResize(this.#refused.length + this.encoder.heldBytes)) return
+    if (this.#unwritten.length === 0 && this.encoder.encodedBytes >= this.#fileBytesMin) this.#tryWrite()
+    if (this.#memory.tryResize(this.#unwritten.length + this.encoder.heldBytes)) return
     this.#memory.spill.bytes += this.#write()
     // The open batch stays in memory. It is at most a megabyte, except with huge rows.
     this.#memory.tryResize(0)
@@ -48,11 +48,11 @@ export class ResultRows {
   /** @returns how many bytes it wrote */
   #write(): number {
     const taken = this.encoder.take()
-    const chunk = this.#refused.length === 0 ? taken : Buffer.concat([this.#refused, taken])
-    this.#refused = chunk
-    this.#file ??= this.#openKept()
+    const chunk = this.#unwritten.length === 0 ? taken : Buffer.concat([this.#unwritten, taken])
+    this.#unwritten = chunk
+    this.#file ??= this.#openOutput()
     this.#file.append(chunk)
-    this.#refused = NO_BYTES
+    this.#unwritten = NO_BYTES
     this.#writtenBytes += chunk.length
     this.#checksum = crc32(chunk, this.#checksum)
     return chunk.length
@@ -64,7 +64,7 @@ export class ResultRows {
       this.#write()
       return true
     } catch (error) {
-      if (!this.#memory.tryResize(this.#writtenBytes + this.#refused.length)) throw error
+      if (!this.#memory.tryResize(this.#writtenBytes + this.#unwritten.length)) throw error
       return false
     }
   }
@@ -73,14 +73,14 @@ export class ResultRows {
     const { rows } = this.encoder
     this.encoder.flush()
     const isForFile =
-      this.#writtenBytes + this.#refused.length > 0 || this.encoder.encodedBytes >= this.#fileBytesMin
+      this.#writtenBytes + this.#unwritten.length > 0 || this.encoder.encodedBytes >= this.#fileBytesMin
     if (isForFile && this.#tryWrite()) {
       const content = { file: this.#file!.seal() }
       return { rows, sizeBytes: this.#writtenBytes, checksum: this.#checksum, content }
     }
     const written = this.#file?.read(0, this.#writtenBytes) ?? NO_BYTES
     const bytes = isForFile
-      ? joined([written, this.#refused], written.length + this.#refused.length)
+      ? joined([written, this.#unwritten], written.length + this.#unwritten.length)
       : this.encoder.finish()
     return { rows, sizeBytes: bytes.length, checksum: crc32(bytes), content: { bytes } }
   }

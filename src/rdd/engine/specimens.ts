@@ -4,7 +4,7 @@ import { TaskMemory } from '../task/task-memory.ts'
 import type { BucketState, EncoderState, FoldState } from './sinks/sinks.ts'
 import type { GroupState, TableState } from './sinks/table-sinks.ts'
 import { cogrouping } from './tables/folding.ts'
-import { MapOutput } from './tables/map-output.ts'
+import { ShuffleWriter } from './tables/map-output.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
 
 /**
@@ -12,11 +12,11 @@ import { SpillingTable } from './tables/spilling-table.ts'
  * instances, and discards the code optimised for them. The next job in a REPL would then be nearly as slow as the
  * first.
  */
-export function specimens(): unknown[] {
+export function hiddenClassAnchors(): unknown[] {
   const memory = new TaskMemory(0).holding('')
   const spilling = new SpillingTable(cogrouping(2), { keys: memory, values: memory }, () => {})
-  const output = new MapOutput(1, null, memory, () => {
-    throw invalid('a specimen has no files')
+  const output = new ShuffleWriter(1, null, memory, () => {
+    throw invalid('an anchor has no files')
   })
   output.open(0)
   const { table } = spilling

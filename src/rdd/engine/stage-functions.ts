@@ -10,11 +10,11 @@ import type { UserFunction } from './loop-spec.ts'
 /** A worker's compiled code and closure state for one job. */
 export interface JobCode {
   plan: Plan
-  code: StageCode
+  code: CodeCache
   /** By the name of a StageFunctions. */
   states: Map<string, CapturedState>
   /** Deserializes a closure into a new function. */
-  revive: (closure: Uint8Array, context: ReviveContext) => Function
+  deserialize: (closure: Uint8Array, context: ReviveContext) => Function
 }
 
 /** The functions of one stage in one worker, which share what they captured, and the code that is compiled around them. */
@@ -58,21 +58,21 @@ export class StageFunctions {
   }
 
   /** Reuses what an earlier stage of the job compiled for the same signature, if its functions are stateless. */
-  alike<T>(recipe: unknown, make: () => T): T {
-    const name = recipeName(this.#job.plan, recipe)
+  shared<T>(signature: unknown, make: () => T): T {
+    const name = signatureKey(this.#job.plan, signature)
     return name === undefined ? make() : this.#job.code.once(name, make)
   }
 
   /** Makes a function. One without state is a fresh copy, so that each pipeline has its own type feedback. */
   resolve(ref: FunctionRef): UserFunction {
-    const { plan, revive } = this.#job
+    const { plan, deserialize } = this.#job
     const name = this.#compiling
     return resolveFunction(
       ref,
       ({ id, links }) => {
         const closure = plan.closures[id]
         if (closure === undefined) throw invalid(`there is no closure ${id}`)
-        return revive(closure, { links, state: this.#state, step: name }) as UserFunction
+        return deserialize(closure, { links, state: this.#state, step: name }) as UserFunction
       },
       name,
     )
@@ -91,17 +91,17 @@ export class StageFunctions {
  * @param signature Everything that the pipeline depends on, as plain data.
  * @returns Undefined if a function has state, so that each stage needs its own copy.
  */
-function recipeName({ closures }: Plan, recipe: unknown): string | undefined {
+function signatureKey({ closures }: Plan, signature: unknown): string | undefined {
   const isStateless = ({ id, links }: ClosureRef): boolean =>
     links === undefined && statelessFunction(closures[id] ?? new Uint8Array()) !== undefined
-  return closureRefs(recipe).every(isStateless) ? serialize(recipe).toString('latin1') : undefined
+  return closureRefs(signature).every(isStateless) ? serialize(signature).toString('latin1') : undefined
 }
 
 /**
  * Caches compiled code by stage and branch, or by signature. Compiling for each task would cost more than a small task.
  */
-export class StageCode {
-  readonly #made = new Map<string, unknown>()
+export class CodeCache {
+  readonly #entries = new Map<string, unknown>()
   readonly #countMax: number
 
   /** @param countMax The cache is cleared when it reaches this size. */
@@ -111,11 +111,11 @@ export class StageCode {
 
   /** Returns the cached value, calling `make` on a miss. */
   once<T>(key: string, make: () => T): T {
-    const known = this.#made.get(key)
+    const known = this.#entries.get(key)
     if (known !== undefined) return known as T
-    if (this.#made.size >= this.#countMax) this.#made.clear()
+    if (this.#entries.size >= this.#countMax) this.#entries.clear()
     const made = make()
-    this.#made.set(key, made)
+    this.#entries.set(key, made)
     return made
   }
 }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import type { Block } from '../task/blocks/block.ts'
-import { failedLine, type LinePlace } from '../task/blocks/text-place.ts'
+import { failedLine, type LineLocation } from '../task/blocks/text-place.ts'
 import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
@@ -68,7 +68,7 @@ export class TaskContext implements PipelineContext {
   }
 
   /** Where the attempt failed, if it did so over the lines of a file. */
-  async failedLine(): Promise<LinePlace | undefined> {
+  async failedLine(): Promise<LineLocation | undefined> {
     // A failure to locate the line must not hide the task's error.
     return this.#failed === undefined ? undefined : await failedLine(this.#failed).catch(() => undefined)
   }

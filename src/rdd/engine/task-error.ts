@@ -7,7 +7,7 @@ import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
 import { JsonLineError } from '../io/formats/json-line.ts'
 import { failedElement, shortly } from '../task/failed-element.ts'
 import { errorHint } from './error-hints.ts'
-import type { LinePlace } from '../task/blocks/text-place.ts'
+import type { LineLocation } from '../task/blocks/text-place.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
 /** Stack frames of the engine and of Node, which are hidden from the user. */
@@ -29,7 +29,7 @@ const CAUSES_MAX = 4
  * Classifies what an attempt threw: a fetch failure, an engine error with its code, or a user error.
  * @param place The input line that was being processed.
  */
-export function failedOutcome(thrown: unknown, input: TaskInput, place?: LinePlace): TaskOutcome {
+export function failedOutcome(thrown: unknown, input: TaskInput, place?: LineLocation): TaskOutcome {
   if (hasCode(thrown, 'FETCH_FAILED')) {
     const { shuffle, map, peer } = thrown.details
     const locations = input.shuffles.find(each => each.shuffle === shuffle)
@@ -49,7 +49,7 @@ export function failedOutcome(thrown: unknown, input: TaskInput, place?: LinePla
 }
 
 /** The executor fills in its own name. */
-function userError(thrown: unknown, { id }: TaskInput, line: LinePlace | undefined): WireError {
+function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | undefined): WireError {
   const { stage, partition, attempt } = id
   const failed = failedElement(thrown)
   const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element)
@@ -82,10 +82,10 @@ function userStack(thrown: unknown): string {
   const stacks: string[] = []
   for (let error = thrown, i = 0; error instanceof Error && i < CAUSES_MAX; error = error.cause, i++) {
     const lines = (error.stack ?? headline(error)).split('\n')
-    const theirs = lines.filter(line => !isOwn(line))
-    const kept =
-      theirs.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false ? theirs : lines
-    stacks.push(kept.join('\n'))
+    const userLines = lines.filter(line => !isOwn(line))
+    const shown =
+      userLines.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false ? userLines : lines
+    stacks.push(shown.join('\n'))
   }
   return stacks.join('\ncaused by: ')
 }

@@ -9,7 +9,7 @@ import { BranchRunner, type Destination, type FragmentSource } from './branch-ru
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './sinks/combine-sinks.ts'
 import type { SinkCode } from './loop-spec.ts'
-import { isFull, MapOutput } from './tables/map-output.ts'
+import { isFull, ShuffleWriter } from './tables/map-output.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
 import {
@@ -32,7 +32,7 @@ import type { StreamFunction } from '../task/stream-step.ts'
 import { isPromise } from '../../rows/values/awaited.ts'
 import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
-import { WaitingCalls } from './waiting-calls.ts'
+import { ConcurrentCalls } from './waiting-calls.ts'
 
 /** Runs one attempt: resolves its partition's branch, drives the elements into the sink, and builds the outcome. */
 export class TaskRun {
@@ -54,8 +54,8 @@ export class TaskRun {
 
   async #result(branch: Branch): Promise<TaskOutcome> {
     const { ports } = this.#task
-    const openKept = (): SpillFile => ports.openSpill('kept')
-    const result = new ResultRows(this.#task.holding('the result'), openKept, ports.resultFileBytesMin)
+    const openOutput = (): SpillFile => ports.openSpill('kept')
+    const result = new ResultRows(this.#task.holding('the result'), openOutput, ports.resultFileBytesMin)
     try {
       await this.#resultRows(branch, result)
       const { rows, sizeBytes, checksum, content } = result.finish()
@@ -109,8 +109,8 @@ export class TaskRun {
 
   async #fold(branch: Branch, fn: FunctionRef, state: FoldState): Promise<FoldState> {
     const sink = (): SinkCode => foldSink(this.#functions.resolve(fn), this.#task.plan.action.kind)
-    const recipe = [this.#task.plan.action.kind, fn]
-    await this.#runner.drive(branch, { name: 'fold', sink, recipe, state })
+    const signature = [this.#task.plan.action.kind, fn]
+    await this.#runner.drive(branch, { name: 'fold', sink, signature, state })
     return state
   }
 
@@ -128,7 +128,7 @@ export class TaskRun {
     const lastStep = (): ResolvedStep => {
       const each = this.#functions.resolve(ref) as (element: unknown) => unknown
       const fn: StreamFunction = async function* (chunks, _partition, signal) {
-        const calls = new WaitingCalls()
+        const calls = new ConcurrentCalls()
         for await (const elements of chunks) await calls.each(each, elements, signal)
         await calls.end()
         yield []
@@ -196,21 +196,21 @@ export class TaskRun {
     const name = `shuffle ${shuffle}`
     const { partitions } = node.by
     const partitionOf = this.#functions.partitionOf(node)
-    const openKept = (): SpillFile => this.#task.ports.openSpill('kept')
-    const output = new MapOutput(partitions, partitionOf, this.#task.holding(operator), openKept)
+    const openOutput = (): SpillFile => this.#task.ports.openSpill('kept')
+    const output = new ShuffleWriter(partitions, partitionOf, this.#task.holding(operator), openOutput)
     const combine = mapSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
-    const recipe = ['shuffle', operator, node.by, node.combine]
+    const signature = ['shuffle', operator, node.by, node.combine]
     if (combine === null) {
       const sink = (): SinkCode => bucketSink(partitions, partitionOf, operator)
-      const block = this.#runner.everyFew(
+      const block = this.#runner.blockHook(
         branch,
         () => output.flush(),
         () => output.measure(),
       )
       const state: BucketState = { output }
-      await this.#runner.drive(branch, { name, sink, recipe, state, hooks: { block } })
+      await this.#runner.drive(branch, { name, sink, signature, state, hooks: { block } })
     } else {
-      await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
+      await this.#combined(branch, { name, sink: combine, signature }, output, operator)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
@@ -228,14 +228,14 @@ export class TaskRun {
    */
   async #combined(
     branch: Branch,
-    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'recipe'>,
-    output: MapOutput,
+    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'signature'>,
+    output: ShuffleWriter,
     operator: string,
   ): Promise<void> {
-    const holding = this.#task.holding(operator)
-    const table = new AggregationTable(holding, { freezes: false })
+    const reservation = this.#task.holding(operator)
+    const table = new AggregationTable(reservation, { freezes: false })
     const slice = (): undefined => {
-      if (isFull(table, holding)) output.take(table)
+      if (isFull(table, reservation)) output.take(table)
     }
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.takeLast(table)

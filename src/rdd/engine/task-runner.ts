@@ -6,22 +6,22 @@ import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { ENGINE } from '../task/config.ts'
 import { loadModules, type LoadedModules } from './job-modules.ts'
-import { specimens } from './specimens.ts'
-import { StageFunctions, type JobCode, StageCode } from './stage-functions.ts'
+import { hiddenClassAnchors } from './specimens.ts'
+import { StageFunctions, type JobCode, CodeCache } from './stage-functions.ts'
 import { failedOutcome } from './task-error.ts'
 import { TaskContext } from './task-context.ts'
 import { TaskRun } from './task-run.ts'
-import { TaskShared } from './task-shared.ts'
+import { SharedVariables } from './task-shared.ts'
 import type { FragmentSource } from './branch-runner.ts'
 
 export interface TaskRunnerOptions {
   /** Deserializes a closure into a new function. Tests replace it. */
-  revive?: (closure: Uint8Array, context: ReviveContext) => Function
+  deserialize?: (closure: Uint8Array, context: ReviveContext) => Function
   /** Computes the SQL fragments of plans. @default none: their tasks fail */
   fragmentSource?: FragmentSource | undefined
 }
 
-type Job = Omit<JobCode, 'plan'> & { shared: TaskShared; setups: JobSetups | undefined }
+type Job = Omit<JobCode, 'plan'> & { shared: SharedVariables; setups: JobSetups | undefined }
 
 /** Numbers the runners of a thread, so that no two generate identical source for a loop. */
 let runners = 0
@@ -32,8 +32,8 @@ let runners = 0
  */
 export class TaskRunner {
   /** Never read. These objects only have to stay alive. */
-  static readonly specimens = specimens()
-  readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
+  static readonly hiddenClassAnchors = hiddenClassAnchors()
+  readonly #deserialize: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #fragmentSource: FragmentSource | undefined
   readonly #jobs = new Map<string, Job>()
   readonly #setups = new SetupCache()
@@ -43,7 +43,7 @@ export class TaskRunner {
   readonly #number = runners++
 
   constructor(options: TaskRunnerOptions = {}) {
-    this.#revive = options.revive ?? reviveClosure
+    this.#deserialize = options.deserialize ?? reviveClosure
     this.#fragmentSource = options.fragmentSource
   }
 
@@ -113,17 +113,18 @@ export class TaskRunner {
   #jobOf(jobKey: string, plan: Plan): Job {
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
-      const shared = new TaskShared(plan)
-      const setups = this.#setups.ofJob(plan, shared, this.#revive)
+      const shared = new SharedVariables(plan)
+      const setups = this.#setups.ofJob(plan, shared, this.#deserialize)
       job = {
-        code: new StageCode(ENGINE.pipelinesMax),
+        code: new CodeCache(ENGINE.pipelinesMax),
         states: new Map(),
         shared,
         setups,
-        revive: setups?.revive ?? ((closure, context) => this.#revive(closure, { ...context, shared })),
+        deserialize:
+          setups?.deserialize ?? ((closure, context) => this.#deserialize(closure, { ...context, shared })),
       }
       for (const { id, closure } of plan.classes ?? []) {
-        if (!isDeclared(id)) declareClass(id, job.revive(closure, {}))
+        if (!isDeclared(id)) declareClass(id, job.deserialize(closure, {}))
       }
       this.#jobs.set(jobKey, job)
     }

@@ -24,7 +24,7 @@ import type { TaskPorts } from '../plan/task.ts'
  * The broadcasts and accumulators of one job in one worker. Their handles live as long as the job's functions.
  * Accumulator updates belong to the running attempt.
  */
-export class TaskShared implements SharedPort {
+export class SharedVariables implements SharedPort {
   readonly #shares = new Map<string, AccumulatorShare>()
   /** Broadcasts that came with the plan: encoded until a function reads them, decoded from then on. */
   readonly #values: Map<string, { bytes: Uint8Array } | { value: unknown }>

@@ -7,16 +7,16 @@ type Each = (element: unknown) => unknown
 /**
  * Limits the concurrent calls of an async user function. After a failure no call starts, and the waiter gets the error.
  */
-export class WaitingCalls {
-  #underWay = 0
+export class ConcurrentCalls {
+  #inFlight = 0
   #failure: { error: unknown } | undefined
   #wake: () => void = () => {}
 
   /** Tracks a call that is in flight. */
   add(call: PromiseLike<unknown>, element: unknown): void {
-    this.#underWay++
+    this.#inFlight++
     const ended = (): void => {
-      this.#underWay--
+      this.#inFlight--
       this.#wake()
     }
     call.then(ended, (error: unknown) => {
@@ -29,7 +29,7 @@ export class WaitingCalls {
   /** Calls the function with each element as the limit allows. The last calls may still be in flight on return. */
   async each(fn: Each, elements: Iterable<unknown>, signal?: AbortSignal): Promise<void> {
     for (const element of elements) {
-      if (this.#isHeldUp(ASYNC_CALLS.atOnce)) {
+      if (this.#isBlocked(ASYNC_CALLS.atOnce)) {
         await this.#fewerThan(ASYNC_CALLS.atOnce)
         signal?.throwIfAborted()
       }
@@ -49,12 +49,12 @@ export class WaitingCalls {
     await this.#fewerThan(1)
   }
 
-  #isHeldUp(calls: number): boolean {
-    return this.#underWay >= calls || this.#failure !== undefined
+  #isBlocked(calls: number): boolean {
+    return this.#inFlight >= calls || this.#failure !== undefined
   }
 
   async #fewerThan(calls: number): Promise<void> {
-    while (this.#underWay >= calls && this.#failure === undefined) {
+    while (this.#inFlight >= calls && this.#failure === undefined) {
       await new Promise<void>(resolve => {
         this.#wake = resolve
       })
@@ -78,7 +78,7 @@ async function waitForEach(
   element: unknown,
   others: Iterator<unknown>,
 ): Promise<void> {
-  const calls = new WaitingCalls()
+  const calls = new ConcurrentCalls()
   calls.add(first, element)
   await calls.each(fn, Iterator.from(others))
   await calls.end()

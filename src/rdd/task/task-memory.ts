@@ -97,7 +97,7 @@ export class MemoryHolding {
 
   /** @throws TASK_MEMORY if the task cannot spill */
   get spill(): TaskSpill {
-    if (this.#spill === undefined) throw this.refusal(0)
+    if (this.#spill === undefined) throw this.outOfMemory(0)
     return this.#spill
   }
 
@@ -128,14 +128,14 @@ export class MemoryHolding {
 
   /** Reserves memory for data that cannot spill. @throws TASK_MEMORY if it is refused */
   grow(bytes: number): void {
-    if (!this.tryGrow(bytes)) throw this.refusal(bytes)
+    if (!this.tryGrow(bytes)) throw this.outOfMemory(bytes)
   }
 
   resize(bytes: number): void {
     this.grow(bytes - this.#bytes)
   }
 
-  refusal(bytes: number): ShoalError<'TASK_MEMORY'> {
+  outOfMemory(bytes: number): ShoalError<'TASK_MEMORY'> {
     const needed = this.#memory.usedBytes + bytes
     const { operator } = this
     const { limitBytes } = this.#memory

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
 import { asMeshId, type Link } from '../../../src/base/index.ts'
 import { serviceTag } from '../../../src/net/lan/lan-discovery.ts'
-import { LanFinds } from '../../../src/net/lan/lan-finds.ts'
+import { DiscoveredAddresses } from '../../../src/net/lan/lan-finds.ts'
 
 const at = (ip: string): string => `/ip4/${ip}/tcp/4001`
 const ofMember = (ip: string): string => `${at(ip)}/p2p/member`
 
 /** An address book that knows one member, at 10.0.0.1. */
-function setUp(link?: Link): { finds: LanFinds; book: Map<string, string[]> } {
+function setUp(link?: Link): { finds: DiscoveredAddresses; book: Map<string, string[]> } {
   const book = new Map([['member', [ofMember('10.0.0.1')]]])
   const addressesOf = (peer: string): string[] => book.get(peer) ?? []
-  const finds = new LanFinds({
+  const finds = new DiscoveredAddresses({
     addressesOf,
     addAddresses: (peer, added) => book.set(peer, [...new Set([...addressesOf(peer), ...added])]),
     forgetAddresses: (peer, stale) => {

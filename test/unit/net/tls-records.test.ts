@@ -2,7 +2,7 @@ import { PassThrough, Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { keepable, readRecords, writeTogether } from '../../../src/net/rpc/tls-records.ts'
+import { compacted, readRecords, writeCorked } from '../../../src/net/rpc/tls-records.ts'
 
 const FULL = 16 * 1024
 
@@ -42,13 +42,13 @@ test('full records wait for a short one or for the end of the turn; shared memor
 test('a header and its payload leave in one write', async () => {
   const writes: number[] = []
   const socket = new Writable({ writev: chunks => void writes.push(chunks.length) })
-  for (const bytes of [9, 1000]) writeTogether(socket, Buffer.alloc(bytes))
+  for (const bytes of [9, 1000]) writeCorked(socket, Buffer.alloc(bytes))
   await turn()
   expect(writes).toEqual([2])
 })
 
 test('a small part does not keep a large piece in memory, and a large part is not copied', () => {
   const piece = Buffer.alloc(2 ** 19)
-  expect(keepable(piece.subarray(0, 100)).buffer === piece.buffer).toBe(false)
-  expect(keepable(piece.subarray(0, 2 ** 18)).buffer === piece.buffer).toBe(true)
+  expect(compacted(piece.subarray(0, 100)).buffer === piece.buffer).toBe(false)
+  expect(compacted(piece.subarray(0, 2 ** 18)).buffer === piece.buffer).toBe(true)
 })

@@ -8,7 +8,7 @@ import { LinkedTransports } from '../../support/linked-transports.ts'
 
 const note = message({ name: 'test.note', request: z.number(), reply: z.void(), from: 'peers' })
 const sink = message({ name: 'test.sink', request: z.object({}), reply: z.number(), from: 'peers' })
-const QUICK = { channelLimits: { pingIntervalMs: 50, suspectMs: 200, twinTimeoutMs: 200 } }
+const QUICK = { channelLimits: { pingIntervalMs: 50, suspectMs: 200, livenessTimeoutMs: 200 } }
 
 async function until(check: () => void): Promise<void> {
   await vi.waitFor(check, { timeout: 10_000, interval: 20 })
@@ -71,7 +71,7 @@ test('a peer that only stood still keeps its connection, and loses nothing', asy
 })
 
 test('a peer that is said to be dead loses its connection when it does not answer', async () => {
-  await using net = new LinkedTransports({ channelLimits: { twinTimeoutMs: 200 } })
+  await using net = new LinkedTransports({ channelLimits: { livenessTimeoutMs: 200 } })
   const { a, b, events } = await pair(net)
   net.links.between(['a'], ['b'], { stall: true })
   a.disconnect(b.self)

@@ -16,7 +16,7 @@ import {
   type KeptKey,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
-import { framed, KeptFiles, unframed } from '../worker/kept-files.ts'
+import { framed, CacheFiles, unframed } from '../worker/kept-files.ts'
 import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
 
 export interface CacheManagerParts {
@@ -27,7 +27,7 @@ export interface CacheManagerParts {
   share(entry: CachedPartition): void
   unshare(key: KeptKey): void
   /** Reports pending changes to the leader immediately. */
-  tell(): Promise<void>
+  reportChanges(): Promise<void>
   log: Logger
 }
 
@@ -44,16 +44,16 @@ export interface CacheManagerOptions {
  */
 export class CacheManager {
   readonly cache: PartitionCache
-  readonly files: KeptFiles
+  readonly files: CacheFiles
   readonly #parts: CacheManagerParts
   /** The latest unreported change of each partition. */
   #changes = new Map<string, KeptChange>()
   /** Replications in flight, by job. The job's tasks wait for them before they end. */
-  readonly #copying = new Map<string, Set<Promise<void>>>()
+  readonly #replications = new Map<string, Set<Promise<void>>>()
 
   constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
     this.#parts = parts
-    this.files = new KeptFiles({
+    this.files = new CacheFiles({
       directory: options.directory,
       peer: parts.transport.self,
       reserveBytes: options.diskReserveBytes,
@@ -86,11 +86,11 @@ export class CacheManager {
       try {
         const content = await this.#receive(owner, key, body)
         if (content === undefined) return { kept: false }
-        this.cache.keep(owner, session, content)
+        this.cache.put(owner, session, content)
       } finally {
         this.cache.release(owner)
       }
-      await this.#parts.tell()
+      await this.#parts.reportChanges()
       return { kept: true }
     })
   }
@@ -102,7 +102,7 @@ export class CacheManager {
     return changes
   }
 
-  giveBack(changes: readonly KeptChange[]): void {
+  restoreChanges(changes: readonly KeptChange[]): void {
     for (const change of changes) {
       const key = cacheKey(change)
       // A change recorded since then takes precedence.
@@ -117,17 +117,17 @@ export class CacheManager {
   }
 
   /** Caches a partition that a task has computed, and starts its replication. */
-  keep(owner: object, job: { id: string; session: string }, content: KeptContent): void {
-    const entry = this.cache.keep(owner, job.session, content)
+  put(owner: object, job: { id: string; session: string }, content: KeptContent): void {
+    const entry = this.cache.put(owner, job.session, content)
     const { copies } = entry.level
     if (copies < 2) return
-    const copying = this.#copyTo(entry, copies - 1)
-    let ofJob = this.#copying.get(job.id)
-    if (ofJob === undefined) this.#copying.set(job.id, (ofJob = new Set()))
+    const copying = this.#replicate(entry, copies - 1)
+    let ofJob = this.#replications.get(job.id)
+    if (ofJob === undefined) this.#replications.set(job.id, (ofJob = new Set()))
     ofJob.add(copying)
     void copying.then(() => {
       ofJob.delete(copying)
-      if (ofJob.size === 0) this.#copying.delete(job.id)
+      if (ofJob.size === 0) this.#replications.delete(job.id)
     })
   }
 
@@ -138,14 +138,14 @@ export class CacheManager {
   }
 
   /** Deletes the unfinished files of a worker that has exited. */
-  threadEnded(filePrefix: string): void {
+  onWorkerExit(filePrefix: string): void {
     const known = new Set(this.cache.entries().map(({ file }) => file?.path))
     void this.files.removeOf(filePrefix, path => known.has(path))
   }
 
   /** Resolves when the job's pending replications have succeeded or failed. */
-  async copied(jobId: string): Promise<void> {
-    const copying = this.#copying.get(jobId)
+  async replicated(jobId: string): Promise<void> {
+    const copying = this.#replications.get(jobId)
     if (copying !== undefined) await Promise.all(copying)
   }
 
@@ -207,7 +207,7 @@ export class CacheManager {
   }
 
   /** Under-replication is not an error: as in Spark, lineage can recompute the partition. */
-  async #copyTo(entry: CachedPartition, copies: number): Promise<void> {
+  async #replicate(entry: CachedPartition, copies: number): Promise<void> {
     const { transport, log } = this.#parts
     const { fingerprint, partition, version, session, level, sizeBytes } = entry
     const head = { fingerprint, partition, version, session, level, sizeBytes }
@@ -232,7 +232,7 @@ export class CacheManager {
     body: AsyncIterable<Uint8Array>,
   ): Promise<KeptContent | undefined> {
     const { level, sizeBytes } = head
-    if (level.memory && (await this.cache.room(owner, 'memory', head, Math.max(1, sizeBytes)))) {
+    if (level.memory && (await this.cache.reserve(owner, 'memory', head, Math.max(1, sizeBytes)))) {
       const chunks: Uint8Array[] = []
       let bytes = 0
       for await (const chunk of unframed(body)) {
@@ -245,11 +245,11 @@ export class CacheManager {
       return bytes === sizeBytes ? { ...head, chunks } : undefined
     }
     // Allow for frame headers, whose number depends on the sender's chunk size.
-    const roomBytes = sizeBytes + Math.ceil(sizeBytes / FRAME_SHARE) + FRAME_SHARE
-    if (!level.disk || !(await this.cache.room(owner, 'disk', head, roomBytes))) return undefined
+    const reservedBytes = sizeBytes + Math.ceil(sizeBytes / FRAME_SHARE) + FRAME_SHARE
+    if (!level.disk || !(await this.cache.reserve(owner, 'disk', head, reservedBytes))) return undefined
     try {
       const file = await this.files.write(head, unframed(body))
-      if (file.sizeBytes <= roomBytes) return { ...head, file: file.path, fileBytes: file.sizeBytes }
+      if (file.sizeBytes <= reservedBytes) return { ...head, file: file.path, fileBytes: file.sizeBytes }
       this.files.remove(file.path)
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL')) throw error

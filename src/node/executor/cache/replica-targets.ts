@@ -9,13 +9,13 @@ export interface ReplicaTarget {
 /**
  * Ranks peers for the replicas of a cached partition: other hosts first, then by rendezvous hashing to spread the load.
  */
-export function replicaTargets(self: PeerId, living: readonly ReplicaTarget[], key: string): PeerId[] {
-  const host = living.find(({ peerId }) => peerId === self)?.host
+export function replicaTargets(self: PeerId, livePeers: readonly ReplicaTarget[], key: string): PeerId[] {
+  const host = livePeers.find(({ peerId }) => peerId === self)?.host
   const rank = (peer: ReplicaTarget): string => {
     const order = createHash('sha256').update(`${key} ${peer.peerId}`).digest('hex')
     return `${peer.host === host ? 1 : 0} ${order}`
   }
-  return living
+  return livePeers
     .filter(({ peerId }) => peerId !== self)
     .map(peer => ({ peerId: peer.peerId, rank: rank(peer) }))
     .sort((a, b) => (a.rank < b.rank ? -1 : 1))

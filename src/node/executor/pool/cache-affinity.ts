@@ -7,7 +7,7 @@ export class CacheAffinity {
   /** The last reader of each partition that this peer caches. */
   readonly #readers = new Map<string, number | undefined>()
 
-  keep(key: KeptKey): void {
+  add(key: KeptKey): void {
     this.#readers.set(keptBlockId(key), undefined)
   }
 
@@ -20,18 +20,18 @@ export class CacheAffinity {
     for (const [id, reader] of this.#readers) if (reader === worker) this.#readers.set(id, undefined)
   }
 
-  note({ holders }: Reads, worker: number): void {
+  recordRead({ holders }: Reads, worker: number): void {
     for (const id in holders) if (this.#readers.has(id)) this.#readers.set(id, worker)
   }
 
   /** Whether the task reads a partition that is cached here. */
-  knows({ holders }: Reads): boolean {
+  readsCached({ holders }: Reads): boolean {
     for (const id in holders) if (this.#readers.has(id)) return true
     return false
   }
 
   /** Whether the worker was the last to read something that the task reads. */
-  suits({ holders }: Reads, worker: number): boolean {
+  prefers({ holders }: Reads, worker: number): boolean {
     for (const id in holders) if (this.#readers.get(id) === worker) return true
     return false
   }

@@ -40,7 +40,7 @@ export type PoolEvent<Task> =
   | { type: 'recalled'; matches: (task: Task) => boolean }
   | { type: 'held'; isHeld: boolean }
   /** A partition was added to or removed from this peer's cache. */
-  | { type: 'kept'; key: KeptKey; isGone: boolean }
+  | { type: 'cache-changed'; key: KeptKey; isGone: boolean }
   | { type: 'program-ended'; program: string }
   | { type: 'closed' }
 

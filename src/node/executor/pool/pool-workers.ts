@@ -25,7 +25,7 @@ export interface Worker<Task> {
   /** No task has ended here yet. */
   isFresh: boolean
   /** Assigned tasks that have not ended. The first is running or runs next. */
-  hand: Entry<Task>[]
+  batch: Entry<Task>[]
   /** The number of tasks of the batch that have ended. */
   ended: number
   /**
@@ -83,7 +83,7 @@ export class PoolWorkers<Task extends PoolTask> {
       resources: undefined,
       lastUse: 0,
       isFresh: true,
-      hand: [],
+      batch: [],
       ended: 0,
       state: 'closed',
     }
@@ -92,19 +92,19 @@ export class PoolWorkers<Task extends PoolTask> {
     return worker
   }
 
-  give(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
-    worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
+  assign(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
+    worker.batch = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
     worker.environment ??= tasks[0].task.environment ?? PEER_ENVIRONMENT
     worker.resources = tasks[0].task.resources
     worker.lastUse = ++this.#uses
     worker.ended = 0
     worker.state = 'open'
-    for (const { task } of tasks) this.affinity.note(task.input, worker.number)
+    for (const { task } of tasks) this.affinity.recordRead(task.input, worker.number)
     this.#emit({ type: 'run', worker: worker.number, tasks })
   }
 
-  askBack(worker: Worker<Task>): void {
-    if (worker.state !== 'open' || worker.hand.length === 0) return
+  recall(worker: Worker<Task>): void {
+    if (worker.state !== 'open' || worker.batch.length === 0) return
     worker.state = 'asked'
     this.#emit({ type: 'take-back', worker: worker.number })
   }
@@ -124,17 +124,17 @@ export class PoolWorkers<Task extends PoolTask> {
     invariant(this.all.length <= WORKERS_PER_SLOT * this.slots, 'there are no more workers than there may be')
     invariant(this.all.filter(isBusy).length <= this.slots, 'no more workers run than there are slots')
     invariant(
-      this.all.every(worker => worker.hand.every(({ task }) => serves(worker, task))),
+      this.all.every(worker => worker.batch.every(({ task }) => serves(worker, task))),
       'a worker serves one environment and one set of labels',
     )
     invariant(
-      this.all.every(({ resources, hand }) => resources === undefined || hand.length <= 1),
+      this.all.every(({ resources, batch }) => resources === undefined || batch.length <= 1),
       'a worker has one task with resources at a time',
     )
     invariant(!this.hasLarge || this.all.length === 1, 'a worker with all memory has no others beside it')
-    for (const { hand, state } of this.all) {
+    for (const { batch, state } of this.all) {
       invariant(
-        state !== 'open' || hand.every(({ graceMs, isRecalled }) => graceMs === undefined && !isRecalled),
+        state !== 'open' || batch.every(({ graceMs, isRecalled }) => graceMs === undefined && !isRecalled),
         'a worker that has a cancelled or recalled task begins no other',
       )
     }
@@ -145,8 +145,8 @@ export function isStaying({ phase }: Worker<unknown>): boolean {
   return phase === 'ready' || phase === 'starting'
 }
 
-export function isBusy({ hand, state }: Worker<unknown>): boolean {
-  return hand.length > 0 || state === 'asked'
+export function isBusy({ batch, state }: Worker<unknown>): boolean {
+  return batch.length > 0 || state === 'asked'
 }
 
 export function isIdle(worker: Worker<unknown>): boolean {
@@ -166,7 +166,7 @@ function labelsOf(resources: Resources | undefined): string {
 }
 
 /** The number of tasks in the worker's batch that another worker could steal. */
-export function waitingAt({ hand, state, phase }: Worker<PoolTask>): number {
-  if (state === 'closed' || hand[0]?.task.place !== 'any') return 0
-  return phase === 'ready' ? hand.length - 1 : hand.length
+export function waitingAt({ batch, state, phase }: Worker<PoolTask>): number {
+  if (state === 'closed' || batch[0]?.task.place !== 'any') return 0
+  return phase === 'ready' ? batch.length - 1 : batch.length
 }

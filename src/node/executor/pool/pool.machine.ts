@@ -2,7 +2,7 @@ import { invariant, type Resources, type WireError } from '../../../base/index.t
 import type { PoolEffect, PoolEvent, PoolTask } from './pool-types.ts'
 import { isStaying, PoolWorkers, waitingAt, type Entry, type Worker } from './pool-workers.ts'
 import { TaskPlacement } from './task-placement.ts'
-import { parted, WaitingTasks } from './waiting-tasks.ts'
+import { partitioned, WaitingTasks } from './waiting-tasks.ts'
 
 /**
  * Follows the tasks of a peer from their arrival to their end, through cancellations, recalls and the exits of workers.
@@ -16,10 +16,10 @@ export class PoolMachine<Task extends PoolTask> {
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
 
-  constructor({ workers, resources, handMax }: { workers: number; resources: Resources; handMax: number }) {
+  constructor({ workers, resources, batchMax }: { workers: number; resources: Resources; batchMax: number }) {
     this.#workers = new PoolWorkers(workers, effect => this.#effects.push(effect))
     this.#waiting = new WaitingTasks(this.#workers, resources)
-    this.#placement = new TaskPlacement(this.#workers, this.#waiting, handMax)
+    this.#placement = new TaskPlacement(this.#workers, this.#waiting, batchMax)
   }
 
   /** The number of waiting tasks, including those queued in a worker's batch. */
@@ -33,7 +33,7 @@ export class PoolMachine<Task extends PoolTask> {
 
   /** The task that the worker is running or runs next. */
   running(worker: number): Task | undefined {
-    return this.#workers.all.find(({ number }) => number === worker)?.hand[0]?.task
+    return this.#workers.all.find(({ number }) => number === worker)?.batch[0]?.task
   }
 
   step(event: PoolEvent<Task>): PoolEffect<Task>[] {
@@ -78,9 +78,9 @@ export class PoolMachine<Task extends PoolTask> {
       case 'held':
         this.#isHeld = event.isHeld
         break
-      case 'kept':
+      case 'cache-changed':
         if (event.isGone) this.#workers.affinity.forget(event.key)
-        else this.#workers.affinity.keep(event.key)
+        else this.#workers.affinity.add(event.key)
         break
       case 'program-ended':
         for (const worker of this.#workers.all)
@@ -110,7 +110,7 @@ export class PoolMachine<Task extends PoolTask> {
   }
 
   #onEnded(worker: Worker<Task>): void {
-    const ended = worker.hand.shift()
+    const ended = worker.batch.shift()
     invariant(ended !== undefined, `worker ${worker.number} ends only tasks that it was given`)
     worker.ended += 1
     worker.isFresh = false
@@ -120,14 +120,14 @@ export class PoolMachine<Task extends PoolTask> {
   #onTakenBack(worker: Worker<Task>, begun: number): void {
     invariant(worker.state === 'asked', `worker ${worker.number} was asked for what it has not begun`)
     worker.state = 'closed'
-    this.#putBack(worker.hand.splice(Math.max(0, begun - worker.ended)))
+    this.#putBack(worker.batch.splice(Math.max(0, begun - worker.ended)))
     this.#stopCurrent(worker)
   }
 
   /** Treats tasks that have not started as if they had never been assigned. */
   #putBack(entries: readonly Entry<Task>[]): void {
-    const [cancelled, others] = parted(entries, ({ graceMs }) => graceMs !== undefined)
-    const [recalled, waiting] = parted(others, ({ isRecalled }) => isRecalled)
+    const [cancelled, others] = partitioned(entries, ({ graceMs }) => graceMs !== undefined)
+    const [recalled, waiting] = partitioned(others, ({ isRecalled }) => isRecalled)
     this.#settle(cancelled.map(taskOf), 'cancelled')
     this.#settle(recalled.map(taskOf), 'returned')
     this.#enqueue(waiting.map(taskOf), true)
@@ -140,18 +140,18 @@ export class PoolMachine<Task extends PoolTask> {
   #onExited(worker: Worker<Task>, begun: number, error: WireError): void {
     this.#workers.remove(worker)
     const hadBegun = begun > worker.ended
-    const lost = worker.hand.splice(0, Math.max(worker.isFresh ? 1 : 0, begun - worker.ended))
+    const lost = worker.batch.splice(0, Math.max(worker.isFresh ? 1 : 0, begun - worker.ended))
     for (const { task } of lost) this.#effects.push({ type: 'died', task, hadBegun, error })
-    this.#putBack(worker.hand)
+    this.#putBack(worker.batch)
   }
 
   #onCancelled(matches: (task: Task) => boolean, graceMs: number): void {
     this.#settle(this.#waiting.take(matches), 'cancelled')
     for (const worker of this.#workers.all) {
-      const cancelled = worker.hand.filter(({ task }) => matches(task))
+      const cancelled = worker.batch.filter(({ task }) => matches(task))
       if (cancelled.length === 0) continue
       for (const entry of cancelled) entry.graceMs = Math.min(entry.graceMs ?? Infinity, graceMs)
-      this.#workers.askBack(worker)
+      this.#workers.recall(worker)
       this.#stopCurrent(worker)
     }
   }
@@ -161,14 +161,14 @@ export class PoolMachine<Task extends PoolTask> {
     const isMeant = (task: Task): boolean => task.place === 'any' && matches(task)
     this.#settle(this.#waiting.take(isMeant), 'returned')
     for (const worker of this.#workers.all) {
-      const recalled = worker.hand.filter(({ task }) => isMeant(task))
+      const recalled = worker.batch.filter(({ task }) => isMeant(task))
       for (const entry of recalled) entry.isRecalled = true
-      if (recalled.length > 0) this.#workers.askBack(worker)
+      if (recalled.length > 0) this.#workers.recall(worker)
     }
   }
 
   /** Acts only once the task is known to have started, so that no worker is killed for one that has not. */
-  #stopCurrent({ number, state, hand: [current] }: Worker<Task>): void {
+  #stopCurrent({ number, state, batch: [current] }: Worker<Task>): void {
     if (state !== 'closed' || current?.graceMs === undefined) return
     this.#effects.push({ type: 'stop', worker: number, task: current.task, graceMs: current.graceMs })
   }

@@ -1,13 +1,13 @@
 import type { ChildProcess } from 'node:child_process'
 import type { Duplex } from 'node:stream'
-import { MessageLine } from '../worker/message-line.ts'
+import { MessagePipe } from '../worker/message-line.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
-import { WATCH, watchMessage, WatchReader, type WatchMessage } from '../worker/watch-line.ts'
+import { WATCHDOG, watchdogMessage, WatchdogReader, type WatchdogMessage } from '../worker/watch-line.ts'
 import {
-  LINE_LOST_CODE,
+  PIPE_LOST_CODE,
   type FirstMessage,
   type FromWorker,
-  type KeptAt,
+  type CacheLocation,
   type ProcessSettings,
   type ToWorker,
 } from '../worker/worker-protocol.ts'
@@ -16,7 +16,7 @@ import { killProcess, pipeOf } from './worker-process.ts'
 
 const MIB = 2 ** 20
 /** The retained tail of a worker's output, where V8 prints why it aborted. */
-const LAST_WORDS_CHARS = 4_000
+const OUTPUT_TAIL_CHARS = 4_000
 /** How long to wait for messages after an exit. A task's subprocess may hold the pipes open. */
 const LAST_MESSAGES_MS = 1_000
 /** How long a worker may take to exit after its watchdog thread has ended. */
@@ -32,11 +32,11 @@ export interface ProcessLinkOptions {
   heapBytes: number
   onBusy(isBusy: boolean): void
   /** The worker requests a new total of task memory. */
-  onWant(bytes: number): boolean
+  onMemoryRequest(bytes: number): boolean
   /** Reports the process's resident set size. */
   onResident(bytes: number): void
   /** Reports the process's cumulative CPU time. */
-  onProcessor(ms: number): void
+  onCpuTime(ms: number): void
 }
 
 /**
@@ -48,11 +48,11 @@ export class ProcessLink implements WorkerLink {
   readonly #events: WorkerLinkEvents
   readonly #options: ProcessLinkOptions
   readonly #child: ChildProcess
-  readonly #line: MessageLine<FirstMessage | ToWorker, FromWorker>
-  readonly #watch: Duplex
+  readonly #pipe: MessagePipe<FirstMessage | ToWorker, FromWorker>
+  readonly #watchdog: Duplex
   readonly #gone: Promise<void>
-  #lastWords = ''
-  #untoldLines = 0
+  #outputTail = ''
+  #unreportedLines = 0
   #isKilled = false
   #killReason: string | undefined
   #begun: number | undefined
@@ -66,8 +66,8 @@ export class ProcessLink implements WorkerLink {
     this.#child = options.child
     this.filePrefix = `process-${this.#child.pid}-`
     const line = pipeOf(this.#child, 3)
-    this.#watch = pipeOf(this.#child, 4)
-    this.#line = new MessageLine(line, {
+    this.#watchdog = pipeOf(this.#child, 4)
+    this.#pipe = new MessagePipe(line, {
       onMessage(message) {
         if (message.type === 'ready') options.onResident(message.residentBytes)
         events.onMessage(message)
@@ -77,13 +77,13 @@ export class ProcessLink implements WorkerLink {
         void this.kill()
       },
     })
-    const reader = new WatchReader()
-    this.#watch.on('data', (chunk: Uint8Array) => {
-      for (const message of reader.push(chunk)) this.#onWatch(message)
+    const reader = new WatchdogReader()
+    this.#watchdog.on('data', (chunk: Uint8Array) => {
+      for (const message of reader.push(chunk)) this.#onWatchdog(message)
     })
     // The worker is now uncontrollable. But an exiting process closes this pipe first, and a kill would hide its exit
     // code.
-    this.#watch.once('close', () => {
+    this.#watchdog.once('close', () => {
       this.#isKilled = true
       // After a pause of this process, timers run before it learns of an exit.
       setTimeout(() => setImmediate(() => void this.kill('its watch thread had ended')), EXIT_MS).unref()
@@ -91,32 +91,32 @@ export class ProcessLink implements WorkerLink {
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.setEncoding('utf8')
       stream.on('data', (text: string) => {
-        this.#lastWords = (this.#lastWords + text).slice(-LAST_WORDS_CHARS)
+        this.#outputTail = (this.#outputTail + text).slice(-OUTPUT_TAIL_CHARS)
         events.onConsole(text)
       })
     }
     this.#gone = this.#ended(line)
-    this.#line.send({ type: 'settings', settings: options.settings })
+    this.#pipe.send({ type: 'settings', settings: options.settings })
   }
 
   post(message: ToWorker): void {
     // A worker that is being killed starts none of these tasks.
     if (this.#isKilled && message.type === 'run') this.#begun = 0
-    this.#line.sendWithNext(message)
+    this.#pipe.sendWithNext(message)
   }
 
-  closeHand(hand: number): void {
-    this.#tell(WATCH.closeHand, hand, 0)
+  closeBatch(batch: number): void {
+    this.#sendToWatchdog(WATCHDOG.closeBatch, batch, 0)
     this.#answerTimer = setTimeout(() => void this.kill('it did not answer'), ANSWER_TIMEOUT_MS).unref()
   }
 
-  stopTask(hand: number, number: number): void {
-    this.#tell(WATCH.stopTask, hand, number)
+  stopTask(batch: number, number: number): void {
+    this.#sendToWatchdog(WATCHDOG.stopTask, batch, number)
   }
 
   /** Under memory pressure, the worker spills instead of requesting more, and drops its copies of cached partitions. */
-  tellShortage(isShort: boolean): void {
-    this.#tell(WATCH.shortage, isShort ? 1 : 0, 0)
+  setMemoryPressure(isShort: boolean): void {
+    this.#sendToWatchdog(WATCHDOG.shortage, isShort ? 1 : 0, 0)
     if (isShort) this.post({ type: 'forget-copies' })
   }
 
@@ -125,7 +125,7 @@ export class ProcessLink implements WorkerLink {
   }
 
   /** A process shares no memory with the peer, so it must fetch in-memory partitions. */
-  keptAt({ chunks, file }: CachedPartition): KeptAt | undefined {
+  cacheLocation({ chunks, file }: CachedPartition): CacheLocation | undefined {
     if (chunks !== undefined) return 'peer'
     return file === undefined ? undefined : { file: file.path, fileBytes: file.sizeBytes }
   }
@@ -142,20 +142,20 @@ export class ProcessLink implements WorkerLink {
     void this.kill()
   }
 
-  #tell(...message: WatchMessage): void {
-    this.#watch.write(watchMessage(...message))
+  #sendToWatchdog(...message: WatchdogMessage): void {
+    this.#watchdog.write(watchdogMessage(...message))
   }
 
-  #onWatch([kind, first, second]: WatchMessage): void {
-    if (kind === WATCH.handClosed) {
+  #onWatchdog([kind, first, second]: WatchdogMessage): void {
+    if (kind === WATCHDOG.batchClosed) {
       clearTimeout(this.#answerTimer)
-      this.#events.onHandClosed(second)
-    } else if (kind === WATCH.want)
-      this.#tell(WATCH.granted, first, this.#options.onWant(second * MIB) ? 1 : 0)
-    else if (kind === WATCH.state) {
-      this.#untoldLines = second
+      this.#events.onBatchClosed(second)
+    } else if (kind === WATCHDOG.want)
+      this.#sendToWatchdog(WATCHDOG.granted, first, this.#options.onMemoryRequest(second * MIB) ? 1 : 0)
+    else if (kind === WATCHDOG.state) {
+      this.#unreportedLines = second
       this.#options.onResident(first * MIB)
-    } else if (kind === WATCH.processor) this.#options.onProcessor(first)
+    } else if (kind === WATCHDOG.processor) this.#options.onCpuTime(first)
   }
 
   async #ended(line: Duplex): Promise<void> {
@@ -177,12 +177,12 @@ export class ProcessLink implements WorkerLink {
     clearTimeout(this.#answerTimer)
     this.#events.onExit({
       begun: this.#begun,
-      untoldLines: this.#untoldLines,
+      unreportedLines: this.#unreportedLines,
       cause: workerDeath({
         exitCode: this.#child.exitCode,
         signal: this.#child.signalCode,
         failure,
-        lastWords: this.#lastWords,
+        outputTail: this.#outputTail,
         verdict: this.#verdict,
         killReason: this.#killReason,
         heapBytes: this.#options.heapBytes,
@@ -198,7 +198,7 @@ export interface DeadProcess {
   /** Why it could not start. */
   failure: Error | undefined
   /** The tail of its stdout and stderr. */
-  lastWords: string
+  outputTail: string
   /** Why the peer killed it: it used too much memory, or sent a malformed message. */
   verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
   /** Set when its peer sent it SIGKILL. */
@@ -211,13 +211,14 @@ const TOO_LARGE = /invalid (array|size|string length|table size)/i
 
 /** Diagnoses a worker's exit for the user whose task it ran. */
 export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
-  const { exitCode, signal, failure, lastWords, verdict, killReason, heapBytes } = dead
+  const { exitCode, signal, failure, outputTail, verdict, killReason, heapBytes } = dead
   if (failure !== undefined) return crash(`it could not start: ${failure.message}`)
   if (verdict !== undefined && 'heldBytes' in verdict) return { type: 'memory', ...verdict }
-  if (verdict !== undefined || exitCode === LINE_LOST_CODE)
+  if (verdict !== undefined || exitCode === PIPE_LOST_CODE)
     return crash('a function closed or wrote to file descriptor 3, the pipe from the worker to its peer')
-  if (TOO_LARGE.test(lastWords)) return crash('V8 cannot make an array, map or text as large as it asked for')
-  if (HEAP_FULL.test(lastWords)) return { type: 'memory', limitBytes: heapBytes }
+  if (TOO_LARGE.test(outputTail))
+    return crash('V8 cannot make an array, map or text as large as it asked for')
+  if (HEAP_FULL.test(outputTail)) return { type: 'memory', limitBytes: heapBytes }
   if (signal === 'SIGKILL' && killReason !== undefined)
     return crash(`its peer killed it because ${killReason}`)
   // A SIGKILL that the peer did not send is attributed to the kernel's OOM killer.

@@ -51,7 +51,7 @@ export type Place = 'any' | 'fresh' | 'alone'
 /** The pool's view of a worker. It runs one task at a time, holds no durable state, and may crash. */
 export interface TaskHost {
   /** Requires that all earlier tasks have ended or been taken back. */
-  run(handed: HandedTasks): void
+  run(assigned: HandedTasks): void
   /** Stops the worker from starting more tasks of its batch. Called at most once for each `run`. */
   takeBack(): void
   /** Cancels the task cooperatively. Does nothing if it is not running. */

@@ -2,7 +2,7 @@ import { invariant } from '../../../base/index.ts'
 import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 import type { PoolTask } from './pool-types.ts'
 import { isIdle, isStaying, serves, waitingAt, type PoolWorkers, type Worker } from './pool-workers.ts'
-import { needsResources, parted, type WaitingTasks } from './waiting-tasks.ts'
+import { needsResources, partitioned, type WaitingTasks } from './waiting-tasks.ts'
 
 /** How many batches may overtake a task that needs a worker replaced, which takes half a second or reloads a model. */
 const OVERTAKES_MAX = 32
@@ -18,14 +18,14 @@ const OVERTAKES_MAX = 32
 export class TaskPlacement<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
   readonly #waiting: WaitingTasks<Task>
-  readonly #handMax: number
+  readonly #batchMax: number
   /** Since the last worker was started. */
   #overtakes = 0
 
-  constructor(workers: PoolWorkers<Task>, waiting: WaitingTasks<Task>, handMax: number) {
+  constructor(workers: PoolWorkers<Task>, waiting: WaitingTasks<Task>, batchMax: number) {
     this.#workers = workers
     this.#waiting = waiting
-    this.#handMax = handMax
+    this.#batchMax = batchMax
   }
 
   warmUp(): void {
@@ -36,46 +36,47 @@ export class TaskPlacement<Task extends PoolTask> {
   decide(isHeld: boolean): void {
     this.#waiting.unblock()
     for (const worker of this.#workers.all) if (worker.phase === 'retiring') this.#retire(worker)
-    if (isHeld) for (const worker of this.#workers.all) this.#workers.askBack(worker)
+    if (isHeld) for (const worker of this.#workers.all) this.#workers.recall(worker)
     else if (this.#workers.hasLarge) this.#endLarge()
-    else if (this.#waiting.alone.length > 0) this.#makeRoomForAlone()
+    else if (this.#waiting.alone.length > 0) this.#drainForAlone()
     else {
-      this.#handOutFresh()
-      this.#handOut()
-      this.#makeRoomForUrgent()
-      this.#share()
+      this.#assignFresh()
+      this.#assign()
+      this.#freeSlotForUrgent()
+      this.#steal()
     }
   }
 
   #retire(worker: Worker<Task>): void {
-    this.#workers.askBack(worker)
-    if (worker.hand.length === 0 && worker.state !== 'asked') this.#workers.kill(worker)
+    this.#workers.recall(worker)
+    if (worker.batch.length === 0 && worker.state !== 'asked') this.#workers.kill(worker)
   }
 
   /** A worker with the memory of all others runs one task. */
   #endLarge(): void {
-    for (const worker of this.#workers.all) if (worker.hand.length === 0) this.#workers.kill(worker)
+    for (const worker of this.#workers.all) if (worker.batch.length === 0) this.#workers.kill(worker)
   }
 
-  #makeRoomForAlone(): void {
-    for (const worker of this.#workers.all) this.#workers.askBack(worker)
-    if (this.#workers.all.some(({ hand }) => hand.length > 0)) return
+  #drainForAlone(): void {
+    for (const worker of this.#workers.all) this.#workers.recall(worker)
+    if (this.#workers.all.some(({ batch }) => batch.length > 0)) return
     // Idle workers still hold memory from earlier tasks.
     for (const worker of this.#workers.all) this.#workers.kill(worker)
-    if (this.#workers.all.length === 0) this.#workers.give(this.#start(true), [this.#waiting.alone.shift()!])
+    if (this.#workers.all.length === 0)
+      this.#workers.assign(this.#start(true), [this.#waiting.alone.shift()!])
   }
 
   /** Recalls batches, so that the first task to end frees its slot. */
-  #makeRoomForUrgent(): void {
+  #freeSlotForUrgent(): void {
     if (this.#waiting.urgent.length === 0 || this.#workers.hasFreeSlot) return
-    for (const worker of this.#workers.all) if (worker.hand.length > 1) this.#workers.askBack(worker)
+    for (const worker of this.#workers.all) if (worker.batch.length > 1) this.#workers.recall(worker)
   }
 
   /**
    * Starts a worker for the task. At the limit, kills the least recently used worker of another environment instead.
    */
   #startFor(task: Task): Worker<Task> | undefined {
-    const [serving, others] = parted(this.#workers.all, worker => serves(worker, task))
+    const [serving, others] = partitioned(this.#workers.all, worker => serves(worker, task))
     if (!this.#workers.hasFreeSlot || serving.length >= this.#workers.slots) return undefined
     if (this.#workers.all.length < WORKERS_PER_SLOT * this.#workers.slots) return this.#start(false)
     const [oldest] = others.filter(isIdle).sort((a, b) => a.lastUse - b.lastUse)
@@ -84,21 +85,21 @@ export class TaskPlacement<Task extends PoolTask> {
     return undefined
   }
 
-  #handOutFresh(): void {
+  #assignFresh(): void {
     for (let next = this.#waiting.fresh[0]; next !== undefined; next = this.#waiting.fresh[0]) {
       const worker = this.#workers.idleFor(next).find(({ isFresh }) => isFresh) ?? this.#startFor(next)
       if (worker === undefined) break
-      this.#workers.give(worker, [this.#waiting.fresh.shift()!])
+      this.#workers.assign(worker, [this.#waiting.fresh.shift()!])
     }
     // Each remaining task needs a worker to exit first.
     const serving = this.#workers.all.filter(worker => this.#waiting.fresh.some(task => serves(worker, task)))
     const staying = serving.filter(isStaying)
     const lacking = this.#waiting.fresh.length - (serving.length - staying.length)
     if (lacking <= 0) return
-    for (const worker of staying.sort((a, b) => a.hand.length - b.hand.length).slice(0, lacking)) {
+    for (const worker of staying.sort((a, b) => a.batch.length - b.batch.length).slice(0, lacking)) {
       if (isIdle(worker)) this.#workers.kill(worker)
       // A lone task may itself need a fresh worker, and recalling it would cause a livelock.
-      else if (worker.hand.length > 1) this.#workers.askBack(worker)
+      else if (worker.batch.length > 1) this.#workers.recall(worker)
     }
   }
 
@@ -117,19 +118,19 @@ export class TaskPlacement<Task extends PoolTask> {
     return served
   }
 
-  #handOut(): void {
+  #assign(): void {
     for (let next = this.#nextInQueue(); next !== undefined; next = this.#nextInQueue()) {
       const { input } = next.task
       const idle = this.#workers.idleFor(next)
       if (needsResources(next)) idle.sort((a, b) => b.lastUse - a.lastUse)
       const ready = idle.filter(({ phase }) => phase === 'ready')
       const worker =
-        ready.find(({ number }) => this.#workers.affinity.suits(input, number)) ??
+        ready.find(({ number }) => this.#workers.affinity.prefers(input, number)) ??
         ready[0] ??
         idle[0] ??
         this.#startFor(next)
       if (worker === undefined) return
-      this.#workers.give(
+      this.#workers.assign(
         worker,
         needsResources(next)
           ? [this.#waiting.urgent.shift() ?? this.#waiting.queue.shift()!]
@@ -143,27 +144,27 @@ export class TaskPlacement<Task extends PoolTask> {
     const { jobId } = this.#waiting.queue[0]!.task
     const isAlike = (other: Task): boolean => other.task.jobId === jobId && !needsResources(other)
     const at = this.#waiting.queue.findIndex(
-      other => isAlike(other) && this.#workers.affinity.suits(other.task.input, worker),
+      other => isAlike(other) && this.#workers.affinity.prefers(other.task.input, worker),
     )
     if (at >= 0) return [this.#waiting.queue.splice(at, 1)[0]!]
     const others = this.#waiting.queue.findIndex(
-      other => !isAlike(other) || this.#workers.affinity.knows(other.task.input),
+      other => !isAlike(other) || this.#workers.affinity.readsCached(other.task.input),
     )
     const alike = others < 0 ? this.#waiting.queue.length : others
     const share = Math.ceil(alike / this.#workers.slots)
-    const [next, ...more] = this.#waiting.queue.splice(0, Math.max(1, Math.min(share, this.#handMax)))
+    const [next, ...more] = this.#waiting.queue.splice(0, Math.max(1, Math.min(share, this.#batchMax)))
     return [next!, ...more]
   }
 
   /** Work stealing: recalls the longest batch that an idle worker could start on. */
-  #share(): void {
+  #steal(): void {
     // One recall at a time, since it may return enough tasks for all idle workers.
     if (!this.#workers.hasFreeSlot || this.#workers.all.some(({ state }) => state === 'asked')) return
     const fullest = this.#workers.all
       .filter(worker => waitingAt(worker) > 0)
       .sort((a, b) => waitingAt(b) - waitingAt(a))
-      .find(({ hand }) => this.#workers.couldBegin(hand[0]?.task))
-    if (fullest !== undefined) this.#workers.askBack(fullest)
+      .find(({ batch }) => this.#workers.couldBegin(batch[0]?.task))
+    if (fullest !== undefined) this.#workers.recall(fullest)
   }
 
   #start(isLarge: boolean): Worker<Task> {
@@ -176,7 +177,7 @@ export class TaskPlacement<Task extends PoolTask> {
     const isAsked = this.#workers.all.some(({ state }) => state === 'asked')
     const waiting = [
       this.#waiting.urgent[0] ?? this.#waiting.queue[0],
-      ...this.#workers.all.filter(worker => waitingAt(worker) > 0).map(({ hand }) => hand[0]?.task),
+      ...this.#workers.all.filter(worker => waitingAt(worker) > 0).map(({ batch }) => batch[0]?.task),
     ]
     invariant(
       isAsked || !waiting.some(task => this.#workers.couldBegin(task)),

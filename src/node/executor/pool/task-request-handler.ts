@@ -50,7 +50,9 @@ export class TaskRequestHandler {
     return outcome
   }
 
-  onMessage(message: Exclude<FromWorker, { type: 'ready' | 'ended' | 'retiring' | 'stray' | 'used' }>): void {
+  onMessage(
+    message: Exclude<FromWorker, { type: 'ready' | 'ended' | 'retiring' | 'uncaught' | 'used' }>,
+  ): void {
     const { task } = this
     const services = this.#services
     switch (message.type) {
@@ -77,7 +79,7 @@ export class TaskRequestHandler {
         })
         break
       }
-      case 'fetch-kept': {
+      case 'fetch-cached': {
         const { stream, key, holders } = message
         void this.#streams.feed(stream, signal => plain(services.fetchKept(key, holders, signal)))
         break
@@ -88,10 +90,10 @@ export class TaskRequestHandler {
       case 'close-stream':
         this.#streams.close(message.stream)
         break
-      case 'room':
-        void this.#makeRoom(message)
+      case 'reserve-cache':
+        void this.#reserveCache(message)
         break
-      case 'keep':
+      case 'cache':
         services.keepPartition(task, message.content)
         break
       case 'printed':
@@ -124,10 +126,10 @@ export class TaskRequestHandler {
   }
 
   /** The reservation belongs to the task, so it is released if the worker dies. */
-  async #makeRoom(message: Extract<FromWorker, { type: 'room' }>): Promise<void> {
+  async #reserveCache(message: Extract<FromWorker, { type: 'reserve-cache' }>): Promise<void> {
     const { request, place, key, bytes } = message
     const granted = await this.#services.keptRoom(this.task, place, key, bytes)
-    if (!this.#isOver) this.#post({ type: 'room-made', request, granted })
+    if (!this.#isOver) this.#post({ type: 'cache-reserved', request, granted })
   }
 
   async #openDrafts(task: number): Promise<void> {

@@ -1,15 +1,15 @@
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
-import { takeUntold } from '../worker/task-console.ts'
-import { closeHand, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
-import type { FromWorker, KeptAt, ThreadSettings, ToWorker } from '../worker/worker-protocol.ts'
+import { takeUnreported } from '../worker/task-console.ts'
+import { closeBatch, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
+import type { FromWorker, CacheLocation, ThreadSettings, ToWorker } from '../worker/worker-protocol.ts'
 import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 
 const MIB = 2 ** 20
 
 /** The polling interval for a running task's heap. At 1 GB/s, a task can overshoot by 100 MB. */
-const HEAP_LOOK_MS = 100
+const HEAP_CHECK_MS = 100
 
 export interface ThreadLinkOptions {
   settings: Omit<ThreadSettings, 'cells'>
@@ -25,7 +25,7 @@ export class ThreadLink implements WorkerLink {
   readonly #worker: Worker
   readonly #heapBytes: number
   /** The number of the last batch sent. */
-  #hand = 0
+  #batch = 0
   /** Changes with each task. */
   #tasks = 0
   #heapTimer: NodeJS.Timeout | undefined
@@ -57,25 +57,25 @@ export class ThreadLink implements WorkerLink {
   }
 
   post(message: ToWorker): void {
-    if (message.type === 'run') this.#hand = message.hand
+    if (message.type === 'run') this.#batch = message.batch
     if (message.type !== 'chunk') return this.#worker.postMessage(message)
     // Copy before the transfer, since the chunk may be a view of a much larger buffer.
     const bytes = new Uint8Array(message.bytes)
     this.#worker.postMessage({ ...message, bytes }, [bytes.buffer])
   }
 
-  closeHand(hand: number): void {
-    this.#events.onHandClosed(closeHand(this.#cells, hand))
+  closeBatch(batch: number): void {
+    this.#events.onBatchClosed(closeBatch(this.#cells, batch))
   }
 
-  stopTask(hand: number, number: number): void {
-    stopTask(this.#cells, hand, number)
+  stopTask(batch: number, number: number): void {
+    stopTask(this.#cells, batch, number)
   }
 
   watch(isBusy: boolean): void {
     this.#tasks += 1
     if (isBusy) {
-      this.#heapTimer ??= setInterval(() => this.#lookAtHeap(), HEAP_LOOK_MS).unref()
+      this.#heapTimer ??= setInterval(() => this.#checkHeap(), HEAP_CHECK_MS).unref()
     } else {
       clearInterval(this.#heapTimer)
       this.#heapTimer = undefined
@@ -83,7 +83,7 @@ export class ThreadLink implements WorkerLink {
   }
 
   /** Every thread reads the same shared memory, or the same file. */
-  keptAt({ chunks, file }: CachedPartition): KeptAt | undefined {
+  cacheLocation({ chunks, file }: CachedPartition): CacheLocation | undefined {
     if (chunks !== undefined) return { chunks }
     return file === undefined ? undefined : { file: file.path, fileBytes: file.sizeBytes }
   }
@@ -97,7 +97,7 @@ export class ThreadLink implements WorkerLink {
    * the limit is twice the task's, and this check kills the thread earlier. Garbage grows a heap to halfway between its
    * live size and the limit, so a task within its own limit stays below 1.5 times that.
    */
-  #lookAtHeap(): void {
+  #checkHeap(): void {
     const task = this.#tasks
     this.#worker.getHeapStatistics().then(
       ({ used_heap_size: usedBytes }) => {
@@ -114,9 +114,9 @@ export class ThreadLink implements WorkerLink {
   #onWorkerExit(code: number): void {
     clearInterval(this.#heapTimer)
     this.#events.onExit({
-      begun: closeHand(this.#cells, this.#hand),
+      begun: closeBatch(this.#cells, this.#batch),
       // Counted in shared memory, so it is exact even after a crash.
-      untoldLines: takeUntold(outputCounts(this.#cells)),
+      unreportedLines: takeUnreported(outputCounts(this.#cells)),
       cause: this.#causeOfDeath(code),
     })
   }

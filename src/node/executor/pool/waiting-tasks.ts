@@ -73,11 +73,11 @@ export class WaitingTasks<Task extends PoolTask> {
   }
 
   take(matches: (task: Task) => boolean): Task[] {
-    const [alone, aloneLeft] = parted(this.alone, matches)
-    const [fresh, freshLeft] = parted(this.fresh, matches)
-    const [queued, queueLeft] = parted(this.queue, matches)
-    const [urgent, urgentLeft] = parted(this.urgent, matches)
-    const [blocked, blockedLeft] = parted(this.blocked, matches)
+    const [alone, aloneLeft] = partitioned(this.alone, matches)
+    const [fresh, freshLeft] = partitioned(this.fresh, matches)
+    const [queued, queueLeft] = partitioned(this.queue, matches)
+    const [urgent, urgentLeft] = partitioned(this.urgent, matches)
+    const [blocked, blockedLeft] = partitioned(this.blocked, matches)
     this.urgent = urgentLeft
     this.blocked = blockedLeft
     this.alone = aloneLeft
@@ -90,8 +90,8 @@ export class WaitingTasks<Task extends PoolTask> {
   assertInvariants(isPlacing: boolean): void {
     const used = this.resourcesInUse
     invariant(resourcesFit(used, this.#resources), 'no more resources are used than there are')
-    const hands = this.#workers.all.flatMap(({ hand }) => hand.map(({ task }) => task))
-    const all = [...this.blocked, ...this.#unblocked(), ...hands]
+    const assigned = this.#workers.all.flatMap(({ batch }) => batch.map(({ task }) => task))
+    const all = [...this.blocked, ...this.#unblocked(), ...assigned]
     invariant(new Set(all).size === all.length, 'each task is in one place')
     invariant(
       !isPlacing ||
@@ -105,7 +105,10 @@ export function needsResources({ task }: PoolTask): boolean {
   return task.resources !== undefined
 }
 
-export function parted<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): [Item[], Item[]] {
+export function partitioned<Item>(
+  items: readonly Item[],
+  isFirst: (item: Item) => boolean,
+): [Item[], Item[]] {
   const [first, second]: [Item[], Item[]] = [[], []]
   for (const item of items) (isFirst(item) ? first : second).push(item)
   return [first, second]

@@ -3,7 +3,7 @@ import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
 import type { HandedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
-import { handAfter } from '../worker/worker-cells.ts'
+import { batchAfter } from '../worker/worker-cells.ts'
 import type { FromWorker, ToWorker, WorkerEnvironment } from '../worker/worker-protocol.ts'
 import { WorkerBroadcasts } from './worker-broadcasts.ts'
 import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
@@ -30,7 +30,7 @@ export class WorkerHandle implements TaskHost {
   readonly #link: WorkerLink
   /** Jobs whose plan the worker has. */
   readonly #plans = new Set<string>()
-  #hand = new TaskHand<RunningTask>(0, [])
+  #batch = new TaskBatch<RunningTask>(0, [])
   /** Serves the first unfinished task of the batch. */
   #current: TaskRequestHandler | undefined
   #environment: WorkerEnvironment | undefined
@@ -43,7 +43,7 @@ export class WorkerHandle implements TaskHost {
     this.#broadcasts = new WorkerBroadcasts(broadcastBytes)
     this.#link = start({
       onMessage: message => this.#onMessage(message),
-      onHandClosed: begun => this.#onHandClosed(begun),
+      onBatchClosed: begun => this.#onBatchClosed(begun),
       onConsole: text => services.onConsole(text),
       onExit: end => this.#onExit(end),
     })
@@ -62,22 +62,22 @@ export class WorkerHandle implements TaskHost {
     const { send, drop } = this.#broadcasts.prepare(broadcasts)
     if (drop.length > 0) this.#post({ type: 'forget-broadcasts', ids: drop })
     for (const { id, bytes } of send) this.#post({ type: 'broadcast', id, bytes })
-    this.#hand = new TaskHand(handAfter(this.#hand.number), tasks)
+    this.#batch = new TaskBatch(batchAfter(this.#batch.number), tasks)
     const known = this.#plans.has(jobId)
     this.#plans.add(jobId)
     const inputs = tasks.map(({ input }) => input)
-    const hand = this.#hand.number
-    this.#post({ type: 'run', jobId, plan: known ? undefined : plan, inputs, hand })
+    const batch = this.#batch.number
+    this.#post({ type: 'run', jobId, plan: known ? undefined : plan, inputs, batch })
     this.#next()
   }
 
   takeBack(): void {
-    this.#link.closeHand(this.#hand.number)
+    this.#link.closeBatch(this.#batch.number)
   }
 
   stop(task: RunningTask): void {
     if (this.#current?.task !== task) return
-    this.#link.stopTask(this.#hand.number, this.#hand.currentNumber)
+    this.#link.stopTask(this.#batch.number, this.#batch.currentNumber)
     this.#current.stop()
   }
 
@@ -96,7 +96,7 @@ export class WorkerHandle implements TaskHost {
 
   shareCached(entry: CachedPartition): void {
     const { fingerprint, partition, version } = entry
-    const at = this.#link.keptAt(entry)
+    const at = this.#link.cacheLocation(entry)
     if (at !== undefined) this.#post({ type: 'cached', key: { fingerprint, partition, version }, at })
   }
 
@@ -109,7 +109,7 @@ export class WorkerHandle implements TaskHost {
   }
 
   #next(): void {
-    const task = this.#hand.current
+    const task = this.#batch.current
     this.#current =
       task === undefined
         ? undefined
@@ -117,9 +117,9 @@ export class WorkerHandle implements TaskHost {
     this.#link.watch(task !== undefined)
   }
 
-  #onHandClosed(begun: number): void {
-    this.#hand.close(begun)
-    if (this.#hand.current === undefined) this.#next()
+  #onBatchClosed(begun: number): void {
+    this.#batch.close(begun)
+    if (this.#batch.current === undefined) this.#next()
     this.#events.onTakenBack(begun)
   }
 
@@ -135,7 +135,7 @@ export class WorkerHandle implements TaskHost {
       case 'retiring':
         this.#events.onRetiring()
         break
-      case 'stray':
+      case 'uncaught':
         this.#services.onStray(message.attempt, message.text)
         break
       case 'used':
@@ -150,7 +150,7 @@ export class WorkerHandle implements TaskHost {
   #onEnded(outcome: TaskOutcome): void {
     const ended = this.#current
     if (ended === undefined) return
-    this.#hand.endCurrent()
+    this.#batch.endCurrent()
     this.#next()
     ended.end()
     this.#events.onEnded(ended.completed(outcome))
@@ -159,8 +159,8 @@ export class WorkerHandle implements TaskHost {
   #onExit(end: WorkerEnd): void {
     this.#dead = true
     const current = this.#current
-    if (end.untoldLines > 0) current?.onPrinted([{ suppressed: end.untoldLines }])
-    const begun = this.#isReady ? this.#hand.begunAtDeath(end.begun) : 0
+    if (end.unreportedLines > 0) current?.onPrinted([{ suppressed: end.unreportedLines }])
+    const begun = this.#isReady ? this.#batch.begunAtDeath(end.begun) : 0
     current?.end()
     this.#services.onWorkerEnd(this.#link.filePrefix)
     // No task can have exhausted the memory before the worker was ready.
@@ -189,7 +189,7 @@ function causeOfDeath(cause: WorkerEnd['cause'], task: RunningTask | undefined):
 }
 
 /** The peer's record of the tasks that it sent to a worker in one message, to run in order. */
-export class TaskHand<Task> {
+export class TaskBatch<Task> {
   /** The sequence number of the batch. */
   readonly number: number
   readonly #tasks: readonly Task[]

@@ -1,4 +1,4 @@
-import type { KeptAt, FromWorker, ToWorker } from '../worker/worker-protocol.ts'
+import type { CacheLocation, FromWorker, ToWorker } from '../worker/worker-protocol.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 
 /** How a worker ended. */
@@ -6,14 +6,14 @@ export interface WorkerEnd {
   /** How many tasks of its last batch had started, if known. */
   begun: number | undefined
   /** Lines that its task printed and that did not arrive. */
-  untoldLines: number
+  unreportedLines: number
   cause: { type: 'memory'; limitBytes: number; heldBytes?: number } | { type: 'crash'; reason: string }
 }
 
 export interface WorkerLinkEvents {
   onMessage(message: FromWorker): void
   /** The reply to `closeBatch`. */
-  onHandClosed(begun: number): void
+  onBatchClosed(begun: number): void
   /** Output that bypassed `console`. */
   onConsole(text: string): void
   /** The last event. */
@@ -26,12 +26,12 @@ export interface WorkerLink {
   readonly filePrefix: string
   post(message: ToWorker): void
   /** Prevents further tasks of the batch from starting. */
-  closeHand(hand: number): void
-  stopTask(hand: number, number: number): void
+  closeBatch(batch: number): void
+  stopTask(batch: number, number: number): void
   /** Called whenever the current task changes. Memory is monitored while the worker is busy. */
   watch(isBusy: boolean): void
   /** Where the worker reads a partition of the peer's cache. */
-  keptAt(entry: CachedPartition): KeptAt | undefined
+  cacheLocation(entry: CachedPartition): CacheLocation | undefined
   /** Resolves when the worker has exited. */
   kill(why?: string): Promise<void>
 }

@@ -11,7 +11,7 @@ export interface WorkerMemoryOptions {
 }
 
 /** Memory usage as the operating system reports it. */
-export interface MemoryLook {
+export interface MemorySample {
   /** The growth of the peer's own process since its start. */
   peerBytes: number
   /** The free memory of the machine or container. */
@@ -34,7 +34,7 @@ interface Worker {
 /** The share of the limit above which tasks are asked to spill. */
 const SHORT_SHARE = 0.8
 /** A small excess may be garbage, so it is tolerated until this many consecutive samples show it. */
-const OVER_LOOKS = 5
+const OVER_LIMIT_SAMPLES = 5
 /** Above this share of the limit, a worker is killed immediately. */
 const FAR_OVER_SHARE = 1.25
 
@@ -46,7 +46,7 @@ const FAR_OVER_SHARE = 1.25
 export class WorkerMemoryMachine {
   readonly #options: WorkerMemoryOptions
   readonly #workers = new Map<number, Worker>()
-  #overLooks = 0
+  #overLimitSamples = 0
 
   constructor(options: WorkerMemoryOptions) {
     this.#options = options
@@ -72,13 +72,13 @@ export class WorkerMemoryMachine {
     return known === undefined ? 0 : Math.max(0, known.bytes - known.idleBytes)
   }
 
-  look({ peerBytes, availableBytes, idle }: MemoryLook): MemoryVerdict {
+  check({ peerBytes, availableBytes, idle }: MemorySample): MemoryVerdict {
     const { bytesMax, reserveBytes, workers } = this.#options
     const numbers = [...this.#workers.keys()]
     const held = numbers.reduce((sum, worker) => sum + this.heldBytes(worker), Math.max(0, peerBytes))
     const isStarved = availableBytes < reserveBytes
-    this.#overLooks = held > bytesMax || isStarved ? this.#overLooks + 1 : 0
-    if (this.#overLooks >= OVER_LOOKS || held > FAR_OVER_SHARE * bytesMax) {
+    this.#overLimitSamples = held > bytesMax || isStarved ? this.#overLimitSamples + 1 : 0
+    if (this.#overLimitSamples >= OVER_LIMIT_SAMPLES || held > FAR_OVER_SHARE * bytesMax) {
       numbers.sort((a, b) => this.heldBytes(b) - this.heldBytes(a))
       const idleBytes = idle.reduce((sum, worker) => sum + this.heldBytes(worker), 0)
       const isIdleEnough = idleBytes >= Math.max(held - bytesMax, reserveBytes - availableBytes)
@@ -86,7 +86,7 @@ export class WorkerMemoryMachine {
       const heldBytes = worker === undefined ? 0 : this.heldBytes(worker)
       // A worker below its fair share is not the cause: the peer or another process is.
       if (worker !== undefined && (isIdleEnough || heldBytes > bytesMax / 2 / workers)) {
-        this.#overLooks = 0
+        this.#overLimitSamples = 0
         return { type: 'over', worker, heldBytes }
       }
     }

@@ -26,7 +26,7 @@ interface WorkerDeath {
   hadBegun: boolean
 }
 
-interface Pooled {
+interface PooledTask {
   task: RunningTask
   plan: Uint8Array
   broadcasts: readonly SharedBroadcast[]
@@ -35,11 +35,11 @@ interface Pooled {
   /** The task was cancelled by its timeout. */
   isLate: boolean
   /** Timers that kill the worker if the task does not stop. */
-  graces: NodeJS.Timeout[]
+  killTimers: NodeJS.Timeout[]
   done: PromiseWithResolvers<PoolOutcome>
 }
 
-interface Seat {
+interface WorkerEntry {
   readonly host: TaskHost
   /** The worker number shown to users. Unique among running workers. */
   lane: number
@@ -47,7 +47,7 @@ interface Seat {
   /** No task has ended here yet. */
   isFresh: boolean
   /** The timeout of the running task. */
-  limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
+  limit: { task: PooledTask; timer: NodeJS.Timeout } | undefined
 }
 
 /**
@@ -55,17 +55,17 @@ interface Seat {
  * costs 20 to 25 MB). Dead workers are replaced.
  */
 export class WorkerPool {
-  readonly tally = new TaskTally()
-  readonly #machine: PoolMachine<Pooled>
+  readonly tally = new TaskCounters()
+  readonly #machine: PoolMachine<PooledTask>
   readonly #hosts: TaskHosts
   readonly #workers: number
   readonly #resources: Resources
   readonly #log: Logger
   /** The cached partitions to announce to a new worker. */
   readonly #cached: () => CachedPartition[]
-  readonly #seats = new Map<number, Seat>()
+  readonly #entries = new Map<number, WorkerEntry>()
   /** Events raised while effects were being performed. */
-  readonly #events: PoolEvent<Pooled>[] = []
+  readonly #events: PoolEvent<PooledTask>[] = []
   #isStepping = false
   #isTurnDue = false
   #isClosed = false
@@ -78,7 +78,7 @@ export class WorkerPool {
     log: Logger
   }) {
     const { workers, resources = {}, hosts, cached, log } = options
-    this.#machine = new PoolMachine({ workers, resources, handMax: EXECUTOR.handMax })
+    this.#machine = new PoolMachine({ workers, resources, batchMax: EXECUTOR.handMax })
     this.#hosts = hosts
     this.#workers = workers
     this.#resources = resources
@@ -120,15 +120,15 @@ export class WorkerPool {
       place,
       addedMs: performance.now(),
       isLate: false,
-      graces: [],
+      killTimers: [],
       done,
     }
     this.#step({ type: 'added', task: pooled })
-    this.#soon()
+    this.#scheduleTurnEnd()
     return done.promise
   }
 
-  #soon(): void {
+  #scheduleTurnEnd(): void {
     if (this.#isTurnDue) return
     this.#isTurnDue = true
     process.nextTick(() => {
@@ -157,7 +157,7 @@ export class WorkerPool {
   }
 
   forgetJob(jobId: string): void {
-    for (const { host } of this.#seats.values()) host.forgetJob(jobId)
+    for (const { host } of this.#entries.values()) host.forgetJob(jobId)
   }
 
   /** Ends the workers that hold state of this session's program. */
@@ -166,18 +166,18 @@ export class WorkerPool {
   }
 
   forgetBroadcasts(ids: readonly string[]): void {
-    for (const { host } of this.#seats.values()) host.forgetBroadcasts(ids)
+    for (const { host } of this.#entries.values()) host.forgetBroadcasts(ids)
   }
 
   /** Announces a cached partition to all workers. */
   shareCached(entry: CachedPartition): void {
-    this.#step({ type: 'kept', key: entry, isGone: false })
-    for (const { host } of this.#seats.values()) host.shareCached(entry)
+    this.#step({ type: 'cache-changed', key: entry, isGone: false })
+    for (const { host } of this.#entries.values()) host.shareCached(entry)
   }
 
   unshareCached(key: KeptKey): void {
-    this.#step({ type: 'kept', key, isGone: true })
-    for (const { host } of this.#seats.values()) host.unshareCached(key)
+    this.#step({ type: 'cache-changed', key, isGone: true })
+    for (const { host } of this.#entries.values()) host.unshareCached(key)
   }
 
   assertInvariants(): void {
@@ -188,11 +188,11 @@ export class WorkerPool {
     this.#isClosed = true
     this.#step({ type: 'closed' })
     this.#hosts.close()
-    await Promise.all(Array.from(this.#seats.values(), ({ host }) => host.kill()))
+    await Promise.all(Array.from(this.#entries.values(), ({ host }) => host.kill()))
   }
 
   /** Events are queued, because performing an effect may raise another. */
-  #step(event: PoolEvent<Pooled>): void {
+  #step(event: PoolEvent<PooledTask>): void {
     this.#events.push(event)
     if (this.#isStepping) return
     this.#isStepping = true
@@ -205,7 +205,7 @@ export class WorkerPool {
     }
   }
 
-  #perform(effect: PoolEffect<Pooled>): void {
+  #perform(effect: PoolEffect<PooledTask>): void {
     switch (effect.type) {
       case 'start':
         this.#start(effect.worker, effect.isLarge)
@@ -214,18 +214,18 @@ export class WorkerPool {
         const [{ plan, broadcasts }] = effect.tasks
         const tasks = effect.tasks.map(({ task }) => task)
         this.#chooseLane(effect.worker)
-        this.#seat(effect.worker).host.run({ tasks, plan, broadcasts })
-        this.#limit(effect.worker)
+        this.#entry(effect.worker).host.run({ tasks, plan, broadcasts })
+        this.#armTimeout(effect.worker)
         break
       }
       case 'take-back':
-        this.#seat(effect.worker).host.takeBack()
+        this.#entry(effect.worker).host.takeBack()
         break
       case 'stop':
-        this.#stop(this.#seat(effect.worker), effect.task, effect.graceMs)
+        this.#stop(this.#entry(effect.worker), effect.task, effect.graceMs)
         break
       case 'kill':
-        void this.#seat(effect.worker).host.kill()
+        void this.#entry(effect.worker).host.kill()
         break
       case 'settle':
         settle(effect.task, effect.how === 'returned' ? { type: 'returned' } : CANCELLED)
@@ -236,20 +236,20 @@ export class WorkerPool {
     }
   }
 
-  #seat(worker: number): Seat {
-    const seat = this.#seats.get(worker)
-    invariant(seat !== undefined, `worker ${worker} was started and has not exited`)
-    return seat
+  #entry(worker: number): WorkerEntry {
+    const workerEntry = this.#entries.get(worker)
+    invariant(workerEntry !== undefined, `worker ${worker} was started and has not exited`)
+    return workerEntry
   }
 
   #chooseLane(worker: number): void {
-    const seat = this.#seat(worker)
-    const others = [...this.#seats].filter(
+    const workerEntry = this.#entry(worker)
+    const others = [...this.#entries].filter(
       ([other]) => other !== worker && this.#machine.running(other) !== undefined,
     )
     const taken = new Set(others.map(([, { lane }]) => lane))
-    if (seat.lane < this.#workers && !taken.has(seat.lane)) return
-    for (seat.lane = 0; taken.has(seat.lane);) seat.lane += 1
+    if (workerEntry.lane < this.#workers && !taken.has(workerEntry.lane)) return
+    for (workerEntry.lane = 0; taken.has(workerEntry.lane);) workerEntry.lane += 1
   }
 
   #start(worker: number, isLarge: boolean): void {
@@ -258,16 +258,16 @@ export class WorkerPool {
       isLarge,
       events: {
         onReady: () => {
-          this.#seat(worker).isReady = true
+          this.#entry(worker).isReady = true
           this.#step({ type: 'ready', worker })
-          this.#limit(worker)
+          this.#armTimeout(worker)
         },
         onEnded: outcome => {
           const ended = this.#machine.running(worker)
-          const { lane } = this.#seat(worker)
-          this.#seat(worker).isFresh = false
+          const { lane } = this.#entry(worker)
+          this.#entry(worker).isFresh = false
           this.#step({ type: 'ended', worker })
-          this.#limit(worker)
+          this.#armTimeout(worker)
           if (ended === undefined) return
           if ('metrics' in outcome) {
             outcome.metrics.worker = lane
@@ -281,43 +281,43 @@ export class WorkerPool {
         onRetiring: () => this.#step({ type: 'retiring', worker }),
         onTakenBack: begun => {
           this.#step({ type: 'taken-back', worker, begun })
-          this.#limit(worker)
+          this.#armTimeout(worker)
         },
         onExit: (begun, error) => {
-          clearTimeout(this.#seat(worker).limit?.timer)
-          this.#seats.delete(worker)
+          clearTimeout(this.#entry(worker).limit?.timer)
+          this.#entries.delete(worker)
           this.tally.workerExits += 1
           const level = this.#machine.running(worker) === undefined ? 'debug' : 'warn'
-          if (!this.#isClosed) this.#log[level]({ workers: this.#seats.size, error }, 'a worker exited')
+          if (!this.#isClosed) this.#log[level]({ workers: this.#entries.size, error }, 'a worker exited')
           this.#step({ type: 'exited', worker, begun, error })
         },
       },
     })
-    this.#seats.set(worker, { host, lane: worker, isReady: false, isFresh: true, limit: undefined })
+    this.#entries.set(worker, { host, lane: worker, isReady: false, isFresh: true, limit: undefined })
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 
   /** Arms the timeout of the current task, which counts from when the worker can run it. */
-  #limit(worker: number): void {
-    const seat = this.#seat(worker)
-    const current = seat.isReady ? this.#machine.running(worker) : undefined
-    if (current === seat.limit?.task) return
-    clearTimeout(seat.limit?.timer)
-    seat.limit = undefined
+  #armTimeout(worker: number): void {
+    const workerEntry = this.#entry(worker)
+    const current = workerEntry.isReady ? this.#machine.running(worker) : undefined
+    if (current === workerEntry.limit?.task) return
+    clearTimeout(workerEntry.limit?.timer)
+    workerEntry.limit = undefined
     if (current?.task.timeoutMs === undefined) return
     const onOver = (): void => {
       current.isLate = true
-      const matches = (task: Pooled): boolean => task === current
+      const matches = (task: PooledTask): boolean => task === current
       this.#step({ type: 'cancelled', matches, graceMs: EXECUTOR.cancelGraceMs })
     }
-    seat.limit = { task: current, timer: setTimeout(onOver, current.task.timeoutMs) }
+    workerEntry.limit = { task: current, timer: setTimeout(onOver, current.task.timeoutMs) }
   }
 
-  #stop({ host, isFresh }: Seat, { task, graces, isLate }: Pooled, graceMs: number): void {
+  #stop({ host, isFresh }: WorkerEntry, { task, killTimers, isLate }: PooledTask, graceMs: number): void {
     host.stop(task)
     const mayBeLoading = isFresh && !isLate && task.environment?.root !== undefined
     const kill = (): void => void host.kill('the task was cancelled and did not stop')
-    graces.push(setTimeout(kill, mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
+    killTimers.push(setTimeout(kill, mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
   }
 }
 
@@ -327,8 +327,8 @@ const CANCELLED: PoolOutcome = {
 }
 
 /** A task that succeeds while it is being stopped counts as successful. */
-function settle({ task, isLate, graces, done }: Pooled, outcome: PoolOutcome): void {
-  for (const timer of graces) clearTimeout(timer)
+function settle({ task, isLate, killTimers, done }: PooledTask, outcome: PoolOutcome): void {
+  for (const timer of killTimers) clearTimeout(timer)
   done.resolve(isLate && !('metrics' in outcome) ? { type: 'failed', error: timeout(task) } : outcome)
 }
 
@@ -353,7 +353,7 @@ function lacking(stage: number, needed: Resources): WireError {
 }
 
 /** Cumulative task counters of a peer. */
-export class TaskTally {
+export class TaskCounters {
   /** Attempts, by how they ended. */
   readonly outcomes = { done: 0, failed: 0, cancelled: 0, 'fetch-failed': 0, 'worker-died': 0 }
   /** These totals cover successful attempts only. */

@@ -12,14 +12,14 @@ import type { WorkerThreadsOptions } from './worker-threads.ts'
 
 const MIB = 2 ** 20
 /** The interval of memory checks while tasks run. It matches that of the workers' reports. */
-const LOOK_EVERY_MS = 100
+const MEMORY_CHECK_MS = 100
 /** The interval of checks for idle workers to retire. */
-const TIDY_EVERY_MS = 10_000
+const IDLE_CHECK_MS = 10_000
 /** A worker that has been idle this long is retired if it has grown by more than `BLOAT_BYTES_MAX`. */
-const LEFT_AFTER_MS = 30_000
-const LEFT_BYTES_MAX = 128 * MIB
+const BLOAT_IDLE_MS = 30_000
+const BLOAT_BYTES_MAX = 128 * MIB
 /** Headroom above a task's heap limit, for the young generation and buffers in flight. */
-const BESIDE_HEAP_BYTES = 96 * MIB
+const HEAP_HEADROOM_BYTES = 96 * MIB
 /** The idle timeout of all workers but the last. */
 const IDLE_MS = 5 * 60_000
 /** The initial backoff after a failed spawn. It doubles with each failure. */
@@ -38,7 +38,7 @@ export interface WorkerProcessesOptions extends WorkerThreadsOptions {
   memoryReserveBytes: number
 }
 
-interface Working {
+interface WorkerState {
   link: ProcessLink
   events: TaskHostEvents
   isPrivate(): boolean
@@ -57,12 +57,12 @@ export class WorkerProcesses implements TaskHosts {
   readonly #bytesMax: number
   readonly #grants: MemoryGrants
   readonly #memory: WorkerMemoryMachine
-  readonly #working = new Map<number, Working>()
+  readonly #working = new Map<number, WorkerState>()
   readonly #peerIdleBytes = residentBytes()
   #spare: { child: ChildProcess; sinceMs: number } | undefined
-  readonly #tidyTimer: NodeJS.Timeout
+  readonly #idleTimer: NodeJS.Timeout
   #spareTimer: NodeJS.Timeout | undefined
-  #lookTimer: NodeJS.Timeout | undefined
+  #memoryTimer: NodeJS.Timeout | undefined
   #processorMs = 0
   /** Consecutive failed spawns. */
   #failedStarts = 0
@@ -73,18 +73,18 @@ export class WorkerProcesses implements TaskHosts {
     const { workers, memoryBytes, totalBytes, memoryReserveBytes, oldSpaceMb } = options
     this.#options = options
     // Even the smallest budget must allow one task its full heap.
-    this.#bytesMax = Math.max(totalBytes, oldSpaceMb * MIB + BESIDE_HEAP_BYTES)
+    this.#bytesMax = Math.max(totalBytes, oldSpaceMb * MIB + HEAP_HEADROOM_BYTES)
     this.#grants = MemoryGrants.of(workers, memoryBytes)
     this.#memory = new WorkerMemoryMachine({
       bytesMax: this.#bytesMax,
       workers,
       reserveBytes: memoryReserveBytes,
     })
-    this.#tidyTimer = setInterval(() => this.#tidy(), TIDY_EVERY_MS).unref()
+    this.#idleTimer = setInterval(() => this.#retireIdle(), IDLE_CHECK_MS).unref()
   }
 
   close(): void {
-    for (const timer of [this.#tidyTimer, this.#lookTimer, this.#spareTimer]) clearInterval(timer)
+    for (const timer of [this.#idleTimer, this.#memoryTimer, this.#spareTimer]) clearInterval(timer)
     this.#isClosed = true
     this.#endSpare()
   }
@@ -114,8 +114,8 @@ export class WorkerProcesses implements TaskHosts {
             },
             heapBytes: heapMb * MIB,
             onBusy: isBusy => this.#onBusy(worker, isBusy),
-            onWant: bytes => this.#grants.resize(worker, bytes),
-            onProcessor: ms => this.#onProcessor(worker, ms),
+            onMemoryRequest: bytes => this.#grants.resize(worker, bytes),
+            onCpuTime: ms => this.#onCpuTime(worker, ms),
             onResident: bytes => this.#onResident(worker, bytes),
           },
           linkEvents,
@@ -128,7 +128,7 @@ export class WorkerProcesses implements TaskHosts {
           processorMs: 0,
           idleSinceMs: performance.now(),
         })
-        if (this.#isShort) link.tellShortage(true)
+        if (this.#isShort) link.setMemoryPressure(true)
         return link
       },
       broadcastBytes,
@@ -189,7 +189,7 @@ export class WorkerProcesses implements TaskHosts {
       return
     }
     working.idleSinceMs = undefined
-    this.#lookTimer ??= setInterval(() => this.#look(), LOOK_EVERY_MS).unref()
+    this.#memoryTimer ??= setInterval(() => this.#checkMemory(), MEMORY_CHECK_MS).unref()
     if (this.#spare === undefined) {
       this.#spareTimer ??= setTimeout(() => {
         this.#spareTimer = undefined
@@ -198,7 +198,7 @@ export class WorkerProcesses implements TaskHosts {
     }
   }
 
-  #onProcessor(worker: number, ms: number): void {
+  #onCpuTime(worker: number, ms: number): void {
     const working = this.#working.get(worker)
     if (working === undefined) return
     this.#processorMs += ms - working.processorMs
@@ -211,8 +211,8 @@ export class WorkerProcesses implements TaskHosts {
     this.#memory.resident(worker, bytes)
   }
 
-  #look(): void {
-    const verdict = this.#memory.look({
+  #checkMemory(): void {
+    const verdict = this.#memory.check({
       peerBytes: residentBytes() - this.#peerIdleBytes,
       // A container's own figure includes the page cache, so only the budget applies there.
       availableBytes: freemem(),
@@ -230,15 +230,15 @@ export class WorkerProcesses implements TaskHosts {
     const isShort = verdict.type !== 'fine'
     if (isShort !== this.#isShort) {
       this.#isShort = isShort
-      for (const { link } of this.#working.values()) link.tellShortage(isShort)
+      for (const { link } of this.#working.values()) link.setMemoryPressure(isShort)
     }
     if (isShort || Array.from(this.#working.values()).some(({ idleSinceMs }) => idleSinceMs === undefined))
       return
-    clearInterval(this.#lookTimer)
-    this.#lookTimer = undefined
+    clearInterval(this.#memoryTimer)
+    this.#memoryTimer = undefined
   }
 
-  #tidy(): void {
+  #retireIdle(): void {
     const nowMs = performance.now()
     const isOld = (sinceMs: number | undefined): boolean => sinceMs !== undefined && nowMs - sinceMs > IDLE_MS
     if (isOld(this.#spare?.sinceMs)) this.#endSpare()
@@ -247,8 +247,8 @@ export class WorkerProcesses implements TaskHosts {
       const { events, idleSinceMs } = working
       // It ends with its program, or when memory is short.
       if (working.isPrivate()) continue
-      if (idleSinceMs === undefined || nowMs - idleSinceMs < LEFT_AFTER_MS) continue
-      if (this.#memory.heldBytes(worker) <= LEFT_BYTES_MAX && (left === 1 || !isOld(idleSinceMs))) continue
+      if (idleSinceMs === undefined || nowMs - idleSinceMs < BLOAT_IDLE_MS) continue
+      if (this.#memory.heldBytes(worker) <= BLOAT_BYTES_MAX && (left === 1 || !isOld(idleSinceMs))) continue
       left -= 1
       events.onRetiring()
     }
@@ -269,7 +269,9 @@ export class FailedStart implements WorkerLink {
       clearTimeout(timer)
       gone.resolve()
     }
-    void this.#gone.then(() => events.onExit({ begun: 0, untoldLines: 0, cause: { type: 'crash', reason } }))
+    void this.#gone.then(() =>
+      events.onExit({ begun: 0, unreportedLines: 0, cause: { type: 'crash', reason } }),
+    )
   }
 
   async kill(): Promise<void> {
@@ -279,11 +281,11 @@ export class FailedStart implements WorkerLink {
 
   post(): void {}
 
-  closeHand(): void {}
+  closeBatch(): void {}
 
   stopTask(): void {}
 
   watch(): void {}
 
-  keptAt(): undefined {}
+  cacheLocation(): undefined {}
 }

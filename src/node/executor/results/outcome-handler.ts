@@ -7,7 +7,7 @@ import type { OutputStore } from '../shuffle/output-store.ts'
 import type { ResultSender } from './result-sender.ts'
 import type { TaskParts } from './task-parts.ts'
 import type { PoolOutcome } from '../pool/worker-pool.ts'
-import { keptFileOf } from '../worker/worker-protocol.ts'
+import { outputFileOf } from '../worker/worker-protocol.ts'
 import type { RunningTask } from '../pool/task-host.ts'
 
 type ResultOutcome = Extract<TaskOutcome, { type: 'result' }>
@@ -20,7 +20,7 @@ export interface OutcomeHandlerPorts {
   results: ResultSender
   updates: AccumulatorSender
   /** Reports cache changes to the leader. */
-  tellKept(): Promise<void>
+  reportCacheChanges(): Promise<void>
 }
 
 /** Completes tasks: seals map outputs, delivers results, and cleans up after failures. */
@@ -57,7 +57,7 @@ export class OutcomeHandler {
           if (updates !== undefined)
             await this.#ports.updates.send(job, { jobId, shuffle: output, id }, updates)
         } catch (error) {
-          if (outcome.type === 'map-file') await this.#ports.store.discard(keptFileOf(task))
+          if (outcome.type === 'map-file') await this.#ports.store.discard(outputFileOf(task))
           throw error
         }
         const inputs = task.input.shuffles.map(({ version }) => version).join()
@@ -76,7 +76,7 @@ export class OutcomeHandler {
       case 'result': {
         const made = job.save === undefined ? outcome : await this.#closePart(task, outcome)
         const { checksum, rows, metrics } = made
-        await this.#ports.tellKept()
+        await this.#ports.reportCacheChanges()
         // A part file that commits itself is the whole result, so there is nothing to deliver.
         const sizeBytes = made.bytes.byteLength
         const accepted =
@@ -87,7 +87,7 @@ export class OutcomeHandler {
       case 'result-file': {
         const { rows, metrics } = outcome
         const sealed = await this.#ports.store.sealResultFile({ jobId, session: job.session, id }, outcome)
-        await this.#ports.tellKept()
+        await this.#ports.reportCacheChanges()
         const updateBytes = outcome.updates?.byteLength
         const made = {
           bytes: undefined,
@@ -114,7 +114,7 @@ export class OutcomeHandler {
   /** Removes the files of an attempt that has failed, or whose worker died. */
   async discard(task: RunningTask): Promise<void> {
     await this.#ports.parts.abandon(task)
-    await this.#ports.store.discard(keptFileOf(task))
+    await this.#ports.store.discard(outputFileOf(task))
   }
 
   /** Stores the part file durably, and makes its reference the result's only row. */

@@ -125,7 +125,7 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
  */
 export async function storePart(
   files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
-  { path, format, replication, kept, isNamed = false, isLarge }: PartTarget,
+  { path, format, replication, kept: commitsItself, isNamed = false, isLarge }: PartTarget,
   source: AsyncIterable<PartPiece>,
 ): Promise<StoredPart> {
   if (isNamed) {
@@ -142,7 +142,7 @@ export async function storePart(
     await files.writeStaged({ ...place, format, replication, leaseMs: PEER.partLeaseMs }, pieces())
     return { file: '', bytes }
   }
-  if (!kept) {
+  if (!commitsItself) {
     const options = { format, replication, near: true, isLarge, parents: true, leaseMs: PEER.partLeaseMs }
     const { fileId, blockCount, bytes } = await files.writeOpen(path, source, options)
     return { file: `${fileId} ${blockCount}`, bytes }

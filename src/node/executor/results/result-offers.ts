@@ -4,9 +4,9 @@ import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 
 /** Attaches results to a reply that their requester is waiting for. Returns false if there is none. */
-export type WithAnswer = (ready: { jobId: string; results: ResultOffer[] }) => boolean
+export type Piggyback = (ready: { jobId: string; results: ResultOffer[] }) => boolean
 
-interface Gathered {
+interface OfferBatch {
   owner: { requester: Requester }
   offers: { offer: ResultOffer; answer: PromiseWithResolvers<boolean> }[]
   inlineBytes: number
@@ -17,11 +17,11 @@ interface Gathered {
 export class ResultOffers {
   readonly #self: PeerId
   readonly #deliver: Deliver
-  readonly #withAnswer: WithAnswer
+  readonly #withAnswer: Piggyback
   /** By job; bounded by the tasks that the leader lets this executor have. */
-  readonly #gathered = new Map<string, Gathered>()
+  readonly #batches = new Map<string, OfferBatch>()
 
-  constructor(self: PeerId, deliver: Deliver, withAnswer: WithAnswer = () => false) {
+  constructor(self: PeerId, deliver: Deliver, withAnswer: Piggyback = () => false) {
     this.#self = self
     this.#withAnswer = withAnswer
     this.#deliver = deliver
@@ -40,25 +40,25 @@ export class ResultOffers {
     more: boolean,
   ): Promise<boolean | undefined> {
     if (this.#withAnswer({ jobId, results: [offer] })) return undefined
-    let gathered = this.#gathered.get(jobId)
-    if (gathered === undefined) {
-      gathered = { owner, offers: [], inlineBytes: 0, timer: undefined }
-      this.#gathered.set(jobId, gathered)
+    let batch = this.#batches.get(jobId)
+    if (batch === undefined) {
+      batch = { owner, offers: [], inlineBytes: 0, timer: undefined }
+      this.#batches.set(jobId, batch)
     }
     const answer = Promise.withResolvers<boolean>()
-    gathered.offers.push({ offer, answer })
-    gathered.inlineBytes += offer.inline?.byteLength ?? 0
+    batch.offers.push({ offer, answer })
+    batch.inlineBytes += offer.inline?.byteLength ?? 0
     const full =
-      gathered.offers.length >= JOBS.offersMax ||
-      gathered.inlineBytes > EXECUTOR.offerBytesMax - JOBS.inlineResultBytes
-    if (full || !more) void this.#send(jobId, gathered)
-    else gathered.timer ??= setTimeout(() => void this.#send(jobId, gathered), EXECUTOR.offerGatherMs)
+      batch.offers.length >= JOBS.offersMax ||
+      batch.inlineBytes > EXECUTOR.offerBytesMax - JOBS.inlineResultBytes
+    if (full || !more) void this.#send(jobId, batch)
+    else batch.timer ??= setTimeout(() => void this.#send(jobId, batch), EXECUTOR.offerGatherMs)
     return await answer.promise
   }
 
-  async #send(jobId: string, { owner, offers, timer }: Gathered): Promise<void> {
+  async #send(jobId: string, { owner, offers, timer }: OfferBatch): Promise<void> {
     clearTimeout(timer)
-    this.#gathered.delete(jobId)
+    this.#batches.delete(jobId)
     const { requester } = owner
     try {
       const { taken } = await this.#deliver(requester, resultReady, {

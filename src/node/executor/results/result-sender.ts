@@ -4,7 +4,7 @@ import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import { inChunks } from '../shuffle/chunks.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
-import { ResultOffers, type WithAnswer } from './result-offers.ts'
+import { ResultOffers, type Piggyback } from './result-offers.ts'
 
 /** The job that a result belongs to. Its requester may move while results are pending. */
 export interface ResultOwner {
@@ -12,7 +12,7 @@ export interface ResultOwner {
   requester: Requester
 }
 
-interface Made {
+interface TaskResult {
   /** Undefined if the result is already sealed. */
   bytes: Uint8Array | undefined
   sizeBytes: number
@@ -25,9 +25,9 @@ export interface ResultSenderParts {
   self: PeerId
   store: OutputStore
   deliver: Deliver
-  withAnswer: WithAnswer
+  withAnswer: Piggyback
   /** Called when a repeated offer is accepted. */
-  onTaken(jobId: string, partition: number): Promise<void>
+  onIdentityTaken(jobId: string, partition: number): Promise<void>
   /** Whether the job is still running. */
   wanted(jobId: string, owner: ResultOwner): boolean
   /** Aborts when the executor closes. */
@@ -42,7 +42,7 @@ export class ResultSender {
   /** The wake-up functions of offers that wait for a retry. */
   readonly #waiting = new Map<() => void, ResultOwner>()
   /** Piggybacked results by job. They are offered again after a delay, since their delivery is unconfirmed. */
-  readonly #unheard = new Map<ResultOwner, (() => void)[]>()
+  readonly #unconfirmed = new Map<ResultOwner, (() => void)[]>()
 
   constructor(parts: ResultSenderParts) {
     this.#parts = parts
@@ -53,9 +53,15 @@ export class ResultSender {
    * Returns true if the requester has the result, so that it need not be retained.
    * @param more Other tasks of the job are running here.
    */
-  async send(owner: ResultOwner, jobId: string, id: TaskId, made: Made, more: boolean): Promise<boolean> {
+  async send(
+    owner: ResultOwner,
+    jobId: string,
+    id: TaskId,
+    result: TaskResult,
+    more: boolean,
+  ): Promise<boolean> {
     const { store, log } = this.#parts
-    const { bytes, checksum } = made
+    const { bytes, checksum } = result
     const small = bytes !== undefined && bytes.byteLength <= JOBS.inlineResultBytes
     // Seal before offering, because the requester may fetch at once. The result of a job that has ended is dropped, or
     // it would leak.
@@ -64,15 +70,15 @@ export class ResultSender {
       await store.sealResult({ jobId, session: owner.session, id, checksum }, bytes)
     }
     try {
-      const isTaken = await this.#offer(owner, jobId, id, made, small ? bytes : undefined, more)
+      const isTaken = await this.#offer(owner, jobId, id, result, small ? bytes : undefined, more)
       if (isTaken === true) {
         await store.dropResult(jobId, id.partition)
         return true
       }
-      if (isTaken === undefined) this.#offerOnceMore(owner, jobId, id, { ...made, bytes: undefined })
+      if (isTaken === undefined) this.#offerOnceMore(owner, jobId, id, { ...result, bytes: undefined })
     } catch (error) {
       log.debug({ jobId, error: toWire(error) }, 'could not send a result to the requester')
-      void this.#offerAgain(owner, jobId, id, made)
+      void this.#offerAgain(owner, jobId, id, result)
     }
     return false
   }
@@ -80,25 +86,25 @@ export class ResultSender {
   /** Retries the job's undelivered offers immediately. */
   requesterMoved(owner: ResultOwner): void {
     for (const [wake, waiting] of this.#waiting) if (waiting === owner) wake()
-    this.#tellUnheard(owner)
+    this.#offerUnconfirmed(owner)
   }
 
   /** Schedules a second offer of a piggybacked result. Most jobs end before it is due. */
-  #offerOnceMore(owner: ResultOwner, jobId: string, id: TaskId, made: Made): void {
-    const offer = (): void => void this.#offerAgain(owner, jobId, id, made, 0)
-    const known = this.#unheard.get(owner)
+  #offerOnceMore(owner: ResultOwner, jobId: string, id: TaskId, result: TaskResult): void {
+    const offer = (): void => void this.#offerAgain(owner, jobId, id, result, 0)
+    const known = this.#unconfirmed.get(owner)
     if (known !== undefined) {
       known.push(offer)
       return
     }
-    this.#unheard.set(owner, [offer])
-    setTimeout(() => this.#tellUnheard(owner), EXECUTOR.unheardMs).unref()
+    this.#unconfirmed.set(owner, [offer])
+    setTimeout(() => this.#offerUnconfirmed(owner), EXECUTOR.unheardMs).unref()
   }
 
-  #tellUnheard(owner: ResultOwner): void {
-    const unheard = this.#unheard.get(owner) ?? []
-    this.#unheard.delete(owner)
-    for (const offer of unheard) offer()
+  #offerUnconfirmed(owner: ResultOwner): void {
+    const unconfirmed = this.#unconfirmed.get(owner) ?? []
+    this.#unconfirmed.delete(owner)
+    for (const offer of unconfirmed) offer()
   }
 
   /** The body of an answer to `rdd.result.fetch`. */
@@ -119,7 +125,7 @@ export class ResultSender {
     owner: ResultOwner,
     jobId: string,
     id: TaskId,
-    { sizeBytes, checksum, rows, updateBytes }: Made,
+    { sizeBytes, checksum, rows, updateBytes }: TaskResult,
     inline: Uint8Array | undefined,
     more: boolean,
   ): Promise<boolean | undefined> {
@@ -142,7 +148,7 @@ export class ResultSender {
     owner: ResultOwner,
     jobId: string,
     id: TaskId,
-    made: Made,
+    result: TaskResult,
     firstMs: number = EXECUTOR.offerAgainMs,
   ): Promise<void> {
     const { signal, store } = this.#parts
@@ -152,9 +158,9 @@ export class ResultSender {
       waitMs = Math.max(2 * waitMs, EXECUTOR.offerAgainMs)
       if (!this.#parts.wanted(jobId, owner) || !store.hasResult(jobId, id.partition)) return
       try {
-        const isTaken = await this.#offer(owner, jobId, id, made, undefined, true)
+        const isTaken = await this.#offer(owner, jobId, id, result, undefined, true)
         if (isTaken === undefined) continue
-        if (isTaken) await this.#parts.onTaken(jobId, id.partition)
+        if (isTaken) await this.#parts.onIdentityTaken(jobId, id.partition)
         return
       } catch {
         // Still unreachable. The session's lease decides when to give up.

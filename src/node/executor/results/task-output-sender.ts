@@ -76,7 +76,7 @@ export class TaskOutputSender {
         queue.printed.unshift(...printed)
         for (const { lines } of printed) queue.waitingLines += lines.length
         tries += 1
-        if (tries >= SEND_TRIES_MAX) leaveOut(queue)
+        if (tries >= SEND_TRIES_MAX) suppressQueued(queue)
         await sleep(SEND_AGAIN_MS, { signal }).catch(() => {})
       }
     }
@@ -109,18 +109,18 @@ function take(queue: Queue, lines: PrintedLine[], line: PrintedLine): void {
 /** `batchLines` lines of the maximum length fit in a message head of one megabyte. */
 function takeBatch(queue: Queue): Queue['printed'] {
   const batch: Queue['printed'] = []
-  let room: number = TASK_OUTPUT.batchLines
-  while (room > 0 && queue.printed.length > 0) {
+  let freeLines: number = TASK_OUTPUT.batchLines
+  while (freeLines > 0 && queue.printed.length > 0) {
     const first = queue.printed[0]!
-    if (first.lines.length <= room) {
+    if (first.lines.length <= freeLines) {
       batch.push(first)
       queue.printed.shift()
-      room -= first.lines.length
+      freeLines -= first.lines.length
       queue.waitingLines -= first.lines.length
     } else {
-      batch.push({ id: first.id, lines: first.lines.splice(0, room) })
-      queue.waitingLines -= room
-      room = 0
+      batch.push({ id: first.id, lines: first.lines.splice(0, freeLines) })
+      queue.waitingLines -= freeLines
+      freeLines = 0
     }
     if (first.lines.length === 0 && queue.printed[0] === first) queue.printed.shift()
   }
@@ -128,7 +128,7 @@ function takeBatch(queue: Queue): Queue['printed'] {
 }
 
 /** Replaces the queued lines of each attempt by their count. */
-function leaveOut(queue: Queue): void {
+function suppressQueued(queue: Queue): void {
   queue.printed = queue.printed.map(({ id, lines }) => {
     const suppressed = lines.reduce((sum, line) => sum + ('suppressed' in line ? line.suppressed : 1), 0)
     return { id, lines: [{ suppressed }] }

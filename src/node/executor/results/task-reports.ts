@@ -131,7 +131,7 @@ export class TaskReports {
     for (const { task, kept } of this.#waiting) {
       // Errors vary in size, whereas other outcomes are small and uniform.
       bytes += 'error' in task.outcome ? pack(task.outcome).byteLength : REPORT_BYTES
-      bytes += kept.length * KEPT_BYTES
+      bytes += kept.length * CACHE_CHANGE_BYTES
       if (count > 0 && bytes > EXECUTOR.reportBytesMax) break
       count += 1
     }
@@ -141,4 +141,4 @@ export class TaskReports {
 
 /** The approximate size of a report without an error. */
 const REPORT_BYTES = 512
-const KEPT_BYTES = 160
+const CACHE_CHANGE_BYTES = 160

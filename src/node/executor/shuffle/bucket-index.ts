@@ -28,12 +28,16 @@ export class BucketIndex<Output> {
     const slot = this.#outputs.push(output) - 1
     this.#size += 1
     this.#reduces = Math.min(this.#reduces, reduces)
-    this.#slots = withRoom(this.#slots, map + 1, Int32Array)
+    this.#slots = withCapacity(this.#slots, map + 1, Int32Array)
     this.#slots[map] = slot + 1
-    const list = (this.#offsets = withRoom(this.#offsets, this.#offsetsUsed + offsets.length, Float64Array))
+    const list = (this.#offsets = withCapacity(
+      this.#offsets,
+      this.#offsetsUsed + offsets.length,
+      Float64Array,
+    ))
     let last = this.#offsetsUsed
     for (let first = 0; first < reduces; first += 32) {
-      const column = withRoom(this.#columns[first / 32] ?? NO_SLOTS, 2 * slot + 2, Int32Array)
+      const column = withCapacity(this.#columns[first / 32] ?? NO_SLOTS, 2 * slot + 2, Int32Array)
       this.#columns[first / 32] = column
       column[2 * slot + 1] = last
       let bits = 0
@@ -91,7 +95,7 @@ export interface IndexedBucket<Output> {
 
 const NO_SLOTS = new Int32Array(0)
 
-function withRoom<List extends Int32Array | Float64Array>(
+function withCapacity<List extends Int32Array | Float64Array>(
   list: List,
   length: number,
   Kind: new (length: number) => List,

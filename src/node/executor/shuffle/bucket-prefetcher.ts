@@ -75,7 +75,7 @@ export class BucketPrefetcher {
 
   #beginNext(): void {
     for (const [key, prefetch] of this.#queued) {
-      if (this.#begun.size >= EXECUTOR.prefetchesMax || !this.#hasRoomFor(EXECUTOR.prefetchBytesMax)) return
+      if (this.#begun.size >= EXECUTOR.prefetchesMax || !this.#fits(EXECUTOR.prefetchBytesMax)) return
       this.#queued.delete(key)
       this.#begun.set(key, prefetch)
       prefetch.reply = this.#fetch(prefetch)
@@ -89,7 +89,7 @@ export class BucketPrefetcher {
       const { head, body } = await this.#ask(peer, request, abort.signal)
       if (isTaken()) return { head, body }
       const { sizeBytes = Infinity } = head
-      if (sizeBytes <= EXECUTOR.prefetchBytesMax && this.#hasRoomFor(sizeBytes) && !abort.signal.aborted) {
+      if (sizeBytes <= EXECUTOR.prefetchBytesMax && this.#fits(sizeBytes) && !abort.signal.aborted) {
         prefetch.heldBytes = sizeBytes
         this.#heldBytes += sizeBytes
         // With the headers of the buckets, and compressed, it may be longer.
@@ -105,7 +105,7 @@ export class BucketPrefetcher {
     return undefined
   }
 
-  #hasRoomFor(bytes: number): boolean {
+  #fits(bytes: number): boolean {
     return this.#heldBytes + bytes <= EXECUTOR.prefetchedBytesMax
   }
 

@@ -43,7 +43,7 @@ export class ShuffleExchange {
   #fetchedBytes = 0
   #wireBytes = 0
 
-  /** @param isRemote True for peers on other hosts, whose replies are compressed. */
+  /** @param isFar True for peers on other hosts, whose replies are compressed. */
   constructor(transport: Transport, store: OutputStore, isFar: (peer: PeerId) => boolean) {
     this.#transport = transport
     this.#store = store

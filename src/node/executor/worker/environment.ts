@@ -9,7 +9,7 @@ let unavailable: string[] = []
 export function enterEnvironment({ variables, cwd }: WorkerEnvironment): void {
   Object.assign(process.env, variables)
   home = cwd ?? home
-  returnHome()
+  restoreWorkingDirectory()
   if (isMainThread) return
   if ('TZ' in variables) unavailable.push("the program's time zone")
   if (cwd !== undefined) unavailable.push('the relative paths of runtimeEnv.files')
@@ -23,7 +23,7 @@ export function warnOfEnvironment(): void {
 }
 
 /** A task may have changed the directory. */
-export function returnHome(): void {
+export function restoreWorkingDirectory(): void {
   if (!isMainThread || home === undefined || workingDirectory() === home) return
   try {
     process.chdir(home)

@@ -17,7 +17,7 @@ import { spillFailure } from '../../disk/spill-failure.ts'
  * The files of cached partitions, with a checksum for each chunk. Workers write them as they compute; the peer writes
  * evicted partitions and received replicas. The directory is emptied when the peer starts.
  */
-export class KeptFiles {
+export class CacheFiles {
   readonly directory: string
   readonly #peer: string
   readonly #reserveBytes: number
@@ -128,7 +128,7 @@ export async function* unframed(
 }
 
 /** Reads the chunks of a file synchronously, for workers. Returns undefined if it is missing. */
-export function readKeptFile(path: string, sizeBytes: number): Iterable<Uint8Array> | undefined {
+export function readCacheFile(path: string, sizeBytes: number): Iterable<Uint8Array> | undefined {
   let descriptor: number
   try {
     descriptor = openSync(path, 'r')

@@ -1,15 +1,15 @@
 import { hasCode } from '../../../base/index.ts'
 import { isOfVersion, type KeptContent, type KeptKey, type KeptRows } from '../../../rdd/worker.ts'
-import { readKeptFile } from './kept-files.ts'
+import { readCacheFile } from './kept-files.ts'
 import { cacheKey } from './partition-cache.ts'
-import type { FromWorker, KeptAt } from './worker-protocol.ts'
+import type { FromWorker, CacheLocation } from './worker-protocol.ts'
 
-export interface KeptHereParts {
+export interface WorkerCacheParts {
   /** This peer. */
   self: string
   /** The limit for local copies, in encoded bytes. 0 if the worker shares the peer's memory. */
   copiedBytesMax: number
-  post(message: Extract<FromWorker, { type: 'used' | 'keep' }>): void
+  post(message: Extract<FromWorker, { type: 'used' | 'cache' }>): void
   /** Chunks that a holder has. Throws NOT_FOUND when none has them. */
   fetch(key: KeptKey, holders: readonly string[]): AsyncIterable<Uint8Array>
 }
@@ -23,18 +23,18 @@ interface Copy extends Pick<KeptKey, 'version'> {
  * A worker's view of its peer's cache. It reads partitions from shared memory or from their files. A worker process
  * shares no memory, so it holds LRU copies for as long as the peer caches the originals.
  */
-export class KeptHere {
-  readonly #parts: KeptHereParts
-  readonly #known = new Map<string, Pick<KeptKey, 'version'> & { at: KeptAt }>()
+export class WorkerCache {
+  readonly #parts: WorkerCacheParts
+  readonly #known = new Map<string, Pick<KeptKey, 'version'> & { at: CacheLocation }>()
   /** Least recently used first. */
   readonly #copies = new Map<string, Copy>()
   #copiedBytes = 0
 
-  constructor(parts: KeptHereParts) {
+  constructor(parts: WorkerCacheParts) {
     this.#parts = parts
   }
 
-  share(key: KeptKey, at: KeptAt): void {
+  share(key: KeptKey, at: CacheLocation): void {
     const name = cacheKey(key)
     this.#known.set(name, { version: key.version, at })
     if (at !== 'peer' || this.#copies.get(name)?.version !== key.version) this.#forgetCopy(name)
@@ -52,7 +52,7 @@ export class KeptHere {
   }
 
   /** Passes a computed partition to the peer's cache. */
-  keep(content: KeptContent): void {
+  put(content: KeptContent): void {
     const { fingerprint, partition, version, level, sizeBytes } = content
     const key = { fingerprint, partition, version }
     if ('chunks' in content) {
@@ -61,30 +61,30 @@ export class KeptHere {
         this.#known.set(cacheKey(key), { version, at: 'peer' })
         this.#copy(key, chunks)
       } else this.#known.set(cacheKey(key), { version, at: { chunks } })
-      this.#parts.post({ type: 'keep', content: { ...key, level, sizeBytes, chunks } })
+      this.#parts.post({ type: 'cache', content: { ...key, level, sizeBytes, chunks } })
       return
     }
     const { file, fileBytes } = content
     this.#known.set(cacheKey(key), { version, at: { file, fileBytes } })
-    this.#parts.post({ type: 'keep', content: { ...key, level, sizeBytes, file, fileBytes } })
+    this.#parts.post({ type: 'cache', content: { ...key, level, sizeBytes, file, fileBytes } })
   }
 
   /** Reads from this peer, or else from the first holder that has the partition. */
   read(key: KeptKey, holders: readonly string[]): KeptRows | undefined | Promise<KeptRows | undefined> {
     const known = this.#known.get(cacheKey(key))
     const at = known !== undefined && isOfVersion(known, key) ? known.at : undefined
-    const rows = at === undefined ? undefined : this.#readHere(key, at)
+    const rows = at === undefined ? undefined : this.#readLocal(key, at)
     if (rows !== undefined) {
       this.#parts.post({ type: 'used', key, damaged: false })
       return rows
     }
     const others =
       at === 'peer' ? [this.#parts.self, ...holders.filter(holder => holder !== this.#parts.self)] : holders
-    return others.length === 0 ? undefined : this.#readElsewhere(key, others, at === 'peer')
+    return others.length === 0 ? undefined : this.#fetch(key, others, at === 'peer')
   }
 
   /** Returns undefined if there is no local copy, or the file has been removed. */
-  #readHere(key: KeptKey, at: KeptAt): Iterable<Uint8Array> | undefined {
+  #readLocal(key: KeptKey, at: CacheLocation): Iterable<Uint8Array> | undefined {
     if (at === 'peer') {
       const name = cacheKey(key)
       const copy = this.#copies.get(name)
@@ -94,7 +94,7 @@ export class KeptHere {
       return copy.chunks
     }
     if ('chunks' in at) return at.chunks
-    const chunks = readKeptFile(at.file, at.fileBytes)
+    const chunks = readCacheFile(at.file, at.fileBytes)
     return chunks === undefined ? undefined : this.#reportingDamage(key, chunks)
   }
 
@@ -112,7 +112,7 @@ export class KeptHere {
     }
   }
 
-  async #readElsewhere(
+  async #fetch(
     { fingerprint, partition, version }: KeptKey,
     holders: readonly string[],
     isCopied: boolean,

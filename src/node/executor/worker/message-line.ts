@@ -15,7 +15,7 @@ const COPIED_BYTES_MAX = 16 * 2 ** 10
  * Frames messages on the pipe between a peer and a worker process: head length, head, bodies. Large byte arrays are
  * sent as bodies to avoid copies, and the head lists their sizes.
  */
-export class MessageLine<Sent extends Message, Received extends Message> {
+export class MessagePipe<Sent extends Message, Received extends Message> {
   readonly #pipe: Duplex
   readonly #onMessage: (message: Received) => void
   readonly #onBroken: (error: Error) => void
@@ -176,7 +176,7 @@ function bodiesOf(message: Message): readonly Uint8Array[] {
       return [message.bytes]
     case 'ended':
       return 'bytes' in message.outcome ? [message.outcome.bytes] : []
-    case 'keep':
+    case 'cache':
       return 'chunks' in message.content ? message.content.chunks : []
     default:
       return []
@@ -195,7 +195,7 @@ function withBodies<Any extends Message>(message: Any, bodies: readonly Uint8Arr
       return { ...message, bytes }
     case 'ended':
       return 'bytes' in message.outcome ? { ...message, outcome: { ...message.outcome, bytes } } : message
-    case 'keep':
+    case 'cache':
       return 'chunks' in message.content
         ? { ...message, content: { ...message.content, chunks: bodies } }
         : message

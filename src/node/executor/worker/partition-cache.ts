@@ -6,7 +6,7 @@ import {
   type KeptKey,
   type KeptLevel,
 } from '../../../rdd/worker.ts'
-import type { KeptFiles } from './kept-files.ts'
+import type { CacheFiles } from './kept-files.ts'
 
 /**
  * A partition in this peer's cache: in shared memory, which worker threads read without a copy, in a file, or briefly
@@ -21,12 +21,12 @@ export interface CachedPartition extends KeptKey {
   file: { path: string; sizeBytes: number } | undefined
 }
 
-export type Place = 'memory' | 'disk'
+export type CacheTier = 'memory' | 'disk'
 
 export interface PartitionCacheParts {
   memoryBytesMax: number
   diskBytesMax: number
-  files: Pick<KeptFiles, 'write' | 'remove'>
+  files: Pick<CacheFiles, 'write' | 'remove'>
   /** Called when a partition is added, moved to disk, or removed (`isGone`). */
   onChange(entry: CachedPartition, isGone: boolean): void
   log: Logger
@@ -42,15 +42,15 @@ export interface PartitionCacheParts {
  */
 export class PartitionCache {
   readonly #parts: PartitionCacheParts
-  readonly #used: Record<Place, number> = { memory: 0, disk: 0 }
+  readonly #used: Record<CacheTier, number> = { memory: 0, disk: 0 }
   /** By fingerprint and partition. Insertion order is recency of use. */
   readonly #entries = new Map<string, CachedPartition>()
   /** Reservations for partitions that are still being computed, by owner and partition. */
-  readonly #grants = new Map<object, Map<string, Record<Place, number>>>()
+  readonly #grants = new Map<object, Map<string, Record<CacheTier, number>>>()
   /** Owners whose attempt has ended. Their pending requests are refused. */
   readonly #over = new WeakSet<object>()
   /** Serializes reservations, because eviction to disk is asynchronous. */
-  #making: Promise<unknown> = Promise.resolve()
+  #reserving: Promise<unknown> = Promise.resolve()
 
   constructor(parts: PartitionCacheParts) {
     this.#parts = parts
@@ -70,28 +70,28 @@ export class PartitionCache {
   }
 
   /** Reserves additional bytes for a partition that `owner` computes. 0 releases its reservation in that tier. */
-  async room(owner: object, place: Place, key: KeptKey, bytes: number): Promise<boolean> {
+  async reserve(owner: object, tier: CacheTier, key: KeptKey, bytes: number): Promise<boolean> {
     if (bytes === 0) {
       const grant = this.#grants.get(owner)?.get(cacheKey(key))
       if (grant === undefined) return true
-      this.#used[place] -= grant[place]
-      grant[place] = 0
+      this.#used[tier] -= grant[tier]
+      grant[tier] = 0
       return true
     }
     const there = this.#entries.get(cacheKey(key))
     // The entry is stale: the map outputs that it was computed from have changed.
     if (there !== undefined && !isOfVersion(there, key)) this.#drop(cacheKey(key), there)
-    const made = this.#making.then(async () => {
-      if (!(await this.#makeRoom(place, key.fingerprint, bytes)) || this.#over.has(owner)) return false
-      this.#used[place] += bytes
-      this.#grantOf(owner, cacheKey(key))[place] += bytes
+    const made = this.#reserving.then(async () => {
+      if (!(await this.#evictFor(tier, key.fingerprint, bytes)) || this.#over.has(owner)) return false
+      this.#used[tier] += bytes
+      this.#grantOf(owner, cacheKey(key))[tier] += bytes
       return true
     })
-    this.#making = made.catch(() => undefined)
+    this.#reserving = made.catch(() => undefined)
     return await made
   }
 
-  #grantOf(owner: object, key: string): Record<Place, number> {
+  #grantOf(owner: object, key: string): Record<CacheTier, number> {
     let mine = this.#grants.get(owner)
     if (mine === undefined) this.#grants.set(owner, (mine = new Map()))
     let grant = mine.get(key)
@@ -110,7 +110,7 @@ export class PartitionCache {
   }
 
   /** Stores a partition for which `owner` has reserved space, replacing any earlier entry. */
-  keep(owner: object, session: string, content: KeptContent): CachedPartition {
+  put(owner: object, session: string, content: KeptContent): CachedPartition {
     const key = cacheKey(content)
     const grant = this.#grants.get(owner)?.get(key)
     this.#grants.get(owner)?.delete(key)
@@ -172,26 +172,26 @@ export class PartitionCache {
     for (const [key, entry] of this.#entries) if (matches(entry)) this.#drop(key, entry)
   }
 
-  async #makeRoom(place: Place, fingerprint: string, bytes: number): Promise<boolean> {
-    const max = place === 'memory' ? this.#parts.memoryBytesMax : this.#parts.diskBytesMax
-    const free = (): number => max - this.#used[place]
-    const victims = this.entries().filter(entry => this.#mayLeave(place, entry, fingerprint))
-    const leaving = victims.reduce((sum, entry) => sum + bytesIn(place, entry), 0)
+  async #evictFor(tier: CacheTier, fingerprint: string, bytes: number): Promise<boolean> {
+    const max = tier === 'memory' ? this.#parts.memoryBytesMax : this.#parts.diskBytesMax
+    const free = (): number => max - this.#used[tier]
+    const victims = this.entries().filter(entry => this.#isEvictable(tier, entry, fingerprint))
+    const leaving = victims.reduce((sum, entry) => sum + bytesIn(tier, entry), 0)
     if (free() + leaving < bytes) return false
     for (const victim of victims) {
       if (free() >= bytes) break
       const key = cacheKey(victim)
       // It may have been dropped while an earlier one was moved.
       if (this.#entries.get(key) !== victim) continue
-      if (place === 'memory' && victim.level.disk) await this.#toDisk(key, victim)
+      if (tier === 'memory' && victim.level.disk) await this.#toDisk(key, victim)
       else this.#drop(key, victim)
     }
     return free() >= bytes
   }
 
-  #mayLeave(place: Place, entry: CachedPartition, fingerprint: string): boolean {
-    if (entry.fingerprint === fingerprint || bytesIn(place, entry) === 0) return false
-    return place === 'memory' || entry.level.pinned !== true
+  #isEvictable(tier: CacheTier, entry: CachedPartition, fingerprint: string): boolean {
+    if (entry.fingerprint === fingerprint || bytesIn(tier, entry) === 0) return false
+    return tier === 'memory' || entry.level.pinned !== true
   }
 
   /**
@@ -202,8 +202,8 @@ export class PartitionCache {
     const { chunks } = entry
     if (chunks === undefined) return
     try {
-      const room = await this.#makeRoom('disk', entry.fingerprint, entry.sizeBytes + framesOf(chunks))
-      if (room) {
+      const fits = await this.#evictFor('disk', entry.fingerprint, entry.sizeBytes + framesOf(chunks))
+      if (fits) {
         const file = await this.#parts.files.write(entry, chunks)
         if (this.#entries.get(key) !== entry) {
           // Dropped while it was written.
@@ -237,10 +237,10 @@ export class PartitionCache {
   }
 
   assertInvariants(): void {
-    const sum = (place: Place): number => {
+    const sum = (tier: CacheTier): number => {
       let bytes = 0
-      for (const entry of this.#entries.values()) bytes += bytesIn(place, entry)
-      for (const mine of this.#grants.values()) for (const grant of mine.values()) bytes += grant[place]
+      for (const entry of this.#entries.values()) bytes += bytesIn(tier, entry)
+      for (const mine of this.#grants.values()) for (const grant of mine.values()) bytes += grant[tier]
       return bytes
     }
     invariant(sum('memory') === this.#used.memory, 'the memory of cached partitions is counted wrong')
@@ -250,8 +250,8 @@ export class PartitionCache {
   }
 }
 
-export function bytesIn(place: Place, { chunks, file, sizeBytes }: CachedPartition): number {
-  if (place === 'memory') return chunks === undefined ? 0 : sizeBytes
+export function bytesIn(tier: CacheTier, { chunks, file, sizeBytes }: CachedPartition): number {
+  if (tier === 'memory') return chunks === undefined ? 0 : sizeBytes
   return file?.sizeBytes ?? 0
 }
 

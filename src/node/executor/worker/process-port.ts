@@ -4,11 +4,11 @@ import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
 import { preferAsVictim } from '../../child-processes.ts'
 import { growHeaps } from '../../garbage-collection.ts'
-import { MessageLine } from './message-line.ts'
-import { isShortage, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
-import type { TaskMemory, WorkerPort } from './worker-port.ts'
+import { MessagePipe } from './message-line.ts'
+import { hasMemoryPressure, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
+import type { WorkerMemory, WorkerPort } from './worker-port.ts'
 import {
-  LINE_LOST_CODE,
+  PIPE_LOST_CODE,
   type FirstMessage,
   type FromWorker,
   type ProcessSettings,
@@ -16,12 +16,12 @@ import {
 } from './worker-protocol.ts'
 
 /** The peer holds the other end of this pipe. */
-const LINE_DESCRIPTOR = 3
+const PIPE_DESCRIPTOR = 3
 const MIB = 2 ** 20
 /** More than the pipe holds. By itself Node reads 64 KiB at a time, each into a new buffer. */
 const READ_BYTES = 256 * 1024
 /** The granularity of memory requests, so that few of them interrupt a task. */
-const ASKED_MIB = 16
+const REQUEST_STEP_MIB = 16
 /** A request that a busy peer does not answer in this time counts as refused, and the task spills. */
 const ANSWER_TIMEOUT_MS = 50
 /** Smaller map outputs take less time through the pipe than as a file of their own. */
@@ -35,31 +35,31 @@ export async function processPort(): Promise<WorkerPort> {
   }
   preferAsVictim()
   const cells = workerCells()
-  const watcher = new Worker(moduleBeside(import.meta.url, 'watch-thread'), {
+  const watchdog = new Worker(moduleBeside(import.meta.url, 'watch-thread'), {
     workerData: { cells },
     execArgv: [],
   })
-  watcher.unref()
+  watchdog.unref()
   const buffer = Buffer.allocUnsafeSlow(READ_BYTES)
   const callback = (bytes: number): boolean => {
-    line.readFrom(buffer.subarray(0, bytes))
+    messages.readFrom(buffer.subarray(0, bytes))
     return true
   }
   const pipe = new Socket({
-    fd: LINE_DESCRIPTOR,
+    fd: PIPE_DESCRIPTOR,
     readable: true,
     writable: true,
     onread: { buffer, callback },
   })
   // Save the original, because process.exit is later replaced by a function that throws.
   const exit = process.exit.bind(process)
-  const end = (): void => exit(LINE_LOST_CODE)
+  const end = (): void => exit(PIPE_LOST_CODE)
   pipe.on('error', end)
   pipe.on('close', end)
   const begun = Promise.withResolvers<ProcessSettings>()
   let onMessage: ((message: ToWorker) => void) | undefined
   const waiting: ToWorker[] = []
-  const line = new MessageLine<FromWorker, FirstMessage | ToWorker>(pipe, {
+  const messages = new MessagePipe<FromWorker, FirstMessage | ToWorker>(pipe, {
     onMessage(message) {
       // Its tasks may have loaded more of the program.
       if (message.type === 'forget-job') flushCompileCache()
@@ -76,11 +76,11 @@ export async function processPort(): Promise<WorkerPort> {
   return {
     settings,
     cells,
-    memory: askedMemory(shareBytes, cells, watcher),
+    memory: requestedMemory(shareBytes, cells, watchdog),
     copiedBytesMax,
     fileBytesMin: FILE_BYTES_MIN,
     filePrefix: `process-${process.pid}-`,
-    post: message => line.send(message),
+    post: message => messages.send(message),
     listen(listener) {
       onMessage = listener
       for (const message of waiting.splice(0)) listener(message)
@@ -92,12 +92,12 @@ export async function processPort(): Promise<WorkerPort> {
  * Requests memory beyond the worker's share through the watchdog thread, because the task blocks this thread's event
  * loop.
  */
-function askedMemory(shareBytes: number, cells: WorkerCells, watcher: Worker): TaskMemory {
+function requestedMemory(shareBytes: number, cells: WorkerCells, watchdog: Worker): WorkerMemory {
   let grantedBytes = shareBytes
   let requests = 0
   const ask = (bytes: number): number => {
     requests = (requests % 2 ** 29) + 1
-    watcher.postMessage({ request: requests, mib: bytes / MIB })
+    watchdog.postMessage({ request: requests, mib: bytes / MIB })
     return requests
   }
   return {
@@ -109,8 +109,8 @@ function askedMemory(shareBytes: number, cells: WorkerCells, watcher: Worker): T
         return true
       }
       if (totalBytes <= grantedBytes) return true
-      if (!isNeeded && isShortage(cells)) return false
-      const wantedBytes = Math.ceil(totalBytes / MIB / ASKED_MIB) * ASKED_MIB * MIB
+      if (!isNeeded && hasMemoryPressure(cells)) return false
+      const wantedBytes = Math.ceil(totalBytes / MIB / REQUEST_STEP_MIB) * REQUEST_STEP_MIB * MIB
       if (waitForAnswer(cells, ask(wantedBytes), ANSWER_TIMEOUT_MS)) {
         grantedBytes = wantedBytes
         return true

@@ -5,7 +5,7 @@ import type { SpillFile } from '../../../rdd/index.ts'
 import { diskFull, spillFailure } from '../../disk/spill-failure.ts'
 
 /** Free disk space is checked each time this much has been written. */
-const LOOK_EVERY_BYTES = 64 * 1024 * 1024
+const SPACE_CHECK_BYTES = 64 * 1024 * 1024
 
 export interface SpillFilesOptions {
   /** Where files are made; emptied when the peer starts. */
@@ -25,7 +25,7 @@ export interface SpillFilesOptions {
 export class SpillFiles {
   readonly #options: SpillFilesOptions
   #made = 0
-  #unlooked = LOOK_EVERY_BYTES
+  #uncheckedBytes = SPACE_CHECK_BYTES
 
   constructor(options: SpillFilesOptions) {
     this.#options = options
@@ -54,7 +54,7 @@ export class SpillFiles {
     return {
       append: bytes => {
         const start = size
-        this.#look(bytes.length)
+        this.#checkFreeSpace(bytes.length)
         this.#try('write', () => {
           for (let at = 0; at < bytes.length;) {
             const written = writeSync(descriptor, bytes, at, bytes.length - at, start + at)
@@ -82,10 +82,10 @@ export class SpillFiles {
     }
   }
 
-  #look(bytes: number): void {
-    this.#unlooked += bytes
-    if (this.#unlooked < LOOK_EVERY_BYTES) return
-    this.#unlooked = 0
+  #checkFreeSpace(bytes: number): void {
+    this.#uncheckedBytes += bytes
+    if (this.#uncheckedBytes < SPACE_CHECK_BYTES) return
+    this.#uncheckedBytes = 0
     const freeBytes = freeBytesOf(this.#try('statfs', () => statfsSync(this.#options.directory)))
     if (freeBytes < this.#options.reserveBytes) throw diskFull(this.#options.peer, freeBytes)
   }

@@ -13,7 +13,7 @@ interface Ongoing extends Attempt {
   fail: ((error: unknown) => void) | undefined
 }
 
-export interface StrayErrorsParts {
+export interface UncaughtErrorsParts {
   /** Reports an error that belongs to a finished attempt, or to none. Calls are rate limited. */
   onLate(attempt: Attempt | undefined, text: string): void
   /** The error may have left the worker in an inconsistent state. */
@@ -25,12 +25,12 @@ export interface StrayErrorsParts {
  * Handles unhandled rejections and uncaught exceptions in a worker. AsyncLocalStorage attributes each to the attempt
  * that caused it, not to the one that happens to be running.
  */
-export class StrayErrors {
-  readonly #parts: StrayErrorsParts
+export class UncaughtErrors {
+  readonly #parts: UncaughtErrorsParts
   readonly #attempts = new AsyncLocalStorage<Ongoing>()
   readonly #rate: RateLimit
 
-  constructor(parts: StrayErrorsParts) {
+  constructor(parts: UncaughtErrorsParts) {
     this.#parts = parts
     const { taskBurst: burst, taskPerSecond: perSecond } = TASK_OUTPUT
     this.#rate = new RateLimit({ burst, perSecond, nowMs: parts.nowMs() })
@@ -48,10 +48,10 @@ export class StrayErrors {
   /** Runs an attempt. `onUncaught` receives its uncaught errors until it settles. */
   async run<Result>(
     { jobId, id }: Attempt,
-    onStray: (error: unknown) => void,
+    onUncaught: (error: unknown) => void,
     code: () => Promise<Result>,
   ): Promise<Result> {
-    const attempt: Ongoing = { jobId, id, fail: onStray }
+    const attempt: Ongoing = { jobId, id, fail: onUncaught }
     try {
       return await this.#attempts.run(attempt, code)
     } finally {

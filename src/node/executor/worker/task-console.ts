@@ -4,11 +4,11 @@ import { RateLimit, TASK_OUTPUT, type OutputLevel, type PrintedLine } from '../.
 const METHODS = ['log', 'info', 'warn', 'error', 'debug'] as const
 
 const SUPPRESSED = 0
-const GATHERED = 1
+const BUFFERED = 1
 
 /** Returns and resets the number of lines that a dead thread neither sent nor reported as suppressed. */
-export function takeUntold(counts: Int32Array): number {
-  return Atomics.exchange(counts, SUPPRESSED, 0) + Atomics.exchange(counts, GATHERED, 0)
+export function takeUnreported(counts: Int32Array): number {
+  return Atomics.exchange(counts, SUPPRESSED, 0) + Atomics.exchange(counts, BUFFERED, 0)
 }
 
 export interface TaskConsoleParts {
@@ -114,7 +114,7 @@ export class TaskConsole {
     }
     this.#gatherSuppressed()
     this.#lines.push({ level, text: cut(text) })
-    Atomics.add(this.#parts.counts, GATHERED, 1)
+    Atomics.add(this.#parts.counts, BUFFERED, 1)
     if (this.#lines.length >= TASK_OUTPUT.batchLines || now - this.#postedMs >= TASK_OUTPUT.gatherMs)
       this.#post()
     // The timer serves tasks that await. Busy loops flush through `tick`.
@@ -125,7 +125,7 @@ export class TaskConsole {
     const suppressed = Atomics.exchange(this.#parts.counts, SUPPRESSED, 0)
     if (suppressed === 0) return
     this.#lines.push({ suppressed })
-    Atomics.add(this.#parts.counts, GATHERED, suppressed)
+    Atomics.add(this.#parts.counts, BUFFERED, suppressed)
   }
 
   #suppress(lines: number): void {
@@ -140,7 +140,7 @@ export class TaskConsole {
     const lines = this.#lines
     this.#lines = []
     this.#parts.post(lines)
-    Atomics.store(this.#parts.counts, GATHERED, 0)
+    Atomics.store(this.#parts.counts, BUFFERED, 0)
   }
 
   #freshRate(): RateLimit {

@@ -19,23 +19,23 @@ import {
   type TaskPorts,
 } from '../../../rdd/worker.ts'
 import { BlockReadAhead } from './block-read-ahead.ts'
-import { enterEnvironment, returnHome, warnOfEnvironment } from './environment.ts'
-import { readKeptFile } from './kept-files.ts'
+import { enterEnvironment, restoreWorkingDirectory, warnOfEnvironment } from './environment.ts'
+import { readCacheFile } from './kept-files.ts'
 import { readFilePart, type FilePart } from './file-part.ts'
-import { KeptHere } from './kept-here.ts'
+import { WorkerCache } from './kept-here.ts'
 import { processPort } from './process-port.ts'
 import { OutputCredit } from './output-credit.ts'
 import { PartWriter } from './part-writer.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { SpillFiles } from './spill-files.ts'
-import { StrayErrors } from './stray-errors.ts'
+import { UncaughtErrors } from './stray-errors.ts'
 import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
 import {
   bytesOfPiece,
-  keptFileOf,
+  outputFileOf,
   OUTPUT_CREDIT_BYTES,
   type FromWorker,
   type ToWorker,
@@ -43,7 +43,7 @@ import {
 import { copiesDirectoryIn, fragmentSource } from '../../../sql/worker.ts'
 
 /** How long a task may take to end after an uncaught error. */
-const STRAY_GRACE_MS = 200
+const UNCAUGHT_GRACE_MS = 200
 /** Larger results wait for their requester in a file, so that the peer's memory does not grow with them. */
 const RESULT_FILE_BYTES_MIN = 2 ** 20
 
@@ -72,13 +72,13 @@ const taskConsole = new TaskConsole({
   nowMs: () => performance.now(),
 })
 taskConsole.install()
-const kept = new KeptHere({
+const cache = new WorkerCache({
   self: settings.self,
   copiedBytesMax: port.copiedBytesMax,
   post,
-  fetch: fetchKept,
+  fetch: fetchCached,
 })
-const keptFiles = new SpillFiles({
+const cacheFiles = new SpillFiles({
   directory: settings.keptDirectory,
   prefix: '',
   reserveBytes: settings.diskReserveBytes,
@@ -86,14 +86,14 @@ const keptFiles = new SpillFiles({
 })
 let filesMade = 0
 /** Pending cache reservations, by request number. */
-const asking = new Map<number, (granted: boolean) => void>()
+const reservations = new Map<number, (granted: boolean) => void>()
 let asked = 0
 const inbox = new StreamInbox({
   onConsumed: (stream, bytes) => post({ type: 'credit', stream, bytes }),
   onClosed: stream => post({ type: 'close-stream', stream }),
 })
 /** The running or last task. `number` is its position in its batch. */
-let running = { hand: 0, number: 0, jobId: '', input: undefined as TaskInput | undefined }
+let running = { batch: 0, number: 0, jobId: '', input: undefined as TaskInput | undefined }
 /** Created when the running task first reads through the peer. */
 let readAhead: BlockReadAhead | undefined
 const output = new OutputCredit(OUTPUT_CREDIT_BYTES)
@@ -101,14 +101,14 @@ const output = new OutputCredit(OUTPUT_CREDIT_BYTES)
 let part: PartWriter | undefined
 let onDraftsOpened: ((place: DraftPlace | undefined) => void) | undefined
 /** The running task's first uncaught error. */
-let stray: { error: unknown } | undefined
+let uncaught: { error: unknown } | undefined
 let isRetiring = false
-const strayErrors = new StrayErrors({
-  onLate: (attempt, text) => post({ type: 'stray', attempt, text }),
+const uncaughtErrors = new UncaughtErrors({
+  onLate: (attempt, text) => post({ type: 'uncaught', attempt, text }),
   onUntrusted: retire,
   nowMs: () => performance.now(),
 })
-strayErrors.install()
+uncaughtErrors.install()
 
 function post(message: FromWorker, transfer: TransferListItem[] = []): void {
   port.post(message, transfer)
@@ -135,19 +135,19 @@ const ports: TaskPorts = {
     }
   },
   kept: {
-    read: (key, holders) => kept.read(key, holders),
+    read: (key, holders) => cache.read(key, holders),
     async room(place, key, bytes) {
       const request = asked++
       const answer = new Promise<boolean>(resolve => {
-        asking.set(request, resolve)
+        reservations.set(request, resolve)
       })
-      post({ type: 'room', request, place, key, bytes })
+      post({ type: 'reserve-cache', request, place, key, bytes })
       return await answer
     },
-    keep: content => kept.keep(content),
-    openFile: () => keptFiles.open(`${filePrefix}${filesMade++}.rows`),
+    keep: content => cache.put(content),
+    openFile: () => cacheFiles.open(`${filePrefix}${filesMade++}.rows`),
     readFile({ file, fileBytes }) {
-      const rows = readKeptFile(file, fileBytes)
+      const rows = readCacheFile(file, fileBytes)
       if (rows === undefined) throw damaged('its file is gone')
       return rows
     },
@@ -164,14 +164,14 @@ const ports: TaskPorts = {
   },
   cancelled() {
     taskConsole.tick()
-    return stray !== undefined || isStopped(cells, running.hand, running.number)
+    return uncaught !== undefined || isStopped(cells, running.batch, running.number)
   },
   memoryLimitBytes: settings.memoryLimitBytes,
   reserveMemory: (totalBytes, isNeeded) => memory.resize(totalBytes, isNeeded),
   free({ buffer }) {
     if (buffer instanceof ArrayBuffer) buffer.transfer(0)
   },
-  openSpill: kind => spills.open(kind === 'kept' ? keptFileName() : undefined),
+  openSpill: kind => spills.open(kind === 'kept' ? outputFileName() : undefined),
   fileBytesMin: port.fileBytesMin,
   resultFileBytesMin: RESULT_FILE_BYTES_MIN,
   native: {
@@ -212,15 +212,15 @@ function blockPath(blockId: string): string {
   return blockDataPath(settings.dataDirectory, asBlockId(blockId))
 }
 
-function keptFileName(): string {
+function outputFileName(): string {
   const { jobId, input } = running
   invariant(input !== undefined, 'only a running task writes outputs')
-  return keptFileOf({ jobId, input })
+  return outputFileOf({ jobId, input })
 }
 
-async function* fetchKept(key: KeptKey, holders: readonly string[]): AsyncGenerator<Uint8Array> {
+async function* fetchCached(key: KeptKey, holders: readonly string[]): AsyncGenerator<Uint8Array> {
   const stream = inbox.open()
-  post({ type: 'fetch-kept', stream, key, holders })
+  post({ type: 'fetch-cached', stream, key, holders })
   for await (const { bytes } of inbox.read(stream)) yield bytes
 }
 
@@ -287,11 +287,11 @@ async function fetchSmall(blockIds: string[]): Promise<(Uint8Array | null)[]> {
   return blocks
 }
 
-async function runAll({ jobId, plan, inputs, hand }: Extract<ToWorker, { type: 'run' }>): Promise<void> {
+async function runAll({ jobId, plan, inputs, batch }: Extract<ToWorker, { type: 'run' }>): Promise<void> {
   if (plan !== undefined) plans.set(jobId, { bytes: plan })
   for (const [index, input] of inputs.entries()) {
-    if (isRetiring || !mayBegin(cells, hand, index + 1)) return
-    running = { hand, number: index + 1, jobId, input }
+    if (isRetiring || !mayBegin(cells, batch, index + 1)) return
+    running = { batch, number: index + 1, jobId, input }
     await run(jobId, input)
   }
 }
@@ -327,7 +327,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     part = undefined
     inbox.closeAll()
     readAhead = undefined
-    returnHome()
+    restoreWorkingDirectory()
   }
 }
 
@@ -335,13 +335,13 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
 async function compute(jobId: string, plan: Plan, input: TaskInput): Promise<TaskOutcome> {
   const hung = Promise.withResolvers<undefined>()
   let timer: NodeJS.Timeout | undefined
-  stray = undefined
-  const onStray = (error: unknown): void => {
-    stray ??= { error }
+  uncaught = undefined
+  const onUncaught = (error: unknown): void => {
+    uncaught ??= { error }
     inbox.closeAll()
-    timer ??= setTimeout(() => hung.resolve(undefined), STRAY_GRACE_MS)
+    timer ??= setTimeout(() => hung.resolve(undefined), UNCAUGHT_GRACE_MS)
   }
-  const computed = strayErrors.run({ jobId, id: input.id }, onStray, async () => {
+  const computed = uncaughtErrors.run({ jobId, id: input.id }, onUncaught, async () => {
     const outcome = await runner.runTask(jobId, plan, input, ports)
     // Unhandled rejections are reported after the microtasks. This also lets the peer's messages in between tasks.
     await setImmediate()
@@ -351,7 +351,7 @@ async function compute(jobId: string, plan: Plan, input: TaskInput): Promise<Tas
   clearTimeout(timer)
   // The task may hang forever.
   if (outcome === undefined) retire()
-  const failure = stray as { error: unknown } | undefined
+  const failure = uncaught as { error: unknown } | undefined
   return outcome === undefined || failure !== undefined ? failedOutcome(failure?.error, input) : outcome
 }
 
@@ -381,20 +381,20 @@ port.listen(message => {
       runner.endJob(message.jobId)
       break
     case 'cached':
-      kept.share(message.key, message.at)
+      cache.share(message.key, message.at)
       break
     case 'uncached':
-      kept.unshare(message.key)
+      cache.unshare(message.key)
       break
-    case 'room-made':
-      asking.get(message.request)?.(message.granted)
-      asking.delete(message.request)
+    case 'cache-reserved':
+      reservations.get(message.request)?.(message.granted)
+      reservations.delete(message.request)
       break
     case 'broadcast':
       broadcasts.set(message.id, { bytes: message.bytes })
       break
     case 'forget-copies':
-      kept.forgetCopies()
+      cache.forgetCopies()
       break
     case 'forget-broadcasts':
       for (const id of message.ids) broadcasts.delete(id)

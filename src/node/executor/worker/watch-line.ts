@@ -2,9 +2,9 @@
  * The protocol between a peer and the watchdog thread of a worker process. A message is three numbers, so that the
  * thread can reply at once and needs no codec.
  */
-export const WATCH = {
+export const WATCHDOG = {
   /** To the worker: start no more tasks of the batch. */
-  closeHand: 1,
+  closeBatch: 1,
   /** To the worker: stop the task with this batch and number. */
   stopTask: 2,
   /** To the worker: a request number, and 1 if the memory is granted. */
@@ -12,7 +12,7 @@ export const WATCH = {
   /** To the worker: 1 when memory pressure begins, 0 when it ends. */
   shortage: 7,
   /** From the worker: a batch, and how many of its tasks have started. */
-  handClosed: 4,
+  batchClosed: 4,
   /** From the worker: a request number, and the total task memory wanted in MiB. */
   want: 5,
   /** From the worker: resident MiB, and the number of unreported output lines. */
@@ -21,11 +21,11 @@ export const WATCH = {
   processor: 8,
 } as const
 
-export type WatchMessage = readonly [kind: number, first: number, second: number]
+export type WatchdogMessage = readonly [kind: number, first: number, second: number]
 
 const BYTES = 12
 
-export function watchMessage(...numbers: WatchMessage): Uint8Array {
+export function watchdogMessage(...numbers: WatchdogMessage): Uint8Array {
   const bytes = new Uint8Array(BYTES)
   const view = new DataView(bytes.buffer)
   for (const [index, number] of numbers.entries()) view.setUint32(4 * index, number)
@@ -33,12 +33,12 @@ export function watchMessage(...numbers: WatchMessage): Uint8Array {
 }
 
 /** Parses messages from arbitrarily split bytes. */
-export class WatchReader {
+export class WatchdogReader {
   readonly #message = new Uint8Array(BYTES)
   #have = 0
 
-  push(chunk: Uint8Array): WatchMessage[] {
-    const messages: WatchMessage[] = []
+  push(chunk: Uint8Array): WatchdogMessage[] {
+    const messages: WatchdogMessage[] = []
     for (const byte of chunk) {
       this.#message[this.#have++] = byte
       if (this.#have < BYTES) continue

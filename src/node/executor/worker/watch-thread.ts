@@ -2,12 +2,12 @@ import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { parentPort, workerData } from 'node:worker_threads'
 import { residentBytes } from './resident-bytes.ts'
-import { WATCH, watchMessage, WatchReader } from './watch-line.ts'
+import { WATCHDOG, watchdogMessage, WatchdogReader } from './watch-line.ts'
 import {
   answerRequest,
-  closeHand,
-  linesUntold,
-  setShortage,
+  closeBatch,
+  unreportedLines,
+  setMemoryPressure,
   stopTask,
   type WorkerCells,
 } from './worker-cells.ts'
@@ -22,12 +22,12 @@ const WATCH_DESCRIPTOR = 4
 /** At 1 GB/s, a task can exceed its memory by 100 MB before the peer knows. */
 const STATE_EVERY_MS = 100
 /** Smaller increases of CPU time are not reported, so that an idle worker does not wake the peer. */
-const TOLD_PROCESSOR_MS = 50
+const CPU_REPORT_STEP_MS = 50
 const MIB = 2 ** 20
 
 const { cells } = workerData as { cells: WorkerCells }
-const line = new Socket({ fd: WATCH_DESCRIPTOR, readable: true, writable: true })
-const reader = new WatchReader()
+const pipe = new Socket({ fd: WATCH_DESCRIPTOR, readable: true, writable: true })
+const reader = new WatchdogReader()
 
 /** Kills the process group, which includes the tasks' subprocesses. */
 function endAll(): void {
@@ -38,39 +38,40 @@ function endAll(): void {
   }
 }
 
-line.on('error', endAll)
-line.on('close', endAll)
-line.on('data', (chunk: Uint8Array) => {
+pipe.on('error', endAll)
+pipe.on('close', endAll)
+pipe.on('data', (chunk: Uint8Array) => {
   for (const [kind, first, second] of reader.push(chunk)) {
-    if (kind === WATCH.closeHand) line.write(watchMessage(WATCH.handClosed, first, closeHand(cells, first)))
-    else if (kind === WATCH.stopTask) stopTask(cells, first, second)
-    else if (kind === WATCH.granted) answerRequest(cells, first, second === 1)
-    else if (kind === WATCH.shortage) setShortage(cells, first === 1)
+    if (kind === WATCHDOG.closeBatch)
+      pipe.write(watchdogMessage(WATCHDOG.batchClosed, first, closeBatch(cells, first)))
+    else if (kind === WATCHDOG.stopTask) stopTask(cells, first, second)
+    else if (kind === WATCHDOG.granted) answerRequest(cells, first, second === 1)
+    else if (kind === WATCHDOG.shortage) setMemoryPressure(cells, first === 1)
   }
 })
 
 /** Forwards the memory requests of the main thread. */
 parentPort!.on('message', ({ request, mib }: { request: number; mib: number }) => {
-  line.write(watchMessage(WATCH.want, request, mib))
+  pipe.write(watchdogMessage(WATCHDOG.want, request, mib))
 })
 
 // Without the cache, each watchdog would load the type stripper, which takes five times as much memory as the rest.
 flushCompileCache()
 
-let toldMib = 0
-let toldLines = 0
-let toldMs = 0
+let reportedMib = 0
+let reportedLines = 0
+let reportedMs = 0
 setInterval(() => {
   const { user, system } = process.cpuUsage()
   const ms = Math.round((user + system) / 1_000)
-  if (ms - toldMs >= TOLD_PROCESSOR_MS) {
-    toldMs = ms
-    line.write(watchMessage(WATCH.processor, ms, 0))
+  if (ms - reportedMs >= CPU_REPORT_STEP_MS) {
+    reportedMs = ms
+    pipe.write(watchdogMessage(WATCHDOG.processor, ms, 0))
   }
   const mib = Math.round(residentBytes() / MIB)
-  const lines = linesUntold(cells)
-  if (mib === toldMib && lines === toldLines) return
-  toldMib = mib
-  toldLines = lines
-  line.write(watchMessage(WATCH.state, mib, lines))
+  const lines = unreportedLines(cells)
+  if (mib === reportedMib && lines === reportedLines) return
+  reportedMib = mib
+  reportedLines = lines
+  pipe.write(watchdogMessage(WATCHDOG.state, mib, lines))
 }, STATE_EVERY_MS)

@@ -13,14 +13,14 @@ const OUTPUT = 2
 /** The last request for memory that was answered, and whether it was granted. */
 const ANSWERED = 4
 /** 1 while memory is short. */
-const SHORTAGE = 5
+const MEMORY_PRESSURE = 5
 const CELLS = 6
 
 /** Greater than the size of any batch. */
 const CLOSED = 1 << 6
-const HAND = CLOSED << 1
+const BATCH = CLOSED << 1
 /** Batch numbers wrap around here. Only nearby numbers are ever compared. */
-const HANDS_MAX = 2 ** 31 / HAND - 1
+const BATCHES_MAX = 2 ** 31 / BATCH - 1
 
 export function workerCells(): WorkerCells {
   return new Int32Array(new SharedArrayBuffer(CELLS * Int32Array.BYTES_PER_ELEMENT))
@@ -30,39 +30,39 @@ export function outputCounts(cells: WorkerCells): WorkerCells {
   return cells.subarray(OUTPUT, OUTPUT + 2)
 }
 
-export function handAfter(hand: number): number {
-  return (hand % HANDS_MAX) + 1
+export function batchAfter(batch: number): number {
+  return (batch % BATCHES_MAX) + 1
 }
 
 /** Atomically claims the next task of a batch, counted from 1. Returns false if the batch is closed. */
-export function mayBegin(cells: WorkerCells, hand: number, number: number): boolean {
+export function mayBegin(cells: WorkerCells, batch: number, number: number): boolean {
   const before = Atomics.load(cells, BEGUN)
   // Several batches may have been closed before the worker has seen the first of them.
-  const isNext = number === 1 ? isAfter(hand, handOf(before)) : before === hand * HAND + number - 1
-  return isNext && Atomics.compareExchange(cells, BEGUN, before, hand * HAND + number) === before
+  const isNext = number === 1 ? isAfter(batch, batchOf(before)) : before === batch * BATCH + number - 1
+  return isNext && Atomics.compareExchange(cells, BEGUN, before, batch * BATCH + number) === before
 }
 
 /** Prevents further tasks of the batch from starting. Idempotent. @returns how many have started */
-export function closeHand(cells: WorkerCells, hand: number): number {
+export function closeBatch(cells: WorkerCells, batch: number): number {
   for (;;) {
     const before = Atomics.load(cells, BEGUN)
-    const begun = handOf(before) === hand ? before % CLOSED : 0
-    const closed = hand * HAND + CLOSED + begun
+    const begun = batchOf(before) === batch ? before % CLOSED : 0
+    const closed = batch * BATCH + CLOSED + begun
     if (Atomics.compareExchange(cells, BEGUN, before, closed) === before) return begun
   }
 }
 
 /** Flags a task as cancelled. The batch number keeps a late call from stopping another task. */
-export function stopTask(cells: WorkerCells, hand: number, number: number): void {
-  Atomics.store(cells, STOPPED, hand * HAND + number)
+export function stopTask(cells: WorkerCells, batch: number, number: number): void {
+  Atomics.store(cells, STOPPED, batch * BATCH + number)
 }
 
-export function isStopped(cells: WorkerCells, hand: number, number: number): boolean {
-  return Atomics.load(cells, STOPPED) === hand * HAND + number
+export function isStopped(cells: WorkerCells, batch: number, number: number): boolean {
+  return Atomics.load(cells, STOPPED) === batch * BATCH + number
 }
 
 /** The number of lines that the running task has printed but not reported. */
-export function linesUntold(cells: WorkerCells): number {
+export function unreportedLines(cells: WorkerCells): number {
   return Atomics.load(cells, OUTPUT) + Atomics.load(cells, OUTPUT + 1)
 }
 
@@ -72,12 +72,12 @@ export function answerRequest(cells: WorkerCells, request: number, isGranted: bo
   Atomics.notify(cells, ANSWERED)
 }
 
-export function setShortage(cells: WorkerCells, isShort: boolean): void {
-  Atomics.store(cells, SHORTAGE, isShort ? 1 : 0)
+export function setMemoryPressure(cells: WorkerCells, isShort: boolean): void {
+  Atomics.store(cells, MEMORY_PRESSURE, isShort ? 1 : 0)
 }
 
-export function isShortage(cells: WorkerCells): boolean {
-  return Atomics.load(cells, SHORTAGE) === 1
+export function hasMemoryPressure(cells: WorkerCells): boolean {
+  return Atomics.load(cells, MEMORY_PRESSURE) === 1
 }
 
 /** Blocks the thread until the request is answered. A timeout counts as a refusal. */
@@ -92,11 +92,11 @@ export function waitForAnswer(cells: WorkerCells, request: number, timeoutMs: nu
   }
 }
 
-function isAfter(hand: number, other: number): boolean {
-  const ahead = (hand - other + HANDS_MAX) % HANDS_MAX
-  return ahead > 0 && ahead < HANDS_MAX / 2
+function isAfter(batch: number, other: number): boolean {
+  const ahead = (batch - other + BATCHES_MAX) % BATCHES_MAX
+  return ahead > 0 && ahead < BATCHES_MAX / 2
 }
 
-function handOf(cell: number): number {
-  return Math.floor(cell / HAND)
+function batchOf(cell: number): number {
+  return Math.floor(cell / BATCH)
 }

@@ -4,7 +4,7 @@ import type { WorkerCells } from './worker-cells.ts'
 import type { FromWorker, ThreadSettings, ToWorker, WorkerSettings } from './worker-protocol.ts'
 
 /** A worker's part of the peer's task memory. */
-export interface TaskMemory {
+export interface WorkerMemory {
   /** The guaranteed share of each worker. */
   readonly shareBytes: number
   /** Sets the total grant, or returns false and changes nothing. Does not wait for others to release memory. */
@@ -15,7 +15,7 @@ export interface TaskMemory {
 export interface WorkerPort {
   readonly settings: WorkerSettings
   readonly cells: WorkerCells
-  readonly memory: TaskMemory
+  readonly memory: WorkerMemory
   /** The limit for copies of cached partitions, in encoded bytes. 0 if the worker shares the peer's memory. */
   readonly copiedBytesMax: number
   /** Map outputs of this size go to files. */

@@ -32,10 +32,10 @@ export function bytesOfPiece(piece: PartPiece): number {
 }
 
 /** The exit code of a worker process whose pipe to the peer broke. */
-export const LINE_LOST_CODE = 70
+export const PIPE_LOST_CODE = 70
 
 /** The name of an attempt's output file in the output store's directory. */
-export function keptFileOf({ jobId, input }: { jobId: string; input: TaskInput }): string {
+export function outputFileOf({ jobId, input }: { jobId: string; input: TaskInput }): string {
   return `${createHash('sha256').update(jobId).digest('hex').slice(0, 16)}-${attemptKey(input.id)}.out`
 }
 
@@ -78,7 +78,7 @@ export interface ProcessSettings extends WorkerSettings {
 }
 
 /** Where a worker reads a cached partition: in shared memory, in a file, or through a request to the peer. */
-export type KeptAt = { chunks: readonly Uint8Array[] } | { file: string; fileBytes: number } | 'peer'
+export type CacheLocation = { chunks: readonly Uint8Array[] } | { file: string; fileBytes: number } | 'peer'
 
 /** The runtime environment that a worker enters before its first task, and never leaves. */
 export interface WorkerEnvironment {
@@ -119,13 +119,13 @@ export type ToWorker =
       jobId: string
       plan: Uint8Array | undefined
       inputs: readonly TaskInput[]
-      hand: number
+      batch: number
     }
   | { type: 'environment'; environment: WorkerEnvironment }
   | { type: 'forget-job'; jobId: string }
-  | { type: 'cached'; key: KeptKey; at: KeptAt }
+  | { type: 'cached'; key: KeptKey; at: CacheLocation }
   /** The reply to `reserve-cache`. */
-  | { type: 'room-made'; request: number; granted: boolean }
+  | { type: 'cache-reserved'; request: number; granted: boolean }
   | { type: 'uncached'; key: KeptKey }
   /** Before the first task that reads it. */
   | { type: 'broadcast'; id: string; bytes: Uint8Array }
@@ -146,7 +146,7 @@ export type FromWorker =
   /** The worker starts no more tasks, because an earlier one may have corrupted its state. */
   | { type: 'retiring' }
   /** An uncaught error that belongs to a finished attempt, or to none. */
-  | { type: 'stray'; attempt: Attempt | undefined; text: string }
+  | { type: 'uncaught'; attempt: Attempt | undefined; text: string }
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }
   /** The stream has one chunk: the encoded result of `readSmallBlocks`. */
   | { type: 'read-small'; stream: number; blockIds: string[] }
@@ -156,9 +156,9 @@ export type FromWorker =
   | { type: 'close-stream'; stream: number }
   /** The running task printed. */
   | { type: 'printed'; lines: PrintedLine[] }
-  | { type: 'fetch-kept'; stream: number; key: KeptKey; holders: readonly string[] }
-  | { type: 'room'; request: number; place: 'memory' | 'disk'; key: KeptKey; bytes: number }
-  | { type: 'keep'; content: KeptContent }
+  | { type: 'fetch-cached'; stream: number; key: KeptKey; holders: readonly string[] }
+  | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: KeptKey; bytes: number }
+  | { type: 'cache'; content: KeptContent }
   /** A cached partition was read, or found to be corrupt. */
   | { type: 'used'; key: KeptKey; damaged: boolean }
   /** `task` numbers the tasks of the worker. */

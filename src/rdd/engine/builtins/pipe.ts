@@ -15,7 +15,7 @@ export interface PipeOptions {
 }
 
 /** The length of the tail of standard error that is quoted when the command fails. */
-const STDERR_KEPT_CHARS = 4096
+const STDERR_TAIL_CHARS = 4096
 /** Input is buffered up to this length before it is written to the command. */
 const WRITE_CHARS = 64 * 1024
 
@@ -34,7 +34,7 @@ export async function* pipe(
   signal.addEventListener('abort', kill, { once: true })
   let errors = ''
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    errors = (errors + text).slice(-STDERR_KEPT_CHARS)
+    errors = (errors + text).slice(-STDERR_TAIL_CHARS)
   })
   const ended = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>
   const fed = feed(child, chunks)
@@ -47,10 +47,10 @@ export async function* pipe(
     await fed
     if (checkCode && code !== 0) {
       const how = code === null ? `was killed by ${killedBy ?? 'a signal'}` : `exited with ${code}`
-      const said = errors === '' ? '' : `:\n${errors.trimEnd()}\n`
+      const stderr = errors === '' ? '' : `:\n${errors.trimEnd()}\n`
       // grep, for example, exits with 1 when nothing matches.
       const remedy = 'pipe(command, {}, false) takes what a command wrote, whatever it exits with'
-      throw new Error(`pipe(): ${command} ${how}${said === '' ? '; ' : said}${remedy}`)
+      throw new Error(`pipe(): ${command} ${how}${stderr === '' ? '; ' : stderr}${remedy}`)
     }
   } catch (error) {
     if (error instanceof Error && 'syscall' in error && String(error.syscall).startsWith('spawn')) {

@@ -16,7 +16,7 @@ const RESULTS_MAX = 4
  */
 const ABANDONED_MAX = 2
 
-type Revive = (closure: Uint8Array, context: ReviveContext) => Function
+type Deserialize = (closure: Uint8Array, context: ReviveContext) => Function
 
 /** The program's values, encoded, by module and name. */
 export type ModuleVariables = ReadonlyMap<string, Uint8Array>
@@ -65,7 +65,7 @@ function dropResult(setup: Setup): void {
 /** A job's view of the setup cache. */
 export interface JobSetups {
   /** Replaces the job's closure deserializer. */
-  revive: Revive
+  deserialize: Deserialize
   /** The variables of the program's modules have these values while the job's tasks run. */
   useVariables(variables: ModuleVariables): void
   /** Marks a task of the job as running. */
@@ -82,7 +82,7 @@ export class SetupCache {
   #resultsMax = RESULTS_MAX
 
   /** Undefined for a plan without setup functions. */
-  ofJob(plan: Plan, jobShared: SharedPort, revive: Revive): JobSetups | undefined {
+  ofJob(plan: Plan, jobShared: SharedPort, deserialize: Deserialize): JobSetups | undefined {
     const refs = setupRefs(plan)
     if (refs.length === 0) return undefined
     const links = new SetupLinks()
@@ -103,11 +103,11 @@ export class SetupCache {
     this.#evict()
     const shared = this.#outliving(jobShared)
     return {
-      revive(closure, context) {
+      deserialize(closure, context) {
         const own = setups.get(closure)
         const { objects = [], variables = [] } = context.links ?? {}
         const linked = own && { links: { objects: [...objects, ...own.nodes], variables } }
-        const fn = links.revive(revive, closure, { ...context, ...linked, shared })
+        const fn = links.deserialize(deserialize, closure, { ...context, ...linked, shared })
         if (own !== undefined) setupOf.set(fn, own.setup)
         return fn
       },
@@ -218,14 +218,14 @@ class SetupLinks {
   }
 
   /** Deserializes a closure, reusing the objects that the setups have captured and recording new ones. */
-  revive(revive: Revive, closure: Uint8Array, context: ReviveContext): Function {
+  deserialize(deserialize: Deserialize, closure: Uint8Array, context: ReviveContext): Function {
     const { links: { objects = [], variables = [] } = {}, state = new Map<number, unknown>() } = context
     const linked = [...objects.map(([, key]) => key), ...variables.map(([, , key]) => key)].flatMap(key =>
       (this.#places.get(key) ?? []).map(([{ captured }, place]) => ({ key, captured, place })),
     )
     for (const { key, captured, place } of linked)
       if (captured.has(place) && !state.has(key)) state.set(key, captured.get(place))
-    const fn = revive(closure, { ...context, state })
+    const fn = deserialize(closure, { ...context, state })
     for (const { key, captured, place } of linked)
       if (state.has(key) && !captured.has(place)) captured.set(place, state.get(key))
     return fn

@@ -67,7 +67,7 @@ export class PartitionWriter {
   readonly #key: KeptKey
   readonly #level: KeptLevel
   readonly #spill: TaskSpill
-  #place: 'memory' | 'disk' | 'scratch'
+  #tier: 'memory' | 'disk' | 'scratch'
   readonly #chunks: Uint8Array<SharedArrayBuffer>[] = []
   #file: SpillFile | undefined
   #scratch: SpilledChunks | undefined
@@ -79,7 +79,7 @@ export class PartitionWriter {
     this.#key = key
     this.#level = level
     this.#spill = spill
-    this.#place = level.memory ? 'memory' : 'disk'
+    this.#tier = level.memory ? 'memory' : 'disk'
   }
 
   /** Takes whole batches from the encoder when they make up a chunk. */
@@ -95,34 +95,34 @@ export class PartitionWriter {
     encoder.flush()
     if (encoder.encodedBytes > 0) await this.#put(encoder.take())
     const { sizeBytes, file } = { sizeBytes: this.#sizeBytes, file: this.#file }
-    if (this.#place === 'memory') {
+    if (this.#tier === 'memory') {
       this.#ports.keep({ ...this.#key, level: this.#level, sizeBytes, chunks: this.#chunks })
       return this.#chunks
     }
-    if (this.#place === 'scratch') return this.#scratchChunks()
+    if (this.#tier === 'scratch') return this.#scratchChunks()
     const path = (file ?? this.#ports.openFile()).seal()
     this.#file = undefined
-    const kept = { ...this.#key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
-    this.#ports.keep(kept)
-    return this.#ports.readFile(kept)
+    const cached = { ...this.#key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
+    this.#ports.keep(cached)
+    return this.#ports.readFile(cached)
   }
 
   /** Deletes the file of a partition that failed. Its reserved memory is released when the attempt ends. */
   abandon(): void {
-    if (this.#place === 'disk') this.#file?.close()
+    if (this.#tier === 'disk') this.#file?.close()
     this.#file = undefined
   }
 
   async #put(chunk: Uint8Array): Promise<void> {
     this.#sizeBytes += chunk.length
-    if (this.#place === 'memory') {
+    if (this.#tier === 'memory') {
       if (await this.#ports.room('memory', this.#key, chunk.length)) {
         const shared = new Uint8Array(new SharedArrayBuffer(chunk.length))
         shared.set(chunk)
         this.#chunks.push(shared)
         return
       }
-      this.#place = 'disk'
+      this.#tier = 'disk'
       for (const earlier of this.#chunks.splice(0)) await this.#write(earlier)
       await this.#ports.room('memory', this.#key, 0)
     }
@@ -131,19 +131,19 @@ export class PartitionWriter {
 
   async #write(chunk: Uint8Array): Promise<void> {
     const bytes = FRAME_HEAD_BYTES + chunk.length
-    if (this.#place === 'disk' && !(this.#level.disk && (await this.#ports.room('disk', this.#key, bytes)))) {
-      if (this.#level.pinned === true) throw this.#noRoom()
-      const kept = this.#file
-      this.#place = 'scratch'
+    if (this.#tier === 'disk' && !(this.#level.disk && (await this.#ports.room('disk', this.#key, bytes)))) {
+      if (this.#level.pinned === true) throw this.#cacheFull()
+      const cached = this.#file
+      this.#tier = 'scratch'
       this.#file = undefined
-      if (kept !== undefined) {
-        for (const earlier of framedChunks((start, end) => kept.read(start, end), this.#fileBytes))
+      if (cached !== undefined) {
+        for (const earlier of framedChunks((start, end) => cached.read(start, end), this.#fileBytes))
           this.#writeScratch(earlier)
-        kept.close()
+        cached.close()
         await this.#ports.room('disk', this.#key, 0)
       }
     }
-    if (this.#place === 'scratch') {
+    if (this.#tier === 'scratch') {
       this.#writeScratch(chunk)
       return
     }
@@ -164,7 +164,7 @@ export class PartitionWriter {
     this.#spill.close(this.#scratch.file)
   }
 
-  #noRoom(): ShoalError<'CACHE_FULL'> {
+  #cacheFull(): ShoalError<'CACHE_FULL'> {
     const { partition } = this.#key
     return new ShoalError(
       'CACHE_FULL',

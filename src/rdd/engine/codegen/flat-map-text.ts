@@ -8,11 +8,11 @@ import { WordScanner } from '../tables/word-scanner.ts'
  * fast path that allocates no array.
  */
 
-export type Needs = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
+export type LoopDeclarations = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
 
 /** The declarations that a loop needs for its `flatMap` steps. */
-export function flatMapNeeds(spec: LoopSpec): Needs {
-  const needs: Needs = { parts: { iteratorOf }, define: '', open: '' }
+export function flatMapDeclarations(spec: LoopSpec): LoopDeclarations {
+  const needs: LoopDeclarations = { parts: { iteratorOf }, define: '', open: '' }
   const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
   if (tokeniser !== undefined) {
     needs.parts['scanner'] = new WordScanner(tokeniser)
@@ -26,8 +26,8 @@ export function flatMapNeeds(spec: LoopSpec): Needs {
 }
 
 /** @param inside The code that follows the step. */
-export function flatMapText(spec: LoopSpec, at: number, inside: string): string {
-  return at === scannedStep(spec) ? wordsText(spec, at, inside) : plainText(at, inside)
+export function flatMapCode(spec: LoopSpec, at: number, inside: string): string {
+  return at === scannedStep(spec) ? tokeniserCode(spec, at, inside) : genericCode(at, inside)
 }
 
 /** Returns the index of the step that a scanner replaces, or -1. */
@@ -51,7 +51,7 @@ function insteadOf(at: number, statements: string): string {
 }
 
 /** One inner loop serves arrays and iterators: a separate `for…of` would duplicate all code that follows. */
-function plainText(at: number, inside: string): string {
+function genericCode(at: number, inside: string): string {
   const [list, open, j, next, x] = [`l${at}`, `m${at}`, `j${at}`, `r${at}`, `x${at + 1}`]
   return (
     `const ${list}=f${at}(x${at});let ${open}=Array.isArray(${list})?null:iteratorOf(${list});` +
@@ -61,7 +61,7 @@ function plainText(at: number, inside: string): string {
   )
 }
 
-function wordsText(spec: LoopSpec, at: number, inside: string): string {
+function tokeniserCode(spec: LoopSpec, at: number, inside: string): string {
   const scan = insteadOf(
     at,
     `const cut=textOf(x${at});words=scanner.scan(cut,table);if(words<0)words=scanner.take(wordsOf(cut));`,

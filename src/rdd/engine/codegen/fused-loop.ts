@@ -1,7 +1,7 @@
 import { generateFunction } from '../../../rows/codec/generated-function.ts'
 import type { Block, SourceShape } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
-import { flatMapNeeds, flatMapText, scannedStep, type Needs } from './flat-map-text.ts'
+import { flatMapDeclarations, flatMapCode, scannedStep, type LoopDeclarations } from './flat-map-text.ts'
 import type { LoopSpec } from '../loop-spec.ts'
 import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
 
@@ -22,19 +22,19 @@ export type Loop<State, Result = number> = (block: Block, position: number, stat
 
 /** @param name Unique in the thread. */
 export function compileLoop<State, Result = number>(spec: LoopSpec, name: string): Loop<State, Result> {
-  const needs = flatMapNeeds(spec)
+  const needs = flatMapDeclarations(spec)
   const parts = { ...spec.sink.parts, ...needs.parts }
   for (const [i, { op, fn, operator }] of spec.steps.entries()) {
     parts[`f${i}`] = fn
     if (op === 'filter') parts[`w${i}`] = refusingPromises(operator)
   }
-  const text = loopText(spec, Object.keys(parts), needs)
+  const text = loopCode(spec, Object.keys(parts), needs)
   const parameters = Object.keys(parts).map(part => `$${part}`)
   const make = generateFunction(parameters, text, name)
   return (make as (...values: unknown[]) => Loop<State, Result>)(...Object.values(parts))
 }
 
-function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): string {
+function loopCode(spec: LoopSpec, parts: readonly string[], needs: LoopDeclarations): string {
   const { source, steps, sink } = spec
   const scanned = scannedStep(spec)
   const shape = SHAPES[source.kind]
@@ -73,7 +73,7 @@ function refusingPromises(operator: string): (value: unknown) => void {
   }
 }
 
-interface ShapeText {
+interface ShapeCode {
   open: string
   loop(condition: string): string
   element: string
@@ -88,7 +88,7 @@ const COUNTED = {
   close: '',
 }
 
-const SHAPES: Record<SourceShape['kind'], ShapeText> = {
+const SHAPES: Record<SourceShape['kind'], ShapeCode> = {
   rows: { ...COUNTED, open: `${COUNTED.open}const a=block.a;`, element: 'const x0=a[i];' },
   returned: {
     ...COUNTED,
@@ -139,5 +139,5 @@ function nest(spec: LoopSpec, at: number, innermost: (x: string) => string): str
     const is = `q${at}`
     return `const ${is}=f${at}(${x});if(${is}){if(typeof ${is}==='object')w${at}(${is});const ${y}=${x};${inside}}`
   }
-  return flatMapText(spec, at, inside)
+  return flatMapCode(spec, at, inside)
 }

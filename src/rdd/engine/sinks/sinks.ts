@@ -7,7 +7,7 @@ import { bucketOf, hashKey, hashString } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { lineText } from '../../io/formats/plain-text.ts'
 import type { TextBuffer } from '../../io/formats/text-buffer.ts'
-import type { MapOutput } from '../tables/map-output.ts'
+import type { ShuffleWriter } from '../tables/map-output.ts'
 import { notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
@@ -141,7 +141,7 @@ export function cutText(state: TextState, text: string): void {
 
 /** Takes the pairs of a shuffle that combines nothing on the map side. */
 export interface BucketState {
-  output: Pick<MapOutput, 'buckets' | 'open'>
+  output: Pick<ShuffleWriter, 'buckets' | 'open'>
 }
 
 /** @param partitionOf Null for hash partitioning, which is inlined. */

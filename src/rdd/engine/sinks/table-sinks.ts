@@ -36,13 +36,13 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
     `else{if(queued>0){${drain}}${combine(FIND)}}`
   return {
     define:
-      `const queuedAt=new Float64Array(${QUEUED_MAX}),drain=(block,state,keys,numbers,count)=>{${OPEN}table.expect(keys,0,count);` +
-      `let row=0;try{for(;row<count;row++){const k=keys[row],v=numbers[row];${combine(findExpected('row'))}}}` +
+      `const queuedAt=new Float64Array(${QUEUED_MAX}),drain=(block,state,keys,numbers,count)=>{${OPEN}table.prefetch(keys,0,count);` +
+      `let row=0;try{for(;row<count;row++){const k=keys[row],v=numbers[row];${combine(findPrefetched('row'))}}}` +
       'catch(error){block.failedAt=queuedAt[row];throw error}};',
     open: `${OPEN}const isLarge=table.isLarge,queuedKeys=[],queuedValues=[];let queued=0;`,
-    body: x => `{${halves(x)}${pairBody}}`,
-    pairs: expecting(combine),
-    wordBody: (x, word) => `{${halves(x)}${combine(findWord(word))}}`,
+    body: x => `{${destructurePair(x)}${pairBody}}`,
+    pairs: prefetching(combine),
+    wordBody: (x, word) => `{${destructurePair(x)}${combine(findWord(word))}}`,
     close: `if(queued>0){${drain}}`,
     unwind: `if(queued>0&&block.failedAt===undefined){${drain}}`,
     parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
@@ -89,30 +89,30 @@ function collectingSink(operator: string, side: number, known: string, made: str
     `let q=${find};if(q>=0||isOpen){` +
     `const w=retained(v);if(q<0)q=table.insert(k);` +
     `if(q===${MISSED})state.spilling.defer(k,w,${side});else{` +
-    `if(loose!==undefined){loose.values[loose.values.length]=w;loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
+    `if(flat!==undefined){flat.values[flat.values.length]=w;flat.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
     `if((seen++&15)===0)bytes+=16*estimateBytes(w);}}`
   return {
     open:
-      `const table=state.table,values=table.values,loose=state.spilling.loose?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
+      `const table=state.table,values=table.values,flat=state.spilling.flat?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
       'let seen=state.seen,bytes=0;',
-    body: x => `{${halves(x)}${collect(FIND)}}`,
-    pairs: expecting(collect),
+    body: x => `{${destructurePair(x)}${collect(FIND)}}`,
+    pairs: prefetching(collect),
     close: 'state.seen=seen;state.valueBytes+=bytes;',
     parts: { retained, estimateBytes, notPair: notPair(operator) },
   }
 }
 
-function halves(x: string): string {
+function destructurePair(x: string): string {
   return `${checkPair(x)}const k=${x}[0],v=${x}[1];`
 }
 
 /** @param body Takes the pair `k`, `v`, given the expression that finds `k` in the table. */
-function expecting(body: (find: string) => string): NonNullable<SinkCode['pairs']> {
-  return { open: 'table.expect(a,p,e);', body: body(findExpected('i-p')) }
+function prefetching(body: (find: string) => string): NonNullable<SinkCode['pairs']> {
+  return { open: 'table.prefetch(a,p,e);', body: body(findPrefetched('i-p')) }
 }
 
-function findExpected(row: string): string {
-  return `typeof k==='string'?table.findExpected(${row},k):${FIND_OTHER}`
+function findPrefetched(row: string): string {
+  return `typeof k==='string'?table.findPrefetched(${row},k):${FIND_OTHER}`
 }
 
 /** If the key is the word itself, V8 folds the comparison and never reads the string. */

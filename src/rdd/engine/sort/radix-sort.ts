@@ -10,7 +10,7 @@ export interface KeyedRows {
 }
 
 /** Allocates scratch space for `radixSort`. */
-export function spareFor({ keys, rows }: KeyedRows): KeyedRows {
+export function scratchFor({ keys, rows }: KeyedRows): KeyedRows {
   return { keys: new Uint32Array(keys.length), rows: new Uint32Array(rows.length) }
 }
 
@@ -18,14 +18,14 @@ export function spareFor({ keys, rows }: KeyedRows): KeyedRows {
  * Sorts keys and rows in place, stably, by an MSD radix sort. Each pass takes the highest bits in which the keys of its range
  * differ. Keys move with their rows, so all reads are sequential, and after a pass or two a range fits into the cache.
  */
-export function radixSort(keyed: KeyedRows, spare = spareFor(keyed)): void {
+export function radixSort(keyed: KeyedRows, scratch = scratchFor(keyed)): void {
   const { keys, rows } = keyed
   const ends = new Uint32Array(1 << DIGIT_BITS_MAX)
   const ranges = [0, rows.length]
   while (ranges.length > 0) {
     const end = ranges.pop()!
     const start = ranges.pop()!
-    const digits = distribute(keys, rows, spare, ends, start, end)
+    const digits = distribute(keys, rows, scratch, ends, start, end)
     for (let digit = 0, from = start; digit < digits; from = ends[digit++]!) {
       const to = ends[digit]!
       if (to - from > INSERTION_MAX) ranges.push(from, to)
@@ -41,7 +41,7 @@ export function radixSort(keyed: KeyedRows, spare = spareFor(keyed)): void {
 function distribute(
   keys: Uint32Array,
   rows: Uint32Array,
-  { keys: spareKeys, rows: spareRows }: KeyedRows,
+  { keys: scratchKeys, rows: scratchRows }: KeyedRows,
   ends: Uint32Array,
   start: number,
   end: number,
@@ -63,12 +63,12 @@ function distribute(
   }
   for (let i = start; i < end; i++) {
     const at = ends[(keys[2 * i + half]! >>> shift) & mask]!++
-    spareKeys[2 * at] = keys[2 * i]!
-    spareKeys[2 * at + 1] = keys[2 * i + 1]!
-    spareRows[at] = rows[i]!
+    scratchKeys[2 * at] = keys[2 * i]!
+    scratchKeys[2 * at + 1] = keys[2 * i + 1]!
+    scratchRows[at] = rows[i]!
   }
-  keys.set(spareKeys.subarray(2 * start, 2 * end), 2 * start)
-  rows.set(spareRows.subarray(start, end), start)
+  keys.set(scratchKeys.subarray(2 * start, 2 * end), 2 * start)
+  rows.set(scratchRows.subarray(start, end), start)
   return mask + 1
 }
 

@@ -36,7 +36,7 @@ function linesOf(
   split: TextSplit,
   drops: PieceDrops | undefined,
 ): BlockSource {
-  if (split.packed !== undefined) return packedLines(task, node, split, drops)
+  if (split.packed !== undefined) return unsplittableLines(task, node, split, drops)
   if (split.places === undefined) return linesIn(task, node, split, split, drops)
   // A sample counts nothing: the job that follows it reads all lines.
   const parts = split.places.map(place => async () => linesIn(task, node, split, place))
@@ -48,7 +48,7 @@ function lineText(task: TaskContext, path: string, reading: TextReading): LineTe
 }
 
 /** Reports the warnings of `jsonLines` with the file's path, after the loop has finished each block. */
-function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkDecoder {
+function withJsonWarnings(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkDecoder {
   function* checked(blocks: Iterable<Block>): Generator<Block, void, undefined> {
     for (const block of blocks) {
       try {
@@ -116,11 +116,16 @@ function linesIn(
     drops,
     lineDecoder(lines, reader, originAt, chunk => memory.free(chunk)),
   )
-  return { kind: 'chunks', chunks, decoder: warning(task, path, decoder), memory: task.holding(operator) }
+  return {
+    kind: 'chunks',
+    chunks,
+    decoder: withJsonWarnings(task, path, decoder),
+    memory: task.holding(operator),
+  }
 }
 
 /** Reads a compressed or UTF-16 file. It is not splittable, so one task reads all of it. */
-function packedLines(
+function unsplittableLines(
   task: TaskContext,
   node: TextNode,
   { fileId, path = node.path, packed = [], end }: TextSplit,
@@ -146,7 +151,7 @@ function packedLines(
   return {
     kind: 'chunks',
     chunks: untilCorrupt({ ...input, drops }, text, () => task.checkCancelled()),
-    decoder: warning(task, path, decoder),
+    decoder: withJsonWarnings(task, path, decoder),
     memory: task.holding(operator),
   }
 }

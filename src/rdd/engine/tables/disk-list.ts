@@ -5,10 +5,10 @@ import { SpilledRows } from './spilled-rows.ts'
  * The values of one key that do not fit in memory, in an append-only file. User functions see a read-only array that
  * loads values on demand.
  */
-export class DiskList {
+export class SpilledList {
   readonly #rows: SpilledRows
   #first = 0
-  #near: ArrayLike<unknown> = []
+  #batch: ArrayLike<unknown> = []
 
   constructor(spill: TaskSpill, values: Iterable<unknown> = []) {
     this.#rows = new SpilledRows(spill.open(), spill)
@@ -25,10 +25,10 @@ export class DiskList {
 
   at(index: number): unknown {
     const place = index - this.#first
-    if (place >= 0 && place < this.#near.length) return this.#near[place]
-    const { first, rows } = this.#rows.around(index)
+    if (place >= 0 && place < this.#batch.length) return this.#batch[place]
+    const { first, rows } = this.#rows.batchAt(index)
     this.#first = first
-    this.#near = rows
+    this.#batch = rows
     return rows[index - first]
   }
 

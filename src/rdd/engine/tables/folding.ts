@@ -1,5 +1,5 @@
 import type { CombineSpec, FunctionRef } from '../../plan/plan.ts'
-import { DiskList } from './disk-list.ts'
+import { SpilledList } from './disk-list.ts'
 import type { UserFunction } from '../loop-spec.ts'
 import { retained } from '../../../rows/values/retained-string.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
@@ -15,7 +15,7 @@ export interface ValueList {
  * How the reduce side combines the values of a key, like Spark's `Aggregator`. The generated loop inlines the same
  * logic; these functions are for spilled values.
  */
-export interface Folding {
+export interface Aggregator {
   /** How many lists a combined value has. */
   sides: number
   /**
@@ -31,7 +31,7 @@ export interface Folding {
 }
 
 /** Returns the aggregator of a combining shuffle. It is never called for kind `none`. */
-export function foldingOf(combine: CombineSpec, resolve: (ref: FunctionRef) => UserFunction): Folding {
+export function aggregatorOf(combine: CombineSpec, resolve: (ref: FunctionRef) => UserFunction): Aggregator {
   switch (combine.kind) {
     case 'none':
     case 'group':
@@ -45,7 +45,7 @@ export function foldingOf(combine: CombineSpec, resolve: (ref: FunctionRef) => U
   }
 }
 
-const GROUPING: Folding = {
+const GROUPING: Aggregator = {
   sides: 1,
   create: value => [value],
   merge: (list, value) => {
@@ -56,7 +56,7 @@ const GROUPING: Folding = {
   fromLists: lists => lists[0],
 }
 
-export function cogrouping(sides: number): Folding {
+export function cogrouping(sides: number): Aggregator {
   return {
     sides,
     create: (value, side) => Array.from({ length: sides }, (_, i) => (i === side ? [value] : [])),
@@ -69,7 +69,7 @@ export function cogrouping(sides: number): Folding {
   }
 }
 
-function combining(create: UserFunction | null, merge: UserFunction): Folding {
+function combining(create: UserFunction | null, merge: UserFunction): Aggregator {
   const made = create as ((value: unknown) => unknown) | null
   const merged = merge as (left: unknown, right: unknown) => unknown
   return {
@@ -85,19 +85,19 @@ function combining(create: UserFunction | null, merge: UserFunction): Folding {
  * Spills the longest list of a table.
  * @param force Spill it even if it holds less than half of all values.
  */
-export function moveHeavyList(
-  { lists, fromLists }: Folding,
+export function spillLongestList(
+  { lists, fromLists }: Aggregator,
   values: unknown[],
   spill: TaskSpill,
   force: boolean,
-): DiskList | null {
+): SpilledList | null {
   if (lists === null) return null
   let total = 0
   let heaviest: ValueList | undefined
   let at = -1
   for (let i = 0; i < values.length; i++) {
     for (const list of lists(values[i])) {
-      if (list instanceof DiskList) continue
+      if (list instanceof SpilledList) continue
       total += list.length
       if (heaviest !== undefined && list.length <= heaviest.length) continue
       heaviest = list
@@ -106,7 +106,7 @@ export function moveHeavyList(
   }
   if (heaviest === undefined || heaviest.length < (force ? 1 : HEAVY_MIN)) return null
   if (!force && 2 * heaviest.length < total) return null
-  const onDisk = new DiskList(spill, heaviest as unknown[])
+  const onDisk = new SpilledList(spill, heaviest as unknown[])
   values[at] = fromLists(lists(values[at]).map(list => (list === heaviest ? onDisk : list)))
   return onDisk
 }

@@ -24,7 +24,7 @@ const IN_ORDER = Int32Array.from({ length: 3 * ROWS }, (_, i) => i / 3)
 type Column = readonly unknown[]
 
 /** Joins by row index, without building a list for any key. A block is valid until the next is requested. */
-export function* joinLoose(
+export function* joinFlat(
   keys: readonly unknown[],
   left: SortedValues,
   right: SortedValues,
@@ -38,7 +38,7 @@ export function* joinLoose(
 }
 
 /** Joins the groups of a table. Their lists may be on disk. */
-export function* joinListed(
+export function* joinLists(
   blocks: Iterable<Block>,
   listsOf: (group: unknown) => readonly ValueList[],
   { keepsLeft, keepsRight }: JoinKind,

@@ -69,14 +69,14 @@ export class KeyIndex {
     codeKey(key, keysAhead, CODE * SINGLE)
     if (keysAhead[CODE * SINGLE + 2] === INTEGER)
       return this.#findInteger(keysAhead[CODE * SINGLE]!, typeof key === 'number')
-    const place = this.findExpected(SINGLE, key)
+    const place = this.findPrefetched(SINGLE, key)
     if (this.#hasBigints && place >= 0 && typeof key === 'number') this.keys[place] = key
     return place
   }
 
   findString(key: string): number {
     codeText(key, keysAhead, CODE * SINGLE)
-    return this.findExpected(SINGLE, key)
+    return this.findPrefetched(SINGLE, key)
   }
 
   /** @param key A 32-bit integer. */
@@ -88,7 +88,7 @@ export class KeyIndex {
   }
 
   /** Prefetches a slice of keys. `findPrefetched` finds the strings among them, until any index prefetches again. */
-  expect(keys: ArrayLike<unknown>, start: number, end: number): void {
+  prefetch(keys: ArrayLike<unknown>, start: number, end: number): void {
     const { isLarge } = this
     if (!isLarge && ArrayBuffer.isView(keys)) return
     for (let i = start; i < end; i++) {
@@ -100,7 +100,7 @@ export class KeyIndex {
   }
 
   /** @param row The key's position in its slice. */
-  findExpected(row: number, key: unknown): number {
+  findPrefetched(row: number, key: unknown): number {
     const slots = this.#slots
     const mask = this.#mask
     const first = keysAhead[CODE * row]!
@@ -182,7 +182,7 @@ export class KeyIndex {
     keysAhead[CODE * SINGLE + 1] = 0
     keysAhead[CODE * SINGLE + 2] = INTEGER
     this.#missed = SINGLE
-    const place = key >= 0 && key < this.#ids.length ? this.#ids[key]! - 1 : this.findExpected(SINGLE, key)
+    const place = key >= 0 && key < this.#ids.length ? this.#ids[key]! - 1 : this.findPrefetched(SINGLE, key)
     // A key that occurs both as a bigint and as a number is stored as a number.
     if (this.#hasBigints && place >= 0 && isNumber) this.keys[place] = key
     return place

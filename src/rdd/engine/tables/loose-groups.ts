@@ -1,9 +1,9 @@
 import { pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
 import type { AggregationTable } from './aggregation-table.ts'
-import type { Folding } from './folding.ts'
-import { joinLoose, type JoinKind } from './joined-rows.ts'
-import { largestGroup, listsOf, LooseValues, type SortedValues } from './loose-values.ts'
+import type { Aggregator } from './folding.ts'
+import { joinFlat, type JoinKind } from './joined-rows.ts'
+import { largestGroup, listsOf, FlatValues, type SortedValues } from './loose-values.ts'
 
 /** Receives a candidate for the largest group, for skew metrics. */
 export type OnGroup = (values: number, key: unknown) => void
@@ -19,15 +19,15 @@ const ROWS_MAX = 1 << 25
  * A table's groups, stored as one flat array for each side instead of a list for each key. groupByKey has one side, a
  * join two.
  */
-export class LooseGroups {
-  readonly sides: readonly LooseValues[]
+export class FlatGroups {
+  readonly sides: readonly FlatValues[]
   readonly #table: AggregationTable
-  readonly #folding: Folding
+  readonly #aggregator: Aggregator
 
-  constructor(table: AggregationTable, folding: Folding) {
-    this.sides = Array.from({ length: folding.sides }, () => new LooseValues())
+  constructor(table: AggregationTable, aggregator: Aggregator) {
+    this.sides = Array.from({ length: aggregator.sides }, () => new FlatValues())
     this.#table = table
-    this.#folding = folding
+    this.#aggregator = aggregator
   }
 
   get bytes(): number {
@@ -35,7 +35,7 @@ export class LooseGroups {
   }
 
   /** Whether flat arrays still cost less than lists. */
-  get isWorthIt(): boolean {
+  get isCheaperThanLists(): boolean {
     return this.#rows <= Math.min(LONG_LIST * this.#table.size, ROWS_MAX)
   }
 
@@ -58,7 +58,7 @@ export class LooseGroups {
 
   joined(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
     const [left, right] = this.#sorted(onGroup)
-    return joinLoose(this.#table.keys, left!, right!, kind)
+    return joinFlat(this.#table.keys, left!, right!, kind)
   }
 
   #sorted(onGroup: OnGroup): SortedValues[] {
@@ -69,14 +69,14 @@ export class LooseGroups {
   }
 
   /** Moves the values into the table as lists, which can grow or spill. */
-  settle(): void {
+  moveToTable(): void {
     for (const { b: groups, end } of this.blocks(() => {})) {
       for (let i = 0; i < end; i++) this.#table.values.push(groups[i])
     }
   }
 
   #combined(keys: readonly unknown[], sides: readonly unknown[][][]): unknown[] {
-    const { fromLists } = this.#folding
+    const { fromLists } = this.#aggregator
     const combined = new Array<unknown>(keys.length)
     for (let i = 0; i < keys.length; i++) {
       const lists = sides.length === 2 ? [sides[0]![i]!, sides[1]![i]!] : listsAt(sides, i)

@@ -13,7 +13,7 @@ export interface SortedValues {
  * The values of one side of a grouping in arrival order, each with its key's index. Lists are built on demand and
  * mostly die young: with a million small long-lived lists, garbage collection would dominate the task.
  */
-export class LooseValues {
+export class FlatValues {
   /** The generated loop pushes here itself, so that numbers stay unboxed. */
   readonly values = freshArray()
   #places = new Int32Array(ROWS_MIN)

@@ -33,7 +33,7 @@ export interface FinishedOutput {
  * The shuffle writer of a map task, with one bucket for each reduce partition. Encoded batches spill when memory runs
  * out, and are concatenated bucket by bucket at the end. The bytes are the same either way.
  */
-export class MapOutput {
+export class ShuffleWriter {
   /** The buckets that have received pairs since the last flush. For any other, call `open`. */
   readonly buckets: (PairEncoder | undefined)[]
   /** The indices of the open buckets, so that the work for each block does not grow with the number of buckets. */
@@ -41,13 +41,13 @@ export class MapOutput {
   /** A bucket gets its encoder with its first pair. */
   readonly #encoders: (PairEncoder | undefined)[]
   /** The memory held by buckets that are not open. */
-  #restingBytes = 0
+  #closedBytes = 0
   /** The whole output, when `takeLast` has encoded it in one pass. */
   #whole: { bytes: Uint8Array; offsets: number[]; rows: number } | undefined
   #hasEncoders = false
   readonly #partitionOf: PartitionOf | null
   readonly #memory: MemoryHolding
-  readonly #openKept: () => SpillFile
+  readonly #openOutput: () => SpillFile
   /** The spill file, and each bucket's batches in it. */
   #spilled: { file: SpillFile; buckets: (SpilledChunks | undefined)[] } | undefined
 
@@ -59,19 +59,19 @@ export class MapOutput {
     partitions: number,
     partitionOf: PartitionOf | null,
     memory: MemoryHolding,
-    openKept: () => SpillFile,
+    openOutput: () => SpillFile,
   ) {
     this.buckets = new Array<PairEncoder | undefined>(partitions).fill(undefined)
     this.#encoders = this.buckets.slice()
     this.#partitionOf = partitionOf
     this.#memory = memory
-    this.#openKept = openKept
+    this.#openOutput = openOutput
   }
 
   open(bucket: number): PairEncoder {
     const encoder = (this.#encoders[bucket] ??= new PairEncoder())
     this.#hasEncoders = true
-    this.#restingBytes -= encoder.heldBytes
+    this.#closedBytes -= encoder.heldBytes
     this.#open.push(bucket)
     return (this.buckets[bucket] = encoder)
   }
@@ -89,7 +89,7 @@ export class MapOutput {
     for (const bucket of this.#open) {
       const encoder = this.buckets[bucket]!
       encoder.flush()
-      this.#restingBytes += encoder.heldBytes
+      this.#closedBytes += encoder.heldBytes
       this.buckets[bucket] = undefined
     }
     this.#open = []
@@ -115,7 +115,7 @@ export class MapOutput {
   }
 
   #heldBytes(): number {
-    let bytes = this.#restingBytes
+    let bytes = this.#closedBytes
     for (const bucket of this.#open) bytes += this.buckets[bucket]!.heldBytes
     return bytes
   }
@@ -124,7 +124,7 @@ export class MapOutput {
     const { spill } = this.#memory
     this.#spilled ??= { file: spill.open(), buckets: this.buckets.map(() => undefined) }
     const { file, buckets } = this.#spilled
-    this.#restingBytes = 0
+    this.#closedBytes = 0
     for (const [r, encoder] of this.#encoders.entries()) {
       if (encoder === undefined) continue
       const encoded = encoder.take()
@@ -213,31 +213,31 @@ export class MapOutput {
 
   /** Joins only small chunks: a copy of the whole output would double the task's memory. Undefined when the disk is full. */
   #inFile(chunks: readonly Uint8Array[]): string | undefined {
-    let kept: SpillFile | undefined
+    let output: SpillFile | undefined
     try {
-      kept = this.#openKept()
+      output = this.#openOutput()
       for (let from = 0, to = 0, bytes = 0; to < chunks.length;) {
         bytes += chunks[to++]!.length
         if (bytes < WRITE_BYTES && to < chunks.length) continue
-        kept.append(joined(chunks.slice(from, to), bytes))
+        output.append(joined(chunks.slice(from, to), bytes))
         from = to
         bytes = 0
       }
-      return kept.seal()
+      return output.seal()
     } catch {
       // The caller falls back to the peer's memory.
-      kept?.close()
+      output?.close()
       return undefined
     }
   }
 
   #onDisk({ file, buckets }: { file: SpillFile; buckets: (SpilledChunks | undefined)[] }): FinishedOutput {
-    const kept = this.#openKept()
+    const output = this.#openOutput()
     const offsets = [0]
     let sizeBytes = 0
     let checksum = 0
     const write = (chunk: Uint8Array): void => {
-      kept.append(chunk)
+      output.append(chunk)
       sizeBytes += chunk.length
       checksum = crc32(chunk, checksum)
       this.#free(chunk)
@@ -248,9 +248,9 @@ export class MapOutput {
         for (const chunk of encoder?.finish() ?? []) write(chunk)
         offsets.push(sizeBytes)
       }
-      return { offsets, sizeBytes, checksum, content: { file: kept.seal() } }
+      return { offsets, sizeBytes, checksum, content: { file: output.seal() } }
     } finally {
-      kept.close()
+      output.close()
       this.#memory.spill.close(file)
     }
   }

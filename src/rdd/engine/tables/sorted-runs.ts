@@ -45,7 +45,7 @@ export class SortedRuns {
     inMemory: readonly (readonly unknown[])[],
     check: () => void,
   ): Generator<unknown[], void, undefined> {
-    while (this.#runs.length > FAN_IN) this.#mergeSome(check)
+    while (this.#runs.length > FAN_IN) this.#mergePass(check)
     const runs: Batches[] = this.#runs.map(run => run.batches())
     for (const rows of inMemory) runs.push(slicesOf(rows))
     for (const slice of mergeRuns(runs, this.#order)) {
@@ -56,7 +56,7 @@ export class SortedRuns {
   }
 
   /** Merges neighbouring runs into one, so that equal rows stay in order. */
-  #mergeSome(check: () => void): void {
+  #mergePass(check: () => void): void {
     const before = this.#runs
     const file = this.#file
     this.#runs = []
@@ -120,7 +120,7 @@ function* mergeRuns(
     const order = compare(left.keys[left.at], right.keys[right.at])
     return order < 0 || (order === 0 && left.index < right.index)
   }
-  const sink = (from: number): void => {
+  const siftDown = (from: number): void => {
     const cursor = heap[from]!
     let place = from
     for (;;) {
@@ -137,7 +137,7 @@ function* mergeRuns(
     const cursor = new Cursor(index, batches, keysOf)
     if (cursor.next()) heap.push(cursor)
   }
-  for (let from = heap.length >> 1; from-- > 0;) sink(from)
+  for (let from = heap.length >> 1; from-- > 0;) siftDown(from)
   let slice: unknown[] = []
   while (heap.length > 0) {
     const top = heap[0]!
@@ -147,7 +147,7 @@ function* mergeRuns(
       if (heap.length === 0) break
       heap[0] = last
     }
-    sink(0)
+    siftDown(0)
     if (slice.length < SLICE_ROWS) continue
     yield slice
     slice = []

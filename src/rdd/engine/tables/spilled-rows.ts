@@ -50,7 +50,7 @@ export class SpilledRows {
   }
 
   /** Returns the batch that contains row `index`, and the index of its first row. */
-  around(index: number): { first: number; rows: ArrayLike<unknown> } {
+  batchAt(index: number): { first: number; rows: ArrayLike<unknown> } {
     this.flush()
     let low = 0
     let high = this.#firstRows.length - 1

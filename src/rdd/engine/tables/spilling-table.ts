@@ -2,11 +2,11 @@ import { classOf, estimateBytes } from '../../../rows/codec/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
 import { inParts, pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
-import { DiskList } from './disk-list.ts'
-import { moveHeavyList, type Folding } from './folding.ts'
+import { SpilledList } from './disk-list.ts'
+import { spillLongestList, type Aggregator } from './folding.ts'
 import { tableMix } from '../../../rows/values/hashing.ts'
-import { joinListed, type JoinKind } from './joined-rows.ts'
-import { LooseGroups, type OnGroup } from './loose-groups.ts'
+import { joinLists, type JoinKind } from './joined-rows.ts'
+import { FlatGroups, type OnGroup } from './loose-groups.ts'
 import { SortedRuns } from './sorted-runs.ts'
 import { SpilledRows } from './spilled-rows.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
@@ -25,9 +25,9 @@ const LIST_BYTES = 96
 const COMBINED = -1
 
 /** A spilled record. `order` is its sequence number in the input. */
-type Waiting = [order: number, key: unknown, value: unknown, side: number]
+type SpilledRecord = [order: number, key: unknown, value: unknown, side: number]
 /** The result for a key. `order` is the sequence number of its first record. */
-type Finished = [order: number, key: unknown, combined: unknown]
+type ResultRecord = [order: number, key: unknown, combined: unknown]
 
 /**
  * Hybrid hash aggregation of one partition within the task's memory. The result equals that of an unbounded table:
@@ -42,58 +42,62 @@ type Finished = [order: number, key: unknown, combined: unknown]
 export class SpillingTable {
   readonly table: AggregationTable
   /** Holds the values of groups instead of the table, until memory runs out or lists become cheaper. */
-  loose: LooseGroups | null
-  readonly #folding: Folding
+  flat: FlatGroups | null
+  readonly #aggregator: Aggregator
   readonly #keys: MemoryHolding
   readonly #values: MemoryHolding
   readonly #check: () => void
-  #waiting: HashParts | undefined
+  #spilled: SpillPartitions | undefined
   #order = 0
   /** The sequence number of each entry's first record. Undefined until the first eviction. */
   #orders: number[] | undefined
-  readonly #onDisk: DiskList[] = []
+  readonly #onDisk: SpilledList[] = []
 
   /** @param check Called periodically. Throws when the attempt is cancelled. */
-  constructor(folding: Folding, holdings: { keys: MemoryHolding; values: MemoryHolding }, check: () => void) {
-    this.#folding = folding
-    this.#keys = holdings.keys
-    this.#values = holdings.values
+  constructor(
+    aggregator: Aggregator,
+    reservations: { keys: MemoryHolding; values: MemoryHolding },
+    check: () => void,
+  ) {
+    this.#aggregator = aggregator
+    this.#keys = reservations.keys
+    this.#values = reservations.values
     this.#check = check
-    this.table = new AggregationTable(holdings.keys, { freezes: true })
-    this.loose = folding.lists === null ? null : new LooseGroups(this.table, folding)
+    this.table = new AggregationTable(reservations.keys, { freezes: true })
+    this.flat = aggregator.lists === null ? null : new FlatGroups(this.table, aggregator)
   }
 
   /** Spills a pair whose key the table has just rejected. */
   defer(key: unknown, value: unknown, side: number): void {
-    const waiting = this.#divided()
-    waiting.push(this.table.missedHash, [this.#order++, key, value, side])
+    const spilled = this.#partitions()
+    spilled.push(this.table.missedHash, [this.#order++, key, value, side])
   }
 
   /** Reserves memory for the values, and spills if that fails. */
-  measure(listed: Listed): void {
-    const { loose } = this
-    if (loose?.isWorthIt === true && this.#values.tryResize(listBytes(this.table, listed, []) + loose.bytes))
+  measure(listed: ListStats): void {
+    const { flat } = this
+    if (flat?.isWorthIt === true && this.#values.tryResize(listBytes(this.table, listed, []) + flat.bytes))
       return
-    this.#settle()
+    this.#buildLists()
     if (this.#fits(this.table, listed, this.#onDisk, false)) return
     const orders = this.#orders ?? Array.from(this.table.keys, (_, i) => i)
-    this.#orders = evict(this.table, orders, this.#folding, this.#divided(), this.#values)
+    this.#orders = evict(this.table, orders, this.#aggregator, this.#partitions(), this.#values)
     // The remaining entries have their values on disk.
     this.#values.tryResize(0)
   }
 
-  #settle(): void {
-    this.loose?.settle()
-    this.loose = null
+  #buildLists(): void {
+    this.flat?.settle()
+    this.flat = null
   }
 
   /** Returns the spill partitions. Their sequence numbers follow those of the table's entries. */
-  #divided(): HashParts {
-    if (this.#waiting === undefined) {
-      this.#waiting = new HashParts(this.#keys.spill, 0)
+  #partitions(): SpillPartitions {
+    if (this.#spilled === undefined) {
+      this.#spilled = new SpillPartitions(this.#keys.spill, 0)
       this.#order = this.table.size
     }
-    return this.#waiting
+    return this.#spilled
   }
 
   /**
@@ -101,40 +105,40 @@ export class SpillingTable {
    * @param onGroup Receives the largest group of each block, if values are lists.
    */
   finish(onGroup: OnGroup): Iterable<Block> {
-    if (this.loose !== null && this.#waiting === undefined) return this.loose.blocks(onGroup)
-    this.#settle()
+    if (this.flat !== null && this.#spilled === undefined) return this.flat.blocks(onGroup)
+    this.#buildLists()
     const blocks = this.#finished(onGroup)
-    return this.#waiting === undefined && this.#orders === undefined
+    return this.#spilled === undefined && this.#orders === undefined
       ? blocks
       : inParts(blocks, ENGINE.sliceElements)
   }
 
   /** Returns the rows of the join of two sides. The table cannot be used afterwards. */
   join(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
-    if (this.loose !== null && this.#waiting === undefined) return this.loose.joined(kind, onGroup)
-    this.#settle()
-    return joinListed(this.#finished(onGroup), this.#folding.lists!, kind)
+    if (this.flat !== null && this.#spilled === undefined) return this.flat.joined(kind, onGroup)
+    this.#buildLists()
+    return joinLists(this.#finished(onGroup), this.#aggregator.lists!, kind)
   }
 
   *#finished(onGroup: OnGroup): Generator<Block, void, undefined> {
     const { table } = this
-    const folding = this.#folding
-    const heavy: Finished[] = []
+    const aggregator = this.#aggregator
+    const heavy: ResultRecord[] = []
     if (this.#orders !== undefined) {
       for (const [i, order] of this.#orders.entries()) {
-        heavy.push([order, table.keys[i], shownValue(folding, table.values[i])])
+        heavy.push([order, table.keys[i], userValue(aggregator, table.values[i])])
       }
     } else {
       const values =
-        this.#onDisk.length === 0 ? table.values : table.values.map(value => shownValue(folding, value))
-      yield counted(pairsBlock(table.keys, values, table.size), folding, onGroup)
+        this.#onDisk.length === 0 ? table.values : table.values.map(value => userValue(aggregator, value))
+      yield counted(pairsBlock(table.keys, values, table.size), aggregator, onGroup)
     }
-    if (this.#waiting === undefined && heavy.length === 0) return
+    if (this.#spilled === undefined && heavy.length === 0) return
     table.clear()
     this.#values.tryResize(0)
     const spill = this.#keys.spill
     const runs = new SortedRuns(spill, BY_ORDER)
-    const todo = this.#waiting?.filled() ?? []
+    const todo = this.#spilled?.filled() ?? []
     for (let each = todo.shift(); each !== undefined; each = todo.shift()) {
       const { parts, part } = each
       const deeper = this.#aggregate(parts.rowsOf(part), parts.level + 1, runs, heavy)
@@ -145,27 +149,32 @@ export class SpillingTable {
     for (const rows of runs.merged([heavy], this.#check)) {
       const keys: unknown[] = []
       const values: unknown[] = []
-      for (const row of rows as Finished[]) {
+      for (const row of rows as ResultRecord[]) {
         keys.push(row[1])
         values.push(row[2])
       }
-      yield counted(pairsBlock(keys, values, keys.length), folding, onGroup)
+      yield counted(pairsBlock(keys, values, keys.length), aggregator, onGroup)
     }
   }
 
   /** Aggregates one hash partition. Pairs that still do not fit are partitioned again and returned. */
-  #aggregate(rows: SpilledRows, level: number, runs: SortedRuns, heavy: Finished[]): HashParts | undefined {
-    const folding = this.#folding
+  #aggregate(
+    rows: SpilledRows,
+    level: number,
+    runs: SortedRuns,
+    heavy: ResultRecord[],
+  ): SpillPartitions | undefined {
+    const aggregator = this.#aggregator
     const table = new AggregationTable(this.#keys, { freezes: true })
     let orders: number[] = []
-    let deeper: HashParts | undefined
-    const divided = (): HashParts => (deeper ??= new HashParts(this.#keys.spill, level))
-    const listed: Listed = { valueBytes: 0, seen: 0 }
-    const onDisk: DiskList[] = []
+    let deeper: SpillPartitions | undefined
+    const divided = (): SpillPartitions => (deeper ??= new SpillPartitions(this.#keys.spill, level))
+    const listed: ListStats = { valueBytes: 0, seen: 0 }
+    const onDisk: SpilledList[] = []
     for (const batch of rows.batches()) {
       this.#check()
       for (let i = 0; i < batch.length; i++) {
-        const row = batch[i] as Waiting
+        const row = batch[i] as SpilledRecord
         const [order, key, value, side] = row
         const at = table.locate(key)
         if (at === MISSED) {
@@ -173,24 +182,24 @@ export class SpillingTable {
           continue
         }
         if ((listed.seen++ & 15) === 0) listed.valueBytes += 16 * estimateBytes(value)
-        if (at >= 0) table.values[at] = folding.merge(table.values[at], value, side)
+        if (at >= 0) table.values[at] = aggregator.merge(table.values[at], value, side)
         else {
-          table.values.push(side === COMBINED ? value : folding.create(value, side))
+          table.values.push(side === COMBINED ? value : aggregator.create(value, side))
           orders.push(order)
         }
       }
       if (this.#fits(table, listed, onDisk, level >= LEVELS_MAX)) continue
       // Partitioning cannot help: there is one key, or all hashes collide.
-      if (folding.lists === null && (table.size === 1 || level >= LEVELS_MAX)) {
-        throw this.#values.refusal(combinedBytes(table.values))
+      if (aggregator.lists === null && (table.size === 1 || level >= LEVELS_MAX)) {
+        throw this.#values.outOfMemory(combinedBytes(table.values))
       }
-      orders = evict(table, orders, folding, divided(), this.#values)
+      orders = evict(table, orders, aggregator, divided(), this.#values)
       this.#values.tryResize(0)
     }
-    const finished: Finished[] = []
+    const finished: ResultRecord[] = []
     for (const [i, order] of orders.entries()) {
-      const row: Finished = [order, table.keys[i], table.values[i]]
-      if (isOnDisk(folding, row[2])) heavy.push([row[0], row[1], shownValue(folding, row[2])])
+      const row: ResultRecord = [order, table.keys[i], table.values[i]]
+      if (isOnDisk(aggregator, row[2])) heavy.push([row[0], row[1], userValue(aggregator, row[2])])
       else finished.push(row)
     }
     // Evicted entries were written after spilled pairs that they preceded in the input.
@@ -202,11 +211,11 @@ export class SpillingTable {
   }
 
   /** Whether the table fits into memory. Lists that are too long go to disk first. */
-  #fits(table: AggregationTable, listed: Listed, onDisk: DiskList[], force: boolean): boolean {
-    const folding = this.#folding
-    if (folding.lists === null) return this.#values.tryResize(combinedBytes(table.values))
+  #fits(table: AggregationTable, listed: ListStats, onDisk: SpilledList[], force: boolean): boolean {
+    const aggregator = this.#aggregator
+    if (aggregator.lists === null) return this.#values.tryResize(combinedBytes(table.values))
     while (!this.#values.tryResize(listBytes(table, listed, onDisk))) {
-      const moved = moveHeavyList(folding, table.values, this.#values.spill, force)
+      const moved = spillLongestList(aggregator, table.values, this.#values.spill, force)
       if (moved === null) return force
       onDisk.push(moved)
     }
@@ -215,7 +224,7 @@ export class SpillingTable {
 }
 
 /** The estimated size and the number of all values added to lists. */
-interface Listed {
+interface ListStats {
   valueBytes: number
   seen: number
 }
@@ -223,8 +232,8 @@ interface Listed {
 /** Estimates the memory of a table's lists, excluding spilled ones. */
 function listBytes(
   table: AggregationTable,
-  { valueBytes, seen }: Listed,
-  onDisk: readonly DiskList[],
+  { valueBytes, seen }: ListStats,
+  onDisk: readonly SpilledList[],
 ): number {
   let moved = 0
   for (const list of onDisk) moved += list.length
@@ -233,12 +242,12 @@ function listBytes(
 }
 
 const BY_ORDER = {
-  keysOf: (rows: readonly unknown[]) => rows.map(row => (row as Finished)[0]),
+  keysOf: (rows: readonly unknown[]) => rows.map(row => (row as ResultRecord)[0]),
   compare: (left: unknown, right: unknown) => (left as number) - (right as number),
 }
 
 /** Partitions records within one spill file, by the hash bits of one recursion level. */
-class HashParts {
+class SpillPartitions {
   readonly level: number
   readonly file
   readonly #spill: TaskSpill
@@ -251,7 +260,7 @@ class HashParts {
     this.file = spill.open()
   }
 
-  push(hash: number, row: Waiting): void {
+  push(hash: number, row: SpilledRecord): void {
     const part = (tableMix(hash) >>> (32 - PARTS_BITS * ((this.level % LEVELS_MAX) + 1))) & (PARTS - 1)
     let rows = this.#rows[part]
     if (rows === undefined) {
@@ -261,8 +270,8 @@ class HashParts {
     rows.push(row)
   }
 
-  filled(): { parts: HashParts; part: number }[] {
-    const filled: { parts: HashParts; part: number }[] = []
+  filled(): { parts: SpillPartitions; part: number }[] {
+    const filled: { parts: SpillPartitions; part: number }[] = []
     for (const [part, rows] of this.#rows.entries()) {
       if (rows === undefined) continue
       rows.flush()
@@ -289,31 +298,31 @@ class HashParts {
 function evict(
   table: AggregationTable,
   orders: readonly number[],
-  folding: Folding,
-  parts: HashParts,
+  aggregator: Aggregator,
+  parts: SpillPartitions,
   memory: MemoryHolding,
 ): number[] {
   const hashes = table.keyHashes()
-  const kept: Finished[] = []
+  const remaining: ResultRecord[] = []
   for (const [i, order] of orders.entries()) {
     const [key, value] = [table.keys[i], table.values[i]]
-    if (folding.lists === null) {
-      if (!isPlain(value)) throw memory.refusal(combinedBytes(table.values))
+    if (aggregator.lists === null) {
+      if (!isPlain(value)) throw memory.outOfMemory(combinedBytes(table.values))
       parts.push(hashes[i]!, [order, key, value, COMBINED])
-    } else if (isOnDisk(folding, value)) kept.push([order, key, value])
+    } else if (isOnDisk(aggregator, value)) remaining.push([order, key, value])
     else {
-      for (const [side, list] of folding.lists(value).entries()) {
+      for (const [side, list] of aggregator.lists(value).entries()) {
         for (const each of list as unknown[]) parts.push(hashes[i]!, [order, key, each, side])
       }
     }
   }
   table.clear()
-  for (const [, key, value] of kept) {
+  for (const [, key, value] of remaining) {
     table.restore(key)
     table.values.push(value)
   }
   table.freeze()
-  return kept.map(([order]) => order)
+  return remaining.map(([order]) => order)
 }
 
 /** Whether a value survives serialization. Instances of unregistered classes would lose their methods. */
@@ -344,20 +353,20 @@ export function combinedBytes(values: readonly unknown[]): number {
   return sampled === 0 ? 0 : Math.ceil((bytes / sampled) * values.length)
 }
 
-function isOnDisk({ lists }: Folding, value: unknown): boolean {
-  return lists !== null && lists(value).some(list => list instanceof DiskList)
+function isOnDisk({ lists }: Aggregator, value: unknown): boolean {
+  return lists !== null && lists(value).some(list => list instanceof SpilledList)
 }
 
 /** Wraps spilled lists as arrays for user functions. */
-function shownValue(folding: Folding, value: unknown): unknown {
-  if (!isOnDisk(folding, value)) return value
-  const lists = folding.lists!(value).map(list =>
-    list instanceof DiskList ? list.asArray() : (list as unknown[]),
+function userValue(aggregator: Aggregator, value: unknown): unknown {
+  if (!isOnDisk(aggregator, value)) return value
+  const lists = aggregator.lists!(value).map(list =>
+    list instanceof SpilledList ? list.asArray() : (list as unknown[]),
   )
-  return folding.fromLists(lists)
+  return aggregator.fromLists(lists)
 }
 
-function counted(block: Block, { lists }: Folding, onGroup: OnGroup): Block {
+function counted(block: Block, { lists }: Aggregator, onGroup: OnGroup): Block {
   if (lists === null) return block
   let most = 0
   let at = 0

@@ -23,7 +23,7 @@ export function lineChunks(
   const first = read(firstByteOf(range), near)
   const rest = (): Chunks | null => (near >= blockBytes ? null : read(near, blockBytes))
   const lastLine = new LastLine(range, onRead)
-  return Symbol.iterator in first ? chunksNow(first, rest, lastLine) : chunksLater(first, rest, lastLine)
+  return Symbol.iterator in first ? syncChunks(first, rest, lastLine) : asyncChunks(first, rest, lastLine)
 }
 
 /** Finds out where the last line of a range ends. */
@@ -48,33 +48,33 @@ class LastLine {
   }
 }
 
-function* chunksNow(
+function* syncChunks(
   first: Iterable<Uint8Array>,
   rest: () => Chunks | null,
   lastLine: LastLine,
 ): Generator<Uint8Array, void, undefined> {
-  if (yield* untilNow(first, lastLine)) return
+  if (yield* throughLastLineSync(first, lastLine)) return
   const more = rest()
   if (more === null) return
   if (!(Symbol.iterator in more)) {
     const reason = 'a local block went away while it was read'
     throw new ShoalError('INTERNAL', { reason }, `${reason}; the next attempt reads it elsewhere`)
   }
-  yield* untilNow(more, lastLine)
+  yield* throughLastLineSync(more, lastLine)
 }
 
-async function* chunksLater(
+async function* asyncChunks(
   first: AsyncIterable<Uint8Array>,
   rest: () => Chunks | null,
   lastLine: LastLine,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  if (yield* untilLater(first, lastLine)) return
+  if (yield* throughLastLine(first, lastLine)) return
   const more = rest()
-  if (more !== null) yield* untilLater(more, lastLine)
+  if (more !== null) yield* throughLastLine(more, lastLine)
 }
 
 /** Yields chunks until the last line ends. Each is inspected first, because the consumer may reuse its memory. */
-function* untilNow(
+function* throughLastLineSync(
   chunks: Iterable<Uint8Array>,
   lastLine: LastLine,
 ): Generator<Uint8Array, boolean, undefined> {
@@ -86,7 +86,7 @@ function* untilNow(
   return false
 }
 
-async function* untilLater(
+async function* throughLastLine(
   chunks: Chunks,
   lastLine: LastLine,
 ): AsyncGenerator<Uint8Array, boolean, undefined> {

@@ -63,7 +63,7 @@ export class TextRuns {
 
   /** Starts the merge of all runs. @param skipped The length of the common prefix of all keys. */
   merge(skipped: number, fanIn: number): TextMerge {
-    while (this.#runs.length > fanIn) this.#mergeSome(skipped, fanIn)
+    while (this.#runs.length > fanIn) this.#mergePass(skipped, fanIn)
     return new TextMerge(
       this.#runs.map(run => readRun(run, this.#memory)),
       skipped,
@@ -72,7 +72,7 @@ export class TextRuns {
   }
 
   /** Merges neighbouring runs into one, so that equal rows stay in order. */
-  #mergeSome(skipped: number, fanIn: number): void {
+  #mergePass(skipped: number, fanIn: number): void {
     const before = this.#runs
     const file = this.#file
     this.#runs = []

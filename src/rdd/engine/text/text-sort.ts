@@ -7,7 +7,7 @@ import {
   type TextPairs,
 } from '../../../rows/codec/index.ts'
 import { ENGINE } from '../../task/config.ts'
-import { radixSort, sortTies, spareFor, type KeyedRows } from '../sort/radix-sort.ts'
+import { radixSort, sortTies, scratchFor, type KeyedRows } from '../sort/radix-sort.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
@@ -34,7 +34,7 @@ export class TextSort {
   #rows = 0
   #runs: TextRuns | undefined
   /** The common prefix of all keys so far. */
-  #common: Uint8Array | undefined
+  #commonPrefix: Uint8Array | undefined
 
   /** @param fanIn The number of runs merged at once, at least 2. */
   constructor(memory: MemoryHolding, ascending: boolean, fanIn = FAN_IN) {
@@ -44,7 +44,7 @@ export class TextSort {
   }
 
   add(batch: TextPairs): void {
-    this.#learnCommon(batch)
+    this.#updateCommonPrefix(batch)
     if (this.#batches.length === BATCHES_MAX) this.#writeRun(batch)
     const bytes = batch.sizeBytes + batch.count * ROW_BYTES
     if (!this.#memory.tryGrow(bytes)) {
@@ -92,7 +92,7 @@ export class TextSort {
     } else {
       const append: Take = (from, row) => slice.append(from, row)
       if (this.#rows > 0) this.#writeRun()
-      const merge = this.#runs.merge(this.#common!.length, this.#fanIn)
+      const merge = this.#runs.merge(this.#commonPrefix!.length, this.#fanIn)
       for (;;) {
         check()
         slice.clear()
@@ -104,12 +104,12 @@ export class TextSort {
   }
 
   #close(): void {
-    this.#letGo()
+    this.#releaseBatches()
     this.#runs?.close()
   }
 
   /** Frees the batches. @param next The following batch, whose buffer may be shared and must survive. */
-  #letGo(next?: TextPairs): void {
+  #releaseBatches(next?: TextPairs): void {
     const chunks = new Map(this.#batches.map(({ keys: { bytes } }) => [bytes.buffer, bytes]))
     if (next !== undefined) chunks.delete(next.keys.bytes.buffer)
     for (const bytes of chunks.values()) this.#memory.free(bytes)
@@ -125,13 +125,13 @@ export class TextSort {
     const values = batches.map(batch => batch.values)
     this.#runs.add(take => {
       for (let at = 0; at < order.length; at += GATHER_ROWS) {
-        const names = order.subarray(at, at + GATHER_ROWS)
-        prefetchTexts(values, names)
-        for (let i = 0; i < names.length; i++) take(batches[names[i]! >>> ROW_BITS]!, names[i]! & ROW_MASK)
+        const ids = order.subarray(at, at + GATHER_ROWS)
+        prefetchTexts(values, ids)
+        for (let i = 0; i < ids.length; i++) take(batches[ids[i]! >>> ROW_BITS]!, ids[i]! & ROW_MASK)
       }
     })
     this.#free(order)
-    this.#letGo(next)
+    this.#releaseBatches(next)
   }
 
   /** Large arrays that are left to the garbage collector trigger full collections. */
@@ -148,8 +148,8 @@ export class TextSort {
       this.#notePrefixes(batch, index, keyed, at)
       at += batch.count
     }
-    const spare = spareFor(keyed)
-    radixSort(keyed, spare)
+    const scratch = scratchFor(keyed)
+    radixSort(keyed, scratch)
     const sign = this.#ascending ? 1 : -1
     sortTies(keyed, (a, b) => {
       const order = compareKeyBytes(
@@ -160,7 +160,7 @@ export class TextSort {
       )
       return order === 0 ? a - b : sign * order
     })
-    this.#free(keyed.keys, spare.keys, spare.rows)
+    this.#free(keyed.keys, scratch.keys, scratch.rows)
     return keyed.rows
   }
 
@@ -168,7 +168,7 @@ export class TextSort {
   #notePrefixes(batch: TextPairs, index: number, { keys, rows }: KeyedRows, first: number): void {
     const { view, ends } = batch.keys
     const flip = this.#ascending ? 0 : -1
-    const skipped = this.#common?.length ?? 0
+    const skipped = this.#commonPrefix?.length ?? 0
     for (let i = 0, start = 0; i < batch.count; i++) {
       const end = ends[i]!
       rows[first + i] = (index << ROW_BITS) | i
@@ -178,8 +178,8 @@ export class TextSort {
     }
   }
 
-  #learnCommon({ count, keys: { bytes: keys, ends: keyEnds } }: TextPairs): void {
-    let common = this.#common ?? keys.slice(0, keyEnds[0])
+  #updateCommonPrefix({ count, keys: { bytes: keys, ends: keyEnds } }: TextPairs): void {
+    let common = this.#commonPrefix ?? keys.slice(0, keyEnds[0])
     for (let i = 0, start = 0; i < count && common.length > 0; i++) {
       const end = keyEnds[i]!
       const most = Math.min(common.length, end - start)
@@ -188,7 +188,7 @@ export class TextSort {
       if (shared < common.length) common = common.slice(0, shared)
       start = end
     }
-    this.#common = common
+    this.#commonPrefix = common
   }
 }
 

@@ -34,9 +34,9 @@ export type BlockSource =
 
 /** The elements of one partition, for an asynchronous or a synchronous reader. Only one method is called. */
 export interface PulledRows {
-  later(): AsyncIterable<Iterator<unknown>>
+  stream(): AsyncIterable<Iterator<unknown>>
   /** Buffers asynchronous input first. */
-  now(): Promise<Slices>
+  sync(): Promise<Slices>
 }
 
 export interface ChunkDecoder {
@@ -55,7 +55,7 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
     return
   }
   if (source.kind === 'pulled') {
-    for await (const slice of source.later()) yield* slicedBlocks([slice])
+    for await (const slice of source.stream()) yield* slicedBlocks([slice])
     return
   }
   if (source.kind === 'stream') {
@@ -73,12 +73,12 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
  * Returns the blocks of a source as a synchronous iterable, for user iterators. Asynchronous chunks are buffered first,
  * and spill if memory runs out. Local chunks are read lazily.
  */
-export async function blocksNow(source: BlockSource): Promise<Iterable<Block>> {
+export async function syncBlocksOf(source: BlockSource): Promise<Iterable<Block>> {
   if (source.kind === 'blocks') return source.blocks
-  if (source.kind === 'pulled') return slicedBlocks(await source.now())
+  if (source.kind === 'pulled') return slicedBlocks(await source.sync())
   if (source.kind === 'parts') {
     const opened: Iterable<Block>[] = []
-    for (const open of source.parts) opened.push(await blocksNow(await open()))
+    for (const open of source.parts) opened.push(await syncBlocksOf(await open()))
     return joined(opened)
   }
   if (source.kind === 'stream') {
@@ -126,7 +126,7 @@ export function* rowBlocks(bytes: Uint8Array): Generator<Block, void, undefined>
 }
 
 /** Decodes the chunks of a cached partition. Each chunk holds whole batches. */
-export function* keptBlocks(chunks: Iterable<Uint8Array>): Generator<Block, void, undefined> {
+export function* cachedBlocks(chunks: Iterable<Uint8Array>): Generator<Block, void, undefined> {
   for (const chunk of chunks) yield* rowBlocks(chunk)
 }
 
@@ -210,7 +210,7 @@ export function* returnedBlocks(
  * Like `pairDecoder`, but coalesces the tiny batches of a wide shuffle. Its block boundaries depend on how the bytes
  * arrived, so only tables may consume it.
  */
-export const joiningDecoder: ChunkDecoder = {
+export const coalescingDecoder: ChunkDecoder = {
   *push(chunk): Generator<Block, void, undefined> {
     for (const { keys, values, count } of decodeJoinedPairs(chunk, ENGINE.sliceElements))
       yield pairsBlock(keys, values, count)

@@ -26,11 +26,11 @@ export class LineText {
   read(lines: Buffer): string {
     const text = this.#decoder === undefined ? lines.toString('utf8') : this.#decoder.decode(lines)
     // Looking for one character costs next to nothing beside decoding.
-    if (text.includes(REPLACEMENT)) this.#look(lines, text)
+    if (text.includes(REPLACEMENT)) this.#reportMalformed(lines, text)
     return text
   }
 
-  #look(lines: Buffer, text: string): void {
+  #reportMalformed(lines: Buffer, text: string): void {
     const malformed = this.#decoder === undefined ? notUtf8(lines) : linesWith(text)
     const [first] = malformed
     if (first === undefined) return

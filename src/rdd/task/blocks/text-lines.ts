@@ -50,9 +50,9 @@ export class TextLines {
    */
   *push(chunk: Uint8Array): Generator<Buffer, void, undefined> {
     for (let at = 0; at < chunk.length;) {
-      const room = ENGINE.textBlockBytes - (this.#position % ENGINE.textBlockBytes)
-      yield* this.#push(chunk.subarray(at, at + room))
-      at += room
+      const freeBytes = ENGINE.textBlockBytes - (this.#position % ENGINE.textBlockBytes)
+      yield* this.#push(chunk.subarray(at, at + freeBytes))
+      at += freeBytes
     }
   }
 
@@ -100,7 +100,7 @@ export class TextLines {
     if (this.#openBytes > 0) {
       const newline = bytes.indexOf(NEWLINE, start)
       if (newline < 0) {
-        this.#keep(bytes.subarray(start))
+        this.#buffer(bytes.subarray(start))
         return
       }
       this.pieceAt = chunkStart + start - this.#openBytes
@@ -110,7 +110,7 @@ export class TextLines {
     while (start < bytes.length) {
       const end = cutAfter(bytes, start)
       if (end === 0) {
-        this.#keep(bytes.subarray(start))
+        this.#buffer(bytes.subarray(start))
         return
       }
       this.pieceAt = chunkStart + start
@@ -120,7 +120,7 @@ export class TextLines {
   }
 
   /** Copies a partial line, because the caller may reuse the chunk. */
-  #keep(bytes: Buffer): void {
+  #buffer(bytes: Buffer): void {
     this.#open.push(Buffer.from(bytes))
     this.#openBytes += bytes.length
     this.#memory.resize(this.#openBytes)

@@ -24,13 +24,13 @@ export interface TextOrigin {
  * A location for error messages. `line` is "line 17", or "line 17 behind byte 33554432" if counting would cost too
  * much.
  */
-export interface LinePlace {
+export interface LineLocation {
   path: string
   line: string
 }
 
 /** Finds the line that a loop was processing when it threw. */
-export async function failedLine({ text, origin, failedAt }: FailedText): Promise<LinePlace | undefined> {
+export async function failedLine({ text, origin, failedAt }: FailedText): Promise<LineLocation | undefined> {
   if (origin === undefined || failedAt === undefined) return undefined
   const { path, byte, before } = origin()
   // The position is already past the line's newline, which the last line may lack.

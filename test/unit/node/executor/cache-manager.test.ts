@@ -5,7 +5,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { asPeerId, silentLogger, type PeerId } from '../../../../src/base/index.ts'
 import { replicaTargets } from '../../../../src/node/executor/cache/replica-targets.ts'
-import { framed, KeptFiles, readKeptFile, unframed } from '../../../../src/node/executor/worker/kept-files.ts'
+import {
+  framed,
+  CacheFiles,
+  readCacheFile,
+  unframed,
+} from '../../../../src/node/executor/worker/kept-files.ts'
 import { CacheManager } from '../../../../src/node/executor/cache/cache-manager.ts'
 import { StorageLevel, keptLevel, type KeptContent, type KeptLevel } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork } from '../../../support/memory-transport.ts'
@@ -42,9 +47,9 @@ describe('files of kept partitions', () => {
   const contents = chunks.map(each => [...each])
 
   test('give back their chunks, read at once or in pieces of any size', async () => {
-    const files = new KeptFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
+    const files = new CacheFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
     const { path, sizeBytes } = await files.write({ partition: 0 }, chunks)
-    expect(await gather(readKeptFile(path, sizeBytes)!)).toEqual(contents)
+    expect(await gather(readCacheFile(path, sizeBytes)!)).toEqual(contents)
     const bytes = readFileSync(path)
     expect(bytes.length).toBe(sizeBytes)
     for (const size of [1, 7, 8, 100, 1_000]) {
@@ -54,36 +59,36 @@ describe('files of kept partitions', () => {
   })
 
   test('that are damaged anywhere are refused, and those that are gone are not there', async () => {
-    const files = new KeptFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
+    const files = new CacheFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
     const { path, sizeBytes } = await files.write({ partition: 0 }, chunks)
     const whole = readFileSync(path)
     for (let at = 0; at < whole.length; at += 13) {
       const bytes = Buffer.from(whole)
       bytes[at]! ^= 0x10
       writeFileSync(path, bytes)
-      await expect(gather(readKeptFile(path, sizeBytes)!)).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
+      await expect(gather(readCacheFile(path, sizeBytes)!)).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
       await expect(gather(unframed(inPieces(bytes, 64)))).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
     }
     for (const length of [sizeBytes - 1, 20, 4]) {
       const cut = whole.subarray(0, length)
       writeFileSync(path, cut)
-      await expect(gather(readKeptFile(path, sizeBytes)!)).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
+      await expect(gather(readCacheFile(path, sizeBytes)!)).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
       await expect(gather(unframed(inPieces(cut, 64)))).rejects.toMatchObject({ code: 'KEPT_DAMAGED' })
     }
     await rm(path)
-    expect(readKeptFile(path, sizeBytes)).toBeUndefined()
+    expect(readCacheFile(path, sizeBytes)).toBeUndefined()
   })
 
   test('of a disk without room are not made, and nothing of them stays', async () => {
     const directory = folder()
-    const files = new KeptFiles({ directory, peer: 'p', reserveBytes: Number.MAX_SAFE_INTEGER })
+    const files = new CacheFiles({ directory, peer: 'p', reserveBytes: Number.MAX_SAFE_INTEGER })
     await expect(files.write({ partition: 0 }, chunks)).rejects.toMatchObject({ code: 'DISK_FULL' })
     expect(await readdir(directory)).toEqual([])
   })
 
   test('that a dead thread left are removed, those of others and those handed over are not', async () => {
     const directory = folder()
-    const files = new KeptFiles({ directory, peer: 'p', reserveBytes: 0 })
+    const files = new CacheFiles({ directory, peer: 'p', reserveBytes: 0 })
     for (const name of ['thread-1-0.rows', 'thread-1-1.rows', 'thread-12-0.rows']) {
       writeFileSync(join(directory, name), 'x')
     }
@@ -109,7 +114,8 @@ describe('copies', () => {
         replicaTargets: () => [asPeerId('b'), asPeerId('c')],
         share: () => {},
         unshare: () => {},
-        tell: async () => void told.push(...kept.takeChanges().map(change => `${name} ${change.partition}`)),
+        reportChanges: async () =>
+          void told.push(...kept.takeChanges().map(change => `${name} ${change.partition}`)),
         log: silentLogger,
       },
       { directory: join(folder(), 'kept'), memoryBytes, diskBytes, diskReserveBytes: 0 },
@@ -121,10 +127,10 @@ describe('copies', () => {
   async function keep(kept: CacheManager, level: KeptLevel): Promise<void> {
     const owner = {}
     const key = { fingerprint: 'f', partition: 3 }
-    await kept.cache.room(owner, 'memory', key, 30)
+    await kept.cache.reserve(owner, 'memory', key, 30)
     const content: KeptContent = { ...key, level, sizeBytes: 30, chunks: [chunk(10, 1), chunk(20, 2)] }
-    kept.keep(owner, { id: 's/1', session: 's' }, content)
-    await kept.copied('s/1')
+    kept.put(owner, { id: 's/1', session: 's' }, content)
+    await kept.replicated('s/1')
   }
 
   const key = { fingerprint: 'f', partition: 3 }

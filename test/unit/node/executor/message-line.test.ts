@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { MessageLine } from '../../../../src/node/executor/worker/message-line.ts'
+import { MessagePipe } from '../../../../src/node/executor/worker/message-line.ts'
 import type { FromWorker } from '../../../../src/node/executor/worker/worker-protocol.ts'
 
 test.each([1, 5, 100, 100_000])('messages outlive a read buffer of %i bytes that is reused', readBytes => {
@@ -10,7 +10,7 @@ test.each([1, 5, 100, 100_000])('messages outlive a read buffer of %i bytes that
     onBroken: (error: Error) => expect.unreachable(error.message),
   }
   const pipe = new PassThrough({ highWaterMark: 2 ** 20 })
-  const sender = new MessageLine<FromWorker, FromWorker>(pipe, events)
+  const sender = new MessagePipe<FromWorker, FromWorker>(pipe, events)
   pipe.pause().removeAllListeners('data')
   const sent = [0, 10, 20_000].flatMap((size): FromWorker[] => [
     { type: 'output', task: 1, bytes: Buffer.alloc(size, 'body') },
@@ -23,7 +23,7 @@ test.each([1, 5, 100, 100_000])('messages outlive a read buffer of %i bytes that
   ])
   for (const message of sent) sender.send(message)
   const wire: Buffer = pipe.read(pipe.readableLength)
-  const reader = new MessageLine<FromWorker, FromWorker>(new PassThrough(), events)
+  const reader = new MessagePipe<FromWorker, FromWorker>(new PassThrough(), events)
   const buffer = Buffer.alloc(readBytes)
   for (let at = 0; at < wire.length; at += readBytes) {
     reader.readFrom(buffer.subarray(0, wire.copy(buffer, 0, at)))

@@ -32,11 +32,11 @@ test('a map output that goes to disk at once is reported with its size', async (
       self,
       store,
       withAnswer: () => false,
-      onTaken: unwanted,
+      onIdentityTaken: unwanted,
       log: silentLogger,
     }),
     updates: new AccumulatorSender({ ...common, log: silentLogger }),
-    tellKept: unwanted,
+    reportCacheChanges: unwanted,
   })
   const requester = { client: 'c', relay: 'p', epoch: 0 }
   const job = {

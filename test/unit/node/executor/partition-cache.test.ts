@@ -4,7 +4,7 @@ import { ShoalError, silentLogger } from '../../../../src/base/index.ts'
 import {
   PartitionCache,
   type CachedPartition,
-  type Place,
+  type CacheTier,
 } from '../../../../src/node/executor/worker/partition-cache.ts'
 import {
   FRAME_HEAD_BYTES,
@@ -63,14 +63,14 @@ class Bench {
     ]
     const key = { fingerprint, partition, version }
     const owner = {}
-    const place: Place = level.memory ? 'memory' : 'disk'
+    const place: CacheTier = level.memory ? 'memory' : 'disk'
     try {
-      if (!(await this.cache.room(owner, place, key, bytes))) return false
+      if (!(await this.cache.reserve(owner, place, key, bytes))) return false
       const content: KeptContent = level.memory
         ? { ...key, level, sizeBytes: bytes, chunks: [new Uint8Array(new SharedArrayBuffer(bytes))] }
         : { ...key, level, sizeBytes: bytes, file: `${name} ${++this.#made}`, fileBytes: bytes }
       if ('file' in content) this.files.add(content.file)
-      this.cache.keep(owner, session, content)
+      this.cache.put(owner, session, content)
       return true
     } finally {
       this.cache.release(owner)
@@ -182,12 +182,12 @@ test('what was granted to an attempt that came to nothing is free again', async 
   const bench = new Bench(30)
   const owner = {}
   const key = { fingerprint: 'a', partition: 0 }
-  expect(await bench.cache.room(owner, 'memory', key, 20)).toBe(true)
-  expect(await bench.cache.room(owner, 'memory', key, 20)).toBe(false)
+  expect(await bench.cache.reserve(owner, 'memory', key, 20)).toBe(true)
+  expect(await bench.cache.reserve(owner, 'memory', key, 20)).toBe(false)
   expect(await bench.keep('b/0', 20)).toBe(false)
-  await bench.cache.room(owner, 'memory', key, 0)
+  await bench.cache.reserve(owner, 'memory', key, 0)
   expect(await bench.keep('b/0', 20)).toBe(true)
-  expect(await bench.cache.room(owner, 'memory', key, 10)).toBe(true)
+  expect(await bench.cache.reserve(owner, 'memory', key, 10)).toBe(true)
   bench.cache.release(owner)
   expect(bench.cache.memoryBytes).toBe(20)
 })

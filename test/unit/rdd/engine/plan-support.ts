@@ -44,7 +44,7 @@ export class PlanMaker {
   }
 
   runner(): TaskRunner {
-    return new TaskRunner({ revive: bytes => this.functions[decodeRows<number>(bytes)[0]!]! })
+    return new TaskRunner({ deserialize: bytes => this.functions[decodeRows<number>(bytes)[0]!]! })
   }
 }
 
