@@ -4,7 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isStartable, stop, type PeerDiscovery } from '@libp2p/interface'
 import { sleep, toWire, type Logger, type MeshId } from '../../base/index.ts'
 import { MDNS } from '../config.ts'
-import { DiscoveredAddresses, privateIpv4 } from './lan-finds.ts'
+import { DiscoveredAddresses, privateIpv4 } from './discovered-addresses.ts'
 import type { PeerTransport } from '../libp2p/peer-transport.ts'
 
 export interface LanDiscoveryInit {

@@ -7,7 +7,7 @@ import { AddressBook, isOfThisHost, parseAddress, withPeer } from './address-boo
 import { isLoopback } from '../address-text.ts'
 import { newBudgets } from '../rpc/body-budget.ts'
 import { BulkConnection } from '../rpc/bulk-connection.ts'
-import { dialBulk } from './bulk-entrance.ts'
+import { dialBulk } from './bulk-dial.ts'
 import { relayOf } from '../circuit/relay-finder.ts'
 import type { RelayFinder } from '../circuit/relay-finder.ts'
 import type { ChannelLimits, TransportLimits } from '../config.ts'
@@ -29,12 +29,12 @@ import {
 import { restartGossip } from './gossip-topics.ts'
 import type { Role } from '../hello.ts'
 import type { Host } from './libp2p-host.ts'
-import { PathManager } from './path-keeper.ts'
+import { PathManager } from './path-manager.ts'
 import { PeerDialler } from './peer-dialler.ts'
 import { PeerPaths } from './peer-paths.ts'
 import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
-import { resolveIdentityConflict, conflictingPaths } from './twin-judge.ts'
+import { resolveIdentityConflict, conflictingPaths } from './identity-conflict.ts'
 import { encodeError } from '../rpc/wire-error.ts'
 
 /** A remote with an open channel. */

@@ -6,7 +6,7 @@ import { FrameWriter } from './frame-writer.ts'
 import type { DuplexPort } from './frame-writer.ts'
 import type { LinkRate } from './link-meter.ts'
 import { violation } from './refusals.ts'
-import { LivenessMonitor } from './silence-watch.ts'
+import { LivenessMonitor } from './liveness-monitor.ts'
 
 /** What a bulk connection needs of the channel that it serves. */
 export interface BulkOwner {

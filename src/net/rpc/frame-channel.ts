@@ -23,7 +23,7 @@ import type { ChannelRequest } from './inbound-requests.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import type { ChannelCallOptions, ChannelReply } from './outbound-requests.ts'
 import { connectionLost, tooLarge, violation } from './refusals.ts'
-import { LivenessMonitor } from './silence-watch.ts'
+import { LivenessMonitor } from './liveness-monitor.ts'
 import { decodeError, encodeError } from './wire-error.ts'
 
 export interface ChannelOptions {

@@ -28,7 +28,7 @@ import {
 import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from '../task/config.ts'
 import type { FileReader } from '../io/formats/file-input.ts'
-import { cogrouping, aggregatorOf, type Aggregator } from './tables/folding.ts'
+import { cogrouping, aggregatorOf, type Aggregator } from './tables/aggregator.ts'
 import { fileRows } from './sources/file-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'

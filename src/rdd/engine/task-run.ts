@@ -9,7 +9,7 @@ import { BranchRunner, type Destination, type FragmentSource } from './branch-ru
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './sinks/combine-sinks.ts'
 import type { SinkCode } from './loop-spec.ts'
-import { isFull, ShuffleWriter } from './tables/map-output.ts'
+import { isFull, ShuffleWriter } from './tables/shuffle-writer.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
 import {
@@ -32,7 +32,7 @@ import type { StreamFunction } from '../task/stream-step.ts'
 import { isPromise } from '../../rows/values/awaited.ts'
 import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
-import { ConcurrentCalls } from './waiting-calls.ts'
+import { ConcurrentCalls } from './concurrent-calls.ts'
 
 /** Runs one attempt: resolves its partition's branch, drives the elements into the sink, and builds the outcome. */
 export class TaskRun {

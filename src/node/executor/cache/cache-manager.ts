@@ -16,7 +16,7 @@ import {
   type KeptKey,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
-import { framed, CacheFiles, unframed } from '../worker/kept-files.ts'
+import { framed, CacheFiles, unframed } from '../worker/cache-files.ts'
 import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
 
 export interface CacheManagerParts {

@@ -1,8 +1,13 @@
 import type { ChildProcess } from 'node:child_process'
 import type { Duplex } from 'node:stream'
-import { MessagePipe } from '../worker/message-line.ts'
+import { MessagePipe } from '../worker/message-pipe.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
-import { WATCHDOG, watchdogMessage, WatchdogReader, type WatchdogMessage } from '../worker/watch-line.ts'
+import {
+  WATCHDOG,
+  watchdogMessage,
+  WatchdogReader,
+  type WatchdogMessage,
+} from '../worker/watchdog-protocol.ts'
 import {
   PIPE_LOST_CODE,
   type FirstMessage,

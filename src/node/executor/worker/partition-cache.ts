@@ -6,7 +6,7 @@ import {
   type KeptKey,
   type KeptLevel,
 } from '../../../rdd/worker.ts'
-import type { CacheFiles } from './kept-files.ts'
+import type { CacheFiles } from './cache-files.ts'
 
 /**
  * A partition in this peer's cache: in shared memory, which worker threads read without a copy, in a file, or briefly

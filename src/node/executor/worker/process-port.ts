@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
 import { preferAsVictim } from '../../child-processes.ts'
 import { growHeaps } from '../../garbage-collection.ts'
-import { MessagePipe } from './message-line.ts'
+import { MessagePipe } from './message-pipe.ts'
 import { hasMemoryPressure, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
 import type { WorkerMemory, WorkerPort } from './worker-port.ts'
 import {
@@ -35,7 +35,7 @@ export async function processPort(): Promise<WorkerPort> {
   }
   preferAsVictim()
   const cells = workerCells()
-  const watchdog = new Worker(moduleBeside(import.meta.url, 'watch-thread'), {
+  const watchdog = new Worker(moduleBeside(import.meta.url, 'watchdog-thread'), {
     workerData: { cells },
     execArgv: [],
   })

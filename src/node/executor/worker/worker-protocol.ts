@@ -10,7 +10,7 @@ import {
   type TaskOutcome,
 } from '../../../rdd/worker.ts'
 import type { FilePart } from './file-part.ts'
-import type { Attempt } from './stray-errors.ts'
+import type { Attempt } from './uncaught-errors.ts'
 import type { WorkerCells } from './worker-cells.ts'
 
 /**

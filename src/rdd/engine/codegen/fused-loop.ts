@@ -1,7 +1,7 @@
 import { generateFunction } from '../../../rows/codec/generated-function.ts'
 import type { Block, SourceShape } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
-import { flatMapDeclarations, flatMapCode, scannedStep, type LoopDeclarations } from './flat-map-text.ts'
+import { flatMapDeclarations, flatMapCode, scannedStep, type LoopDeclarations } from './flat-map-code.ts'
 import type { LoopSpec } from '../loop-spec.ts'
 import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
 

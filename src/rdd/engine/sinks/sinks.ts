@@ -7,7 +7,7 @@ import { bucketOf, hashKey, hashString } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { lineText } from '../../io/formats/plain-text.ts'
 import type { TextBuffer } from '../../io/formats/text-buffer.ts'
-import type { ShuffleWriter } from '../tables/map-output.ts'
+import type { ShuffleWriter } from '../tables/shuffle-writer.ts'
 import { notAwaited } from '../../../rows/values/awaited.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
-import type { ValueList } from './folding.ts'
-import type { SortedValues } from './loose-values.ts'
+import type { ValueList } from './aggregator.ts'
+import type { SortedValues } from './flat-values.ts'
 
 /**
  * Join output as indices into three columns: keys, left values and right values. The loop builds `[key, [left,

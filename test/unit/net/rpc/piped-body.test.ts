@@ -1,0 +1,28 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { pipedBody } from '../../../../src/net/rpc/piped-body.ts'
+import { stillHeld } from '../../../support/garbage.ts'
+
+test('a body whose reader never catches up holds its window, and not what was read', async () => {
+  const chunkBytes = 128 * 1024
+  const sent = []
+  async function* source() {
+    for (;;) {
+      const chunk = new Uint8Array(chunkBytes)
+      sent.push(new WeakRef(chunk))
+      yield chunk
+    }
+  }
+  const body = pipedBody({
+    what: 'an upload',
+    source: source(),
+    windowBytes: 4 * chunkBytes,
+    idleTimeoutMs: 60_000,
+  })
+  while (sent.length < 100) {
+    await setImmediate()
+    await body.next()
+  }
+  expect(await stillHeld(sent)).toBeLessThan(10)
+  body.cancel()
+})

@@ -1,0 +1,147 @@
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
+import type { RunningTask, TaskHost, TaskHosts } from '../../../../../src/node/executor/pool/task-host.ts'
+import { waitFor } from '../../../../support/wait-for.ts'
+import { SimulatedWorkers } from '../../../../support/simulated-workers.ts'
+import { planOf, processesOf, threadsOf } from '../../../../support/task-threads.ts'
+
+/** What the pool relies on, of whatever kind its workers are; of the simulated ones too, which its own test plays with. */
+
+interface Kind {
+  name: string
+  hosts: (onBegun: () => void) => TaskHosts & Partial<Disposable>
+}
+
+/** Simulated workers that do what they can by themselves. */
+function diligent(onBegun: () => void): TaskHosts & Disposable {
+  const workers = new SimulatedWorkers({
+    answerAtOnce: false,
+    endsWhen: ({ jobId }) => (jobId === 'endless' ? 'stopped' : 'done'),
+    onBegun,
+  })
+  const timer = setInterval(() => {
+    for (const worker of workers.present) {
+      worker.work()
+      worker.hear(true)
+    }
+  }, 1)
+  return {
+    start: how => workers.start(how),
+    close() {},
+    usage: workers.usage,
+    [Symbol.dispose]: () => clearInterval(timer),
+  }
+}
+
+const KINDS: Kind[] = [
+  { name: 'threads', hosts: onBegun => threadsOf({ services: { onPrinted: onBegun } }) },
+  { name: 'processes', hosts: onBegun => processesOf({ services: { onPrinted: onBegun } }) },
+  { name: 'simulated workers', hosts: diligent },
+]
+
+const plans = { short: new Uint8Array(), endless: new Uint8Array() }
+
+beforeAll(async () => {
+  plans.short = await planOf(context => context.range(0, 8, 1, 8).collect())
+  plans.endless = await planOf(context =>
+    context
+      .range(0, 8e12, 1, 8)
+      .map(n => {
+        if (n % 1e12 === 0) console.log('begun')
+        return n
+      })
+      .filter(n => n < 0)
+      .collect(),
+  )
+})
+
+describe.each(KINDS)('$name', ({ hosts: make }) => {
+  let hosts: ReturnType<Kind['hosts']>
+  let host: TaskHost
+  let heard: string[]
+  let answers: number[]
+  let begun: number
+
+  function start(): void {
+    begun = 0
+    hosts = make(() => {
+      begun += 1
+    })
+    heard = []
+    answers = []
+    host = hosts.start({
+      worker: 0,
+      isLarge: false,
+      events: {
+        onReady: () => heard.push('ready'),
+        onEnded: ({ type }) => heard.push(type),
+        onRetiring: () => heard.push('retiring'),
+        onTakenBack: count => answers.push(count),
+        onExit: count => heard.push(`exit after ${count}`),
+      },
+    })
+  }
+
+  afterEach(async () => {
+    hosts.close()
+    await host.kill()
+    hosts[Symbol.dispose]?.()
+  })
+
+  function run(jobId: keyof typeof plans, count: number): RunningTask[] {
+    const tasks = Array.from({ length: count }, (_, partition): RunningTask => {
+      const id = { stage: 0, partition, attempt: 0, term: 1 }
+      const root = jobId === 'endless' ? 2 : 0
+      return { jobId, input: { id, root, sink: { kind: 'result' }, shuffles: [], holders: {} } }
+    })
+    host.run({ tasks, plan: plans[jobId], broadcasts: [] })
+    return tasks
+  }
+
+  const until = (what: string): Promise<unknown> => waitFor(what, () => heard.includes(what))
+
+  test('tells that it is ready, and then of each end', async () => {
+    start()
+    run('short', 3)
+    await waitFor('three ends', () => heard.length === 4)
+    run('short', 1)
+    await waitFor('the fourth', () => heard.length === 5)
+    expect(heard).toEqual(['ready', 'result', 'result', 'result', 'result'])
+  })
+
+  test('gives back what it has not begun, and runs what it gets then', async () => {
+    start()
+    run('short', 3)
+    // Before it is ready: most kinds have begun nothing then.
+    host.takeBack()
+    await waitFor('the answer', () => answers.length === 1)
+    const ends = answers[0]! + 2
+    await waitFor('what had begun', () => heard.filter(what => what === 'result').length === answers[0])
+    run('short', 2)
+    await waitFor('two more ends', () => heard.length === 1 + ends)
+    expect(heard).toEqual(['ready', ...Array<string>(ends).fill('result')])
+  })
+
+  test('goes on with what it has begun; stops it when it is told to, and no other', async () => {
+    start()
+    const [first, second] = run('endless', 3)
+    await waitFor('the first to begin', () => begun === 1)
+    host.takeBack()
+    await waitFor('the answer', () => answers.length === 1)
+    expect(answers).toEqual([1])
+    host.stop(second!)
+    host.stop(first!)
+    await waitFor('its end', () => heard.length === 2)
+    run('short', 1)
+    await until('result')
+  })
+
+  test('that is killed says how much it had begun, once and last', async () => {
+    start()
+    run('endless', 2)
+    await waitFor('the first to begin', () => begun === 1)
+    await host.kill()
+    await until('exit after 1')
+    await host.kill()
+    expect(heard).toEqual(['ready', 'exit after 1'])
+  })
+})

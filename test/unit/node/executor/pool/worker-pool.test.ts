@@ -1,0 +1,284 @@
+import assert from 'node:assert/strict'
+import * as fc from 'fast-check'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { resourcesFit, resourcesSum, silentLogger, type Resources } from '../../../../../src/base/index.ts'
+import type { Place, RunningTask } from '../../../../../src/node/executor/pool/task-host.ts'
+import { WorkerPool, type PoolOutcome } from '../../../../../src/node/executor/pool/worker-pool.ts'
+import { SimulatedWorkers, type TaskEnd } from '../../../../support/simulated-workers.ts'
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+})
+
+afterEach(() => {
+  vi.useRealTimers()
+})
+
+const GRACE_MS = 100
+
+const RESOURCES = { gpu: 2, ssd: 1 }
+/** What every other task of a job needs, and its last one. */
+const NEEDS: Record<number, Resources> = { 2: { gpu: 1 }, 3: { gpu: 2, ssd: 1 } }
+
+type Kind = TaskEnd | Place
+
+interface Known {
+  task: RunningTask
+  place: Place
+  isCancelled: boolean
+  isRecalled: boolean
+  outcomes: PoolOutcome[]
+}
+
+/** A pool, its simulated workers, and all that was asked of it. */
+class Scene {
+  readonly tasks: Known[] = []
+  readonly workers: SimulatedWorkers
+  readonly pool: WorkerPool
+  readonly #ends = new Map<RunningTask, TaskEnd>()
+  /** Each job has a runtime environment of its own. */
+  hasEnvironments = false
+  #isLossy = false
+
+  constructor(workers: number, answerAtOnce: boolean) {
+    this.workers = new SimulatedWorkers({
+      answerAtOnce,
+      endsWhen: task => this.#ends.get(task) ?? 'done',
+    })
+    this.pool = new WorkerPool({
+      workers,
+      resources: RESOURCES,
+      hosts: this.workers,
+      cached: () => [],
+      log: silentLogger,
+    })
+  }
+
+  /** @param last Of the last one; those before it end by themselves. */
+  add(job: number, count: number, last: Kind = 'done'): void {
+    for (let i = 1; i <= count; i++) {
+      const kind = i === count ? last : 'done'
+      const id = { stage: 0, partition: this.tasks.length, attempt: 0, term: 1 }
+      const task: RunningTask = {
+        jobId: `s/${job}`,
+        input: { id, root: 0, sink: { kind: 'result' }, shuffles: [], holders: {} },
+      }
+      if (this.hasEnvironments && job > 0)
+        task.environment = { key: `${job}`, variables: {}, program: `${job}` }
+      const resources = NEEDS[job]
+      if (resources !== undefined && (count - i) % 2 === 0) task.resources = resources
+      const place = kind === 'fresh' || kind === 'alone' ? kind : 'any'
+      const outcomes: PoolOutcome[] = []
+      if (kind === 'stopped' || kind === 'killed') this.#ends.set(task, kind)
+      this.tasks.push({ task, place, isCancelled: false, isRecalled: false, outcomes })
+      void this.pool.run(task, new Uint8Array(), [], place).then(outcome => outcomes.push(outcome))
+    }
+  }
+
+  /** Those of a job that have not ended. */
+  #pending(job: number): Known[] {
+    return this.tasks.filter(({ task, outcomes }) => task.jobId === `s/${job}` && outcomes.length === 0)
+  }
+
+  cancel(job: number): void {
+    for (const known of this.#pending(job)) known.isCancelled = true
+    this.pool.cancel(({ jobId }) => jobId === `s/${job}`, GRACE_MS)
+  }
+
+  recall(job: number): void {
+    for (const known of this.#pending(job)) known.isRecalled = true
+    this.pool.recall(({ jobId }) => jobId === `s/${job}`)
+  }
+
+  lose(at: number): void {
+    const { present } = this.workers
+    this.#isLossy ||= present.length > 0
+    present[at % present.length]?.die()
+  }
+
+  /** All workers do one thing, and all that they say is heard. */
+  round(isAnswerFirst: boolean): void {
+    for (const worker of this.workers.present) worker.work()
+    for (const worker of this.workers.present) while (worker.hear(isAnswerFirst));
+  }
+
+  check(): void {
+    this.pool.assertInvariants()
+    const needs = this.workers.present.flatMap(({ running }) => running?.resources ?? [])
+    assert(
+      resourcesFit(needs.reduce(resourcesSum, {}), RESOURCES),
+      'no more tasks run than the resources allow',
+    )
+    for (const known of this.tasks) {
+      const [outcome] = known.outcomes
+      assert(known.outcomes.length <= 1, 'a task ends once')
+      if (outcome !== undefined) assert(this.#isRight(known, outcome), `it may not end as ${outcome.type}`)
+    }
+  }
+
+  #isRight({ task, place, isCancelled, isRecalled }: Known, { type }: PoolOutcome): boolean {
+    const hasBegun = this.workers.begun.has(task)
+    if (hasBegun && place !== 'any' && !this.workers.firsts.has(task)) return false
+    if (type === 'returned') return !hasBegun && isRecalled && place === 'any'
+    if (type === 'failed') return !hasBegun && isCancelled
+    if (type !== 'worker-died') return hasBegun
+    // Or its worker ended before it had done anything, which is laid to its first task.
+    return this.workers.diedUnder.has(task) || (this.#isLossy && !hasBegun)
+  }
+}
+
+/** What was added in one turn has been handed out. */
+function turn(): Promise<void> {
+  return new Promise(resolve => {
+    process.nextTick(resolve)
+  })
+}
+
+test('whatever happens, each task ends once, and no worker is idle while tasks wait', async () => {
+  const [job, at] = [fc.nat(3), fc.nat(15)]
+  const action = fc.oneof(
+    { weight: 3, arbitrary: fc.tuple(fc.constant('add' as const), job, fc.integer({ min: 1, max: 80 })) },
+    {
+      weight: 2,
+      arbitrary: fc.tuple(fc.constantFrom('alone' as const, 'fresh' as const), job, fc.constant(1)),
+    },
+    {
+      weight: 2,
+      arbitrary: fc.tuple(
+        fc.constantFrom('stopped' as const, 'killed' as const),
+        job,
+        fc.integer({ min: 1, max: 30 }),
+      ),
+    },
+    { weight: 12, arbitrary: fc.tuple(fc.constant('work' as const), at, fc.integer({ min: 1, max: 20 })) },
+    { weight: 12, arbitrary: fc.tuple(fc.constant('hear' as const), at, fc.integer({ min: 1, max: 20 })) },
+    { weight: 4, arbitrary: fc.tuple(fc.constant('rounds' as const), at, fc.integer({ min: 1, max: 20 })) },
+    {
+      weight: 4,
+      arbitrary: fc.tuple(
+        fc.constantFrom('cancel', 'recall', 'lose', 'retire', 'hold', 'free', 'wait', 'end'),
+        at,
+        job,
+      ),
+    },
+  )
+  const actions = fc.array(action, { maxLength: 60, size: 'max' })
+  await fc.assert(
+    fc.asyncProperty(
+      fc.integer({ min: 1, max: 16 }),
+      fc.boolean(),
+      fc.boolean(),
+      fc.boolean(),
+      actions,
+      async (workers, answerAtOnce, isAnswerFirst, hasEnvironments, actions) => {
+        const scene = new Scene(workers, answerAtOnce)
+        scene.hasEnvironments = hasEnvironments
+        for (const [what, first, second] of actions) {
+          const { present } = scene.workers
+          const worker = present[first % present.length]
+          const before = scene.workers.calls
+          if (what === 'add') scene.add(first, second)
+          else if (what === 'alone' || what === 'fresh' || what === 'stopped' || what === 'killed')
+            scene.add(first, second, what)
+          else if (what === 'work') for (let i = 0; i < second; i++) worker?.work()
+          else if (what === 'hear') for (let i = 0; i < second; i++) worker?.hear(second % 2 === 0)
+          else if (what === 'rounds') for (let i = 0; i < second; i++) scene.round(second % 2 === 0)
+          else if (what === 'cancel') scene.cancel(second)
+          else if (what === 'recall') scene.recall(second)
+          else if (what === 'lose') scene.lose(first)
+          else if (what === 'retire') worker?.retire()
+          else if (what === 'end') scene.pool.endProgram(`${second}`)
+          else if (what === 'wait') vi.advanceTimersByTime(GRACE_MS)
+          else scene.pool.hold(what === 'hold')
+          await turn()
+          scene.check()
+          // Each worker has something to do, is asked for it, and is told to stop, at most for each thing that happened.
+          const happened = what === 'rounds' ? 64 * second : 1 + second
+          expect(scene.workers.calls - before).toBeLessThanOrEqual(4 * workers * happened)
+        }
+        scene.pool.hold(false)
+        // Much has happened of which the pool has not heard.
+        for (const worker of scene.workers.present) for (let i = 0; i < 20; i++) worker.work()
+        for (let job = 0; job <= 3; job++) scene.cancel(job)
+        scene.add(9, 3 * workers)
+        const rest = scene.tasks.length
+        for (let i = 0; i < 3 * rest + 20; i++) {
+          scene.round(isAnswerFirst)
+          await turn()
+          vi.advanceTimersByTime(GRACE_MS)
+        }
+        scene.check()
+        expect(scene.tasks.filter(({ outcomes }) => outcomes.length === 0)).toEqual([])
+        expect(scene.pool.queued).toBe(0)
+      },
+    ),
+    { numRuns: 150 },
+  )
+})
+
+test('tasks that need all of a label run in one worker of eight, and others pass those that wait', async () => {
+  const scene = new Scene(8, false)
+  const used = new Set<unknown>()
+  for (let batch = 0; batch < 10; batch++) {
+    scene.add(3, 9)
+    scene.add(0, 30)
+    for (let i = 0; i < 20; i++) {
+      await turn()
+      scene.round(i % 2 === 0)
+      for (const worker of scene.workers.present)
+        if (worker.running?.resources !== undefined) used.add(worker)
+    }
+  }
+  scene.check()
+  expect(used.size).toBe(1)
+  scene.add(3, 1, 'stopped')
+  scene.add(3, 1)
+  scene.add(0, 30)
+  for (let i = 0; i < 100; i++) {
+    await turn()
+    scene.round(true)
+  }
+  expect(scene.tasks.filter(({ outcomes }) => outcomes.length === 0).map(({ task }) => task.jobId)).toEqual([
+    's/3',
+    's/3',
+  ])
+})
+
+test('a task with resources takes the first slot that another task frees', async () => {
+  const scene = new Scene(1, false)
+  scene.add(0, 30)
+  for (let i = 0; i < 12; i++) {
+    if (i === 3) scene.add(2, 1)
+    await turn()
+    scene.round(true)
+  }
+  expect(scene.tasks.at(-1)!.outcomes).toHaveLength(1)
+})
+
+test('a task that needs more than the peer has fails, and does not wait for ever', async () => {
+  const { pool } = new Scene(1, false)
+  const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
+  const task: RunningTask = {
+    jobId: 's/1',
+    input: { id, root: 0, sink: { kind: 'result' }, shuffles: [], holders: {} },
+    resources: { gpu: 3 },
+  }
+  expect(await pool.run(task, new Uint8Array())).toMatchObject({ error: { code: 'RESOURCE_MISSING' } })
+})
+
+test('a cancelled first task with packages has time to load them', async () => {
+  const scene = new Scene(1, true)
+  scene.add(1, 1, 'killed')
+  scene.tasks[0].task.environment = { key: '', variables: {}, program: undefined, root: '/bundle' }
+  const wait = async ms => {
+    vi.advanceTimersByTime(ms)
+    for (let i = 0; i < 5; i++) await turn().then(() => scene.round(true))
+  }
+  await wait(0)
+  scene.cancel(1)
+  await wait(0)
+  await wait(10 * GRACE_MS)
+  expect(scene.tasks[0].outcomes).toEqual([])
+  await wait(30_000)
+  expect(scene.tasks[0].outcomes).toMatchObject([{ type: 'worker-died' }])
+})

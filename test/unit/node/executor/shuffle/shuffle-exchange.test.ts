@@ -1,0 +1,273 @@
+import { readdir, rm } from 'node:fs/promises'
+import { crc32 } from 'node:zlib'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { WholeBody } from '../../../../../src/base/index.ts'
+import { OutputStore } from '../../../../../src/node/executor/shuffle/output-store.ts'
+import { compress } from '../../../../../src/node/executor/shuffle/compression.ts'
+import { ShuffleExchange } from '../../../../../src/node/executor/shuffle/shuffle-exchange.ts'
+import { readFilePart } from '../../../../../src/node/executor/worker/file-part.ts'
+import type { StreamChunk } from '../../../../../src/node/executor/worker/worker-protocol.ts'
+import { isFar, type Place } from '../../../../../src/node/far-peers.ts'
+import { encodeRows, fetchBuckets } from '../../../../../src/rdd/index.ts'
+import { gather } from '../../../../support/gather.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../../support/memory-transport.ts'
+import { tempFolder } from '../../../../support/temp-folder.ts'
+
+const SHUFFLE = 's/f'
+/** Well compressible, as columns of text are. */
+const BUCKET = encodeRows(
+  Array.from({ length: 20_000 }, (_, i) => [`key ${i % 100}`, `some text of row ${i}`]),
+)
+
+let folder: Awaited<ReturnType<typeof tempFolder>>
+let here: MemoryTransport
+let there: MemoryTransport
+const places = new Map<string, Place>()
+
+beforeEach(async () => {
+  folder = await tempFolder('exchange')
+  const network = new MemoryNetwork()
+  here = network.join('here')
+  there = network.join('there')
+})
+
+afterEach(() => folder[Symbol.asyncDispose]())
+
+function hosts(first: string, second: string, address = '/ip4/10.0.0.2/tcp/4001'): void {
+  places.set('here', { labels: { host: first }, addresses: ['/ip4/10.0.0.1/tcp/4001'] })
+  places.set('there', { labels: { host: second }, addresses: [address] })
+}
+
+async function exchange(transport: MemoryTransport, bucket?: Uint8Array): Promise<ShuffleExchange> {
+  const store = new OutputStore({
+    directory: `${folder.path}/${transport.self}`,
+    memoryBytesMax: 1e9,
+    peer: transport.self,
+  })
+  await store.open()
+  if (bucket !== undefined) {
+    const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
+    const sealed = {
+      jobId: 's/1',
+      session: 's',
+      id,
+      shuffle: SHUFFLE,
+      inputs: '',
+      offsets: [0, bucket.length],
+      checksum: crc32(bucket),
+    }
+    await store.sealMapOutput(sealed, bucket)
+  }
+  return new ShuffleExchange(transport, store, peer => isFar(places.get(transport.self), places.get(peer)))
+}
+
+async function fetched(
+  bucket: Uint8Array,
+): Promise<{ bytes: Buffer; wireBytes: number; fetchedBytes: number }> {
+  const server = await exchange(there, bucket)
+  there.handle(fetchBuckets, ({ head }) => server.serve(head))
+  const client = await exchange(here)
+  const pieces = await gather(
+    client.fetch(
+      { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 },
+      0,
+      new AbortController().signal,
+    ),
+  )
+  return { bytes: Buffer.concat(pieces.map(({ bytes }) => bytes)), ...client.traffic }
+}
+
+test('map outputs are compressed between hosts, and are the same at the other end', async () => {
+  hosts('one', 'two')
+  const { bytes, wireBytes, fetchedBytes } = await fetched(BUCKET)
+  expect(bytes.equals(BUCKET)).toBe(true)
+  expect(fetchedBytes).toBeGreaterThan(BUCKET.length)
+  expect(wireBytes).toBeLessThan(BUCKET.length / 2)
+})
+
+test('they are not compressed on one host, by its label or because only it can reach the other', async () => {
+  for (const [second, address] of [
+    ['one', '/ip4/10.0.0.2/tcp/4001'],
+    ['two', '/ip4/127.0.0.1/tcp/4001'],
+    ['two', '/ip6/::1/tcp/4001'],
+  ] as const) {
+    hosts('one', second, address)
+    const { bytes, wireBytes, fetchedBytes } = await fetched(BUCKET)
+    expect(bytes.equals(BUCKET)).toBe(true)
+    expect(wireBytes).toBe(fetchedBytes)
+  }
+})
+
+test('what is small travels as it is, also between hosts', async () => {
+  hosts('one', 'two')
+  const small = encodeRows([['a', 'b']])
+  const { bytes, wireBytes, fetchedBytes } = await fetched(small)
+  expect(bytes.equals(small)).toBe(true)
+  expect(wireBytes).toBe(fetchedBytes)
+})
+
+test('small buckets can go with the head of their reply; large ones are streamed', async () => {
+  const request = { shuffle: SHUFFLE, reduce: 0, maps: [0] }
+  const small = await (await exchange(here, encodeRows([['a', 'b']]))).serve(request)
+  expect(small.body).toBeInstanceOf(WholeBody)
+  const large = await (await exchange(there, BUCKET)).serve(request)
+  expect(large.body).not.toBeInstanceOf(WholeBody)
+  expect(large.head.sizeBytes).toBe(BUCKET.length)
+})
+
+test('of many empty buckets only the last is sent', async () => {
+  hosts('one', 'one')
+  const store = new OutputStore({ directory: `${folder.path}/many`, memoryBytesMax: 1e9, peer: there.self })
+  await store.open()
+  const row = encodeRows([['a', 'b']])
+  for (let map = 0; map < 1_000; map++) {
+    const bytes = map === 500 ? row : new Uint8Array()
+    const id = { stage: 0, partition: map, attempt: 0, term: 1 }
+    const output = {
+      jobId: 's/1',
+      session: 's',
+      id,
+      shuffle: SHUFFLE,
+      inputs: '',
+      offsets: [0, bytes.length],
+      checksum: crc32(bytes),
+    }
+    await store.sealMapOutput(output, bytes.slice())
+  }
+  const server = new ShuffleExchange(there, store, () => false)
+  there.handle(fetchBuckets, ({ head }) => server.serve(head))
+  const locations = {
+    shuffle: SHUFFLE,
+    node: 0,
+    peers: Array.from({ length: 1_000 }, () => 'there'),
+    version: 0,
+  }
+  const client = await exchange(here)
+  for (const reader of [client, server])
+    expect(await gather(reader.fetch(locations, 0, new AbortController().signal))).toMatchObject([
+      { bytes: row },
+    ])
+  expect(client.traffic.wireBytes).toBe(row.length + 16)
+})
+
+/** Outputs of a shuffle that `here` and `there` hold in turns. @param memoryBytesMax of each store */
+async function spread(
+  buckets: readonly Uint8Array[][],
+  memoryBytesMax: number,
+): Promise<(reduce: number) => Promise<StreamChunk[]>> {
+  const exchanges: ShuffleExchange[] = []
+  for (const [turn, transport] of [here, there].entries()) {
+    const directory = `${folder.path}/${transport.self}`
+    const store = new OutputStore({ directory, memoryBytesMax, peer: transport.self })
+    await store.open()
+    for (let map = turn; map < buckets.length; map += 2) {
+      const offsets = [0]
+      for (const { length } of buckets[map]!) offsets.push(offsets.at(-1)! + length)
+      const bytes = new Uint8Array(Buffer.concat(buckets[map]!))
+      const id = { stage: 0, partition: map, attempt: 0, term: 1 }
+      const names = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, inputs: '' }
+      await store.sealMapOutput({ ...names, offsets, checksum: crc32(bytes) }, bytes)
+    }
+    exchanges.push(new ShuffleExchange(transport, store, () => false))
+  }
+  there.handle(fetchBuckets, ({ head }) => exchanges[1]!.serve(head))
+  const peers = buckets.map((_, map) => (map % 2 === 0 ? 'here' : 'there'))
+  const locations = { shuffle: SHUFFLE, node: 0, peers, version: 0 }
+  return reduce => gather(exchanges[0]!.fetch(locations, reduce, new AbortController().signal))
+}
+
+/** As a worker reads them. */
+function contentOf(chunks: readonly StreamChunk[]): Buffer {
+  const parts: Uint8Array[] = []
+  for (const { bytes, files = [] } of chunks) {
+    let from = 0
+    for (const { at, file } of files) parts.push(bytes.subarray(from, (from = at)), ...readFilePart(file))
+    parts.push(bytes.subarray(from))
+  }
+  return Buffer.concat(parts)
+}
+
+function bucketsOf(maps: number, reduces: number, charsOf: (n: number) => number): Uint8Array[][] {
+  return Array.from({ length: maps }, (_, map) =>
+    Array.from({ length: reduces }, (_, reduce) => {
+      const chars = charsOf(map * reduces + reduce)
+      return encodeRows(chars === 0 ? [] : [[`${map} ${reduce}`, 'x'.repeat(chars)]])
+    }),
+  )
+}
+
+test.each([
+  ['in memory', 1e9],
+  ['partly on disk', 400_000],
+  ['on disk', 0],
+])('buckets of all sizes come in map order when they are %s', async (_, memoryBytesMax) => {
+  const sizes = [0, 1, 0, 20, 0, 900, 1_100, 0, 5, 3, 0]
+  const buckets = bucketsOf(12, 70, n => (n % 211 === 0 ? 300_000 : n % 97 === 0 ? 40_000 : sizes[n % 11]!))
+  const read = await spread(buckets, memoryBytesMax)
+  for (let reduce = 0; reduce < 70; reduce++) {
+    const wanted = Buffer.concat(buckets.map(ofMap => ofMap[reduce]!))
+    expect(contentOf(await read(reduce)).equals(wanted), `partition ${reduce}`).toBe(true)
+  }
+  await expect(read(70)).rejects.toMatchObject({ code: 'FETCH_FAILED' })
+})
+
+test('hundreds of tiny buckets reach the worker as one chunk', async () => {
+  const read = await spread(
+    bucketsOf(400, 1, () => 1),
+    1e9,
+  )
+  expect(await read(0)).toHaveLength(1)
+})
+
+test.each([
+  ['here', 2],
+  ['there', 3],
+])(
+  'a file that is gone %s is named as its own map output, not as an empty one before it',
+  async (peer, map) => {
+    const read = await spread(
+      bucketsOf(4, 1, n => (n < 2 ? 0 : 1)),
+      0,
+    )
+    for (const name of await readdir(`${folder.path}/${peer}`)) await rm(`${folder.path}/${peer}/${name}`)
+    await expect(read(0)).rejects.toMatchObject({ code: 'FETCH_FAILED', details: { map, peer } })
+  },
+)
+
+test('a compressed body that is damaged or cut off is a lost map output, never other rows', async () => {
+  hosts('one', 'two')
+  const server = await exchange(there, BUCKET)
+  const client = await exchange(here)
+  const whole = Buffer.concat(
+    await gather((await server.serve({ shuffle: SHUFFLE, reduce: 0, maps: [0], mayPack: true })).body),
+  )
+  const damaged = Buffer.from(whole)
+  const middle = Math.floor(whole.length / 2)
+  damaged.fill(0x5a, middle, middle + 64)
+  for (const bytes of [damaged, whole.subarray(0, middle), Buffer.from('no zstd at all')]) {
+    there.handle(fetchBuckets, async () => ({ head: { packed: true }, body: chunks(bytes) }))
+    const all = gather(
+      client.fetch(
+        { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 },
+        0,
+        new AbortController().signal,
+      ),
+    )
+    await expect(all).rejects.toMatchObject({
+      code: 'FETCH_FAILED',
+      details: { shuffle: SHUFFLE, map: 0, peer: 'there' },
+    })
+  }
+})
+
+test('trouble of the source reaches the reader of a compressed body as it is', async () => {
+  async function* failing(): AsyncGenerator<Uint8Array> {
+    yield BUCKET
+    throw new RangeError('the disk is gone')
+  }
+  await expect(gather(compress(failing()))).rejects.toThrow('the disk is gone')
+})
+
+async function* chunks(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += 1000) yield bytes.subarray(at, at + 1000)
+}

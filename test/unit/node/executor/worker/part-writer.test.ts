@@ -1,0 +1,84 @@
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { PartWriter } from '../../../../../src/node/executor/worker/part-writer.ts'
+import type { PartPiece } from '../../../../../src/node/executor/worker/worker-protocol.ts'
+import { decodePieces, encodePieces } from '../../../../../src/rdd/worker.ts'
+import { tempFolder } from '../../../../support/temp-folder.ts'
+
+const MIB = 2 ** 20
+
+function writing(directory: string | undefined, { isNamed = false, reserveBytes = 0 } = {}) {
+  const sent: PartPiece[] = []
+  const writer = new PartWriter({
+    isNamed,
+    reserveBytes,
+    openDrafts: async () =>
+      directory === undefined ? undefined : { directory, format: 'binary', partitionBytes: MIB },
+    send: async piece => void sent.push(piece),
+  })
+  return { writer, sent }
+}
+
+/** Writes chunks from one buffer, as a sort does. @returns all their bytes */
+async function fill(writer: PartWriter, chunks: number): Promise<Buffer> {
+  const chunk = Buffer.alloc(300_000)
+  for (let i = 0; i < chunks; i++) await writer.write(chunk.fill(i))
+  await writer.end()
+  return Buffer.concat(Array.from({ length: chunks }, (_, i) => Buffer.alloc(chunk.length, i)))
+}
+
+function contentOf(sent: readonly PartPiece[]): Buffer {
+  return Buffer.concat(
+    sent.flatMap(piece =>
+      piece instanceof Uint8Array ? piece : piece.end === undefined ? [] : readFileSync(piece.draft),
+    ),
+  )
+}
+
+const isBytes = (piece: PartPiece): piece is Uint8Array => piece instanceof Uint8Array
+
+test('a small part is one message, and a large one is drafts alone', async () => {
+  await using folder = await tempFolder('drafts')
+  const small = writing(folder.path)
+  expect((await fill(small.writer, 3)).equals(contentOf(small.sent))).toBe(true)
+  expect([small.sent.length, readdirSync(folder.path)]).toEqual([1, []])
+  const large = writing(folder.path)
+  expect((await fill(large.writer, 10)).equals(contentOf(large.sent))).toBe(true)
+  expect([large.sent.some(isBytes), readdirSync(folder.path)]).toEqual([false, ['0', '1', '2']])
+})
+
+test('without a place for drafts, or at the disk’s reserve, all bytes go to the peer', async () => {
+  await using folder = await tempFolder('drafts')
+  for (const { writer, sent } of [writing(undefined), writing(folder.path, { reserveBytes: Infinity })]) {
+    expect((await fill(writer, 10)).equals(contentOf(sent))).toBe(true)
+    expect(sent.every(isBytes)).toBe(true)
+  }
+  expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('when the disk refuses a draft, the rest goes to the peer', async () => {
+  await using folder = await tempFolder('drafts')
+  mkdirSync(join(folder.path, '2'))
+  const { writer, sent } = writing(folder.path)
+  expect((await fill(writer, 10)).equals(contentOf(sent))).toBe(true)
+  expect(Buffer.concat(sent.filter(isBytes)).length).toBe(3_000_000 - 2 * MIB)
+})
+
+test('of named files only the large ones are drafts, in their places', async () => {
+  await using folder = await tempFolder('drafts')
+  const { writer, sent } = writing(folder.path, { isNamed: true })
+  const [few, many] = [Buffer.alloc(5), Buffer.alloc(MIB + 1)]
+  await writer.write(encodePieces([{ file: 'a' }, few, { file: 'b' }, few]))
+  await writer.write(encodePieces([many, { file: 'empty' }, { file: 'c' }, many, { file: 'd' }, few]))
+  await writer.end()
+  const told = sent.flatMap(piece =>
+    isBytes(piece)
+      ? [...decodePieces(piece)].map(each => ('file' in each ? each.file : each.length))
+      : piece.end === undefined
+        ? []
+        : `draft of ${readFileSync(piece.draft).length}`,
+  )
+  const full = `draft of ${MIB}`
+  expect(told).toEqual(['a', 5, 'b', full, 'draft of 6', 'empty', 'c', full, 'draft of 1', 'd', 5])
+})

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest'
+import {
+  closeBatch,
+  batchAfter,
+  isStopped,
+  mayBegin,
+  stopTask,
+  workerCells,
+} from '../../../../../src/node/executor/worker/worker-cells.ts'
+
+test('tasks of a batch begin one after the other until it is closed, which says how many have', () => {
+  const cells = workerCells()
+  expect(mayBegin(cells, 1, 1)).toBe(true)
+  expect(mayBegin(cells, 1, 2)).toBe(true)
+  expect(closeBatch(cells, 1)).toBe(2)
+  expect(mayBegin(cells, 1, 3)).toBe(false)
+  expect(closeBatch(cells, 1)).toBe(2)
+  expect(mayBegin(cells, 2, 1)).toBe(true)
+})
+
+test('a batch that is closed before the worker has it never begins', () => {
+  const cells = workerCells()
+  mayBegin(cells, 1, 1)
+  expect(closeBatch(cells, 2)).toBe(0)
+  expect(mayBegin(cells, 2, 1)).toBe(false)
+})
+
+test('several hands that were closed before the worker has seen the first of them never begin', () => {
+  const cells = workerCells()
+  expect([closeBatch(cells, 1), closeBatch(cells, 2)]).toEqual([0, 0])
+  expect([mayBegin(cells, 1, 1), mayBegin(cells, 2, 1), mayBegin(cells, 3, 1)]).toEqual([false, false, true])
+})
+
+test('the numbers of hands begin anew, and neighbours are still told apart', () => {
+  let last = 2 ** 24 - 1
+  while (batchAfter(last) > last) last = batchAfter(last)
+  const cells = workerCells()
+  closeBatch(cells, last - 1)
+  expect([mayBegin(cells, last, 1), closeBatch(cells, last)]).toEqual([true, 1])
+  expect(batchAfter(last)).toBe(1)
+  expect([mayBegin(cells, 1, 1), closeBatch(cells, 1)]).toEqual([true, 1])
+})
+
+test('a stop that comes late stops no other task', () => {
+  const cells = workerCells()
+  stopTask(cells, 1, 2)
+  expect([isStopped(cells, 1, 2), isStopped(cells, 2, 2), isStopped(cells, 1, 1)]).toEqual([
+    true,
+    false,
+    false,
+  ])
+})
