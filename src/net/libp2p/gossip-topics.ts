@@ -15,7 +15,7 @@ export function restartGossip(host: Host, connection: Connection): void {
   const { pubsub, identify } = host.services
   for (const { streams } of host.getConnections(connection.remotePeer)) {
     for (const stream of streams.filter(({ protocol }) => pubsub.protocols.includes(protocol)))
-      stream.abort(new Error('gossip starts anew'))
+      stream.abort(new Error('gossip is restarting'))
   }
   // Identify notifies gossipsub of the connection. It fails only if the connection is gone.
   identify.identify(connection).catch(() => undefined)

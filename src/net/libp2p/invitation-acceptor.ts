@@ -20,7 +20,7 @@ export function invitationAcceptor(tls: () => ConnectionEncrypter, keys: KeyRing
         const attempt = { secret, joiner: asPeerId(remotePeer.toString()), source: sourceOf(plain) }
         connection.send(encodeAnswer((await keys.redeem?.(attempt, signal)) ?? { outcome: 'unavailable' }))
         await connection.close({ signal })
-        throw new Error('the entrance for invitations leads no further')
+        throw new Error('an invitation connection is never upgraded')
       },
       secureOutbound: () => Promise.reject(new Error('peers do not dial with invitations')),
     }

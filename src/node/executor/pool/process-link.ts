@@ -91,7 +91,7 @@ export class ProcessLink implements WorkerLink {
     this.#watchdog.once('close', () => {
       this.#isKilled = true
       // After a pause of this process, timers run before it learns of an exit.
-      setTimeout(() => setImmediate(() => void this.kill('its watch thread had ended')), EXIT_MS).unref()
+      setTimeout(() => setImmediate(() => void this.kill('its watchdog thread had ended')), EXIT_MS).unref()
     })
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.setEncoding('utf8')

@@ -87,7 +87,7 @@ export class SpillingTable {
   }
 
   #buildLists(): void {
-    this.flat?.settle()
+    this.flat?.moveToTable()
     this.flat = null
   }
 
