@@ -391,7 +391,7 @@ describe('peer transport', () => {
 
   test('a peer that comes back at its address is dialled again without being called', async () => {
     const { key } = passingIdentity()
-    const a = await start()
+    const a = await start({ limits: { redialIntervalMs: 50 } })
     const first = await start({ key })
     const [address] = first.addresses()
     const states: string[] = []

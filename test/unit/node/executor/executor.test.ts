@@ -135,7 +135,7 @@ function idOf(partition: number): TaskId {
   return { stage: 0, partition, attempt: 0, term: TERM }
 }
 
-async function batch(jobId: string, plan: Plan, partitions = [0]): Promise<void> {
+async function launch(jobId: string, plan: Plan, partitions = [0]): Promise<void> {
   await leader.call(EXECUTOR_ID, runTasks, { ...request(jobId, plan, partitions), plan: encodePlan(plan) })
 }
 
@@ -176,7 +176,7 @@ test('tasks that are called back come back, but for the one that has begun', asy
       return x
     }),
   )
-  await batch('s/1', plan, [0, 1, 2])
+  await launch('s/1', plan, [0, 1, 2])
   await waitFor('the first task', () => existsSync(begun))
   const recall = { term: TERM, jobId: 's/1', ids: [0, 1, 2].map(idOf) }
   await leader.call(EXECUTOR_ID, recallTasks, recall)
@@ -249,7 +249,7 @@ test('what a task throws reaches the leader, cut when it is huge', async () => {
       throw new Error(`begins so ${'!'.repeat(5_000_000)}`)
     }),
   )
-  await batch('s/1', plan)
+  await launch('s/1', plan)
   await waitFor('the report', () => ended.length > 0)
   const [outcome] = ended
   if (outcome?.type !== 'failed') throw new Error(`it ended as ${outcome?.type}`)
@@ -267,7 +267,7 @@ test('a task whose heap is too small runs again with that of all workers, before
   )
   await executor.close()
   await startExecutor({ workers: 3, oldSpaceMb: 64 })
-  await batch('s/1', large)
+  await launch('s/1', large)
   await waitFor('the report', () => ended.length > 0)
   expect(ended).toMatchObject([{ type: 'result', rows: 1 }])
 })
@@ -282,7 +282,7 @@ test('a task that ends its worker runs again where nothing else has run, and is 
       return n
     }),
   )
-  await batch('s/1', deadly)
+  await launch('s/1', deadly)
   await waitFor('the report', () => ended.length > 0)
   expect(ended).toMatchObject([
     { type: 'worker-died', error: { code: 'TASK_POISON', details: { partition: 0, peerName: 'executor' } } },
@@ -306,16 +306,16 @@ test('a task under which its worker dies of what another one left there comes to
       return n
     }),
   )
-  await batch('s/1', leaving)
+  await launch('s/1', leaving)
   await waitFor('the first report', () => ended.length === 1)
-  await batch('s/2', innocent)
+  await launch('s/2', innocent)
   await waitFor('the second report', () => ended.length === 2)
   expect(ended).toMatchObject([{ type: 'result' }, { type: 'result' }])
   expect(existsSync(begun)).toBe(true)
 })
 
 test('a session that is forgotten takes its jobs and their results with it, though nobody ended them', async () => {
-  await batch('s/1', await planOf(mesh => mesh.range(0, 1, 1, 1)))
+  await launch('s/1', await planOf(mesh => mesh.range(0, 1, 1, 1)))
   await waitFor('the report', () => ended.length > 0)
   expect(ended).toMatchObject([{ type: 'result', accepted: false }])
   expect(await listed()).toMatchObject({ sessions: ['s'], outputs: [{ jobId: 's/1' }] })
@@ -331,7 +331,7 @@ test('an attempt that was cancelled is not called running: nobody would hear of 
       for (;;);
     }),
   )
-  await batch('s/1', busy)
+  await launch('s/1', busy)
   await waitFor('the task has begun', () => existsSync(begun))
   const id = { stage: 0, partition: 0, attempt: 0, term: TERM }
   expect(await listed()).toMatchObject({ running: [{ jobId: 's/1', id }] })

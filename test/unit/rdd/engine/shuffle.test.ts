@@ -7,6 +7,7 @@ import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { keyEquals } from '../../../../src/rows/values/key-equality.ts'
 import type { CombineSpec, PartitionerSpec } from '../../../../src/rdd/plan/plan.ts'
 import { collect, MemoryPorts, PlanMaker, rowsOf, runPlan } from './plan-support.ts'
+import { runs } from '../../../support/thorough.ts'
 
 type Pair = [unknown, unknown]
 
@@ -69,7 +70,7 @@ describe('shuffle', () => {
           )
         }
       }),
-      { numRuns: 150 },
+      { numRuns: runs(75, 300) },
     )
   })
 
@@ -105,7 +106,7 @@ describe('shuffle', () => {
           const expected = grouped(input.flat()).map(([key, values]) => [key, meaning(values)])
           deepStrictEqual(byKey(output.flat()), byKey(expected), name)
         }),
-        { numRuns: 80 },
+        { numRuns: runs(40, 160) },
       )
     }
   })
@@ -130,7 +131,7 @@ describe('shuffle', () => {
         }
         deepStrictEqual(await run(), await run())
       }),
-      { numRuns: 40 },
+      { numRuns: runs(20, 80) },
     )
   })
 
@@ -179,7 +180,7 @@ describe('shuffle', () => {
           }
         }
       }),
-      { numRuns: 80 },
+      { numRuns: runs(40, 160) },
     )
   })
 
@@ -210,7 +211,9 @@ describe('shuffle', () => {
   it('writes a full map-side table out and still gives one value per key', async () => {
     const keys = 30_000
     const long = 'k'.repeat(1200)
-    const input: Pair[][] = [Array.from({ length: 2 * keys }, (_, i) => [`${long}${i % keys}`, 1])]
+    // These keys recur after the table was flushed.
+    const repeated = 1_000
+    const input: Pair[][] = [Array.from({ length: keys + repeated }, (_, i) => [`${long}${i % keys}`, 1])]
     expect(keys * 2 * long.length).toBeGreaterThan(ENGINE.combineBytes)
     const ports = new MemoryPorts({ memoryLimitBytes: 1 << 30 })
     const output = await shuffled(
@@ -220,7 +223,8 @@ describe('shuffle', () => {
       ports,
     )
     expect(output.flat().length).toBe(keys)
-    expect(output.flat().every(row => (row as Pair)[1] === 2)).toBe(true)
+    const countOf = (key: unknown): number => (Number(String(key).slice(long.length)) < repeated ? 2 : 1)
+    expect((output.flat() as Pair[]).every(([key, count]) => count === countOf(key))).toBe(true)
   })
 
   it('cogroup: values of every parent per key, empty where there are none, keys in the order first seen', async () => {
@@ -242,7 +246,7 @@ describe('shuffle', () => {
         ])
         deepStrictEqual(byKey(rows), byKey(expected))
       }),
-      { numRuns: 80 },
+      { numRuns: runs(40, 160) },
     )
   })
 

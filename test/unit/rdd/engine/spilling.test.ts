@@ -6,6 +6,7 @@ import { decodeRows } from '../../../../src/rows/codec/index.ts'
 import type { CombineSpec } from '../../../../src/rdd/plan/plan.ts'
 import type { TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 import { MemoryPorts, PlanMaker, rowsOf, runPlan, taskInput } from './plan-support.ts'
+import { runs } from '../../../support/thorough.ts'
 
 type Pair = [unknown, unknown]
 type Make = (maker: PlanMaker) => void
@@ -137,7 +138,7 @@ describe('with less memory than the data takes', () => {
           limitBytes,
         )
       }),
-      { numRuns: 40 },
+      { numRuns: runs(20, 80) },
     )
     expect(records, name).toBeGreaterThan(300)
   })
@@ -155,7 +156,7 @@ describe('with less memory than the data takes', () => {
           }, limitBytes)
         },
       ),
-      { numRuns: 40 },
+      { numRuns: runs(20, 80) },
     )
     expect(records).toBeGreaterThan(300)
   })
@@ -172,7 +173,7 @@ describe('with less memory than the data takes', () => {
           maker.node({ op: 'steps', partitions: 1, parent, steps: [{ op: 'sort', by, ascending }] })
         }, limitBytes)
       }),
-      { numRuns: 40 },
+      { numRuns: runs(20, 80) },
     )
     expect(records).toBeGreaterThan(300)
   })

@@ -7,6 +7,7 @@ import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { TextSort } from '../../../../src/rdd/engine/text/text-sort.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 type TextPair = [key: string, value: string]
 
@@ -83,7 +84,7 @@ test('pairs of texts come out as a stable sort of the strings has them, in memor
         expect(spilled.lines === expected.map(([, value]) => `${value}\n`).join('')).toBe(true)
       },
     ),
-    { numRuns: 3 },
+    { numRuns: runs(2, 6) },
   )
 })
 
@@ -154,7 +155,7 @@ test('sortBy gives the same with texts, and with anything else among them', asyn
           return left < right ? -sign : left > right ? sign : 0
         }
         expect(byKey.length).toBe(rows.length)
-        expect(encodeRows(byKey)).toEqual(encodeRows(rows.toSorted(compare)))
+        expect(Buffer.compare(encodeRows(byKey), encodeRows(rows.toSorted(compare)))).toBe(0)
       }
     }
   }

@@ -345,7 +345,7 @@ describe('errors that no code catches', () => {
       const told = Promise.withResolvers<{ jobId: string | undefined; text: string }>()
       const pool = poolOf({ onStray: (attempt, text) => told.resolve({ jobId: attempt?.jobId, text }) })
       expect(await pool.run({ jobId: 's/1', input }, await leaving(how, 150, 0))).toMatchObject({ rows: 1 })
-      const patient = await planOf(context =>
+      const unhurried = await planOf(context =>
         context
           .range(0, 3, 1, 1)
           .mapAsync(async n => {
@@ -354,10 +354,10 @@ describe('errors that no code catches', () => {
           })
           .collect(),
       )
-      expect(await pool.run({ jobId: 's/2', input }, patient)).toMatchObject(THREE)
+      expect(await pool.run({ jobId: 's/2', input }, unhurried)).toMatchObject(THREE)
       const { jobId, text } = await told.promise
       expect([jobId, text]).toEqual(['s/1', expect.stringContaining(`nobody waits for this ${how}`)])
-      expect(await pool.run({ jobId: 's/3', input }, patient)).toMatchObject(THREE)
+      expect(await pool.run({ jobId: 's/3', input }, await threeNumbers())).toMatchObject(THREE)
     },
   )
 
@@ -424,13 +424,16 @@ describe('tasks that must stop', () => {
       const pool = poolOf({})
       const limited = { jobId: 's/1', input: inputOf(0, { root: 2 }), timeoutMs: 300 }
       const late = pool.run(limited, await slow(endless))
-      const patient = pool.run({ jobId: 's/2', input: inputOf(0), timeoutMs: 120_000 }, await threeNumbers())
+      const unhurried = pool.run(
+        { jobId: 's/2', input: inputOf(0), timeoutMs: 120_000 },
+        await threeNumbers(),
+      )
       const waiting = pool.run({ jobId: 's/3', input: inputOf(0), timeoutMs: 60_000 }, await threeNumbers())
       expect(await late).toMatchObject({
         type: 'failed',
         error: { code: 'TASK_TIMEOUT', details: { stage: 0, partition: 0, timeoutMs: 300 } },
       })
-      expect(await patient).toMatchObject(THREE)
+      expect(await unhurried).toMatchObject(THREE)
       expect(await waiting).toMatchObject(THREE)
     },
   )
