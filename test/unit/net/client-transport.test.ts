@@ -73,7 +73,7 @@ test('16 MiB go there and come back at once, whole', async () => {
   expect(received.digest('hex')).toBe(sent.digest('hex'))
 })
 
-test('whoever lacks the secret is refused, and told so', async () => {
+test('a dialler without the secret is refused with the reason', async () => {
   const peer = await start()
   const outsider = newClient(randomBytes(32))
   await expect(outsider.dialAddress(peer.addresses()[0]!)).rejects.toMatchObject({ code: 'NOT_ADMITTED' })

@@ -22,7 +22,7 @@ function setUp(link?: Link): { finds: DiscoveredAddresses; book: Map<string, str
   return { finds, book }
 }
 
-test('each find of a member replaces the one before, and never what the member told itself', () => {
+test('an mDNS reply replaces the previous one, but not the addresses that the member announced', () => {
   const { finds, book } = setUp()
   finds.take('member', [at('10.0.0.1'), ...Array.from({ length: 50 }, (_, i) => at(`10.1.0.${i}`))])
   expect(book.get('member')).toHaveLength(4)

@@ -126,7 +126,7 @@ test('peers of one host find each other on loopback after the host has moved', (
   expect(book.of(peer)).toEqual([LOOPBACK, OLD])
 })
 
-test('an old address that others tell again stays behind the one that was announced last', () => {
+test('an old address that others repeat stays behind the one that was announced last', () => {
   const book = new AddressBook(16)
   book.add(peer, [OLD!])
   book.announced(peer, [LOOPBACK!, NEW!], false)

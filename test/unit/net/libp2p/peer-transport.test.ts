@@ -300,7 +300,7 @@ describe('peer transport', () => {
     await expect(a.call(absent.id, echo, { n: 1 })).rejects.toMatchObject({ code: 'UNREACHABLE' })
   })
 
-  test('silent addresses do not keep from the one that answers, whichever is the newest', async () => {
+  test('silent addresses do not block the one that answers, whichever is the newest', async () => {
     const [a, b] = await Promise.all([start(), start()])
     b.handle(echo, ({ head }) => head)
     // They take connections and never say a word, as a firewall's do.
@@ -329,7 +329,7 @@ describe('peer transport', () => {
     expect(await b.dialAddress(a.addresses()[0]!)).toBe(a.self)
   })
 
-  test('a client too many is told so, and peers are not counted with clients', async () => {
+  test('a client over the limit is refused, and peers are not counted with clients', async () => {
     const [a, b] = await Promise.all([start({ limits: { clientsMax: 2 } }), start()])
     const [one] = await Promise.all([attach(a), attach(a), b.dialAddress(a.addresses()[0]!)])
     await until(() => a.connections().length === 3)
@@ -344,7 +344,7 @@ describe('peer transport', () => {
     expect(await late.dialAddress(a.addresses()[0]!)).toBe(a.self)
   })
 
-  test('others are told what is to be announced, and where one listens otherwise', async () => {
+  test('a peer advertises its announce addresses, or else its listen addresses', async () => {
     const [a, b] = await Promise.all([start({ announce: ['127.0.0.7:9'] }), start()])
     await b.dialAddress(a.listening()[0]!)
     await until(() => b.addressesOf(a.self).length === 2)
@@ -422,7 +422,7 @@ describe('peer transport', () => {
     expect(a.connections().map(({ peer }) => peer)).toEqual([b.self])
   })
 
-  test('whoever was dialled knows afterwards where the dialler listens', async () => {
+  test('the listener learns where the dialler listens', async () => {
     const [a, b] = await Promise.all([start(), start()])
     await a.dialAddress(b.addresses()[0]!)
     await until(() => b.connections().length === 1)

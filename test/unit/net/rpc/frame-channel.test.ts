@@ -184,7 +184,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a small body at hand rides in the frame of its head', async () => {
+  test('a small in-memory body is inlined with its head', async () => {
     const { a, b } = await pair(async ({ head, body }) => ({ head, body: bodyOf(await readAll(body)) }))
     const before = a.port.sentBytes
     const reply = await call(a, bodyOf(Buffer.alloc(1000, 7), Buffer.alloc(24, 8)))
@@ -479,7 +479,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a remote that falls silent while something is under way is given up; an idle one is not', async () => {
+  test('a remote that falls silent with requests in flight is disconnected; an idle one is not', async () => {
     const limits = { pingIntervalMs: 20, idleLimitMs: 150 }
     const { a, b } = await pair(() => new Promise<RawAnswer>(() => undefined), { limits })
     const controller = new AbortController()

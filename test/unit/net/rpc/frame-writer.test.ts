@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { FrameWriter } from '../../../../src/net/rpc/frame-writer.ts'
 import type { DuplexPort } from '../../../../src/net/rpc/frame-writer.ts'
 
-test('what is let go while the port is full is never written, and the rest keeps its turn', () => {
+test('a write cancelled while the port is full is never sent, and the others stay in order', () => {
   let drain = (): void => {}
   const port: DuplexPort = {
     send: () => false,

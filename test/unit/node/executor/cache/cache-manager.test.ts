@@ -42,7 +42,7 @@ async function* inPieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8A
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
 }
 
-describe('files of kept partitions', () => {
+describe('files of cached partitions', () => {
   const chunks = [chunk(5, 1), chunk(300, 2), chunk(1, 3)]
   const contents = chunks.map(each => [...each])
 
@@ -79,7 +79,7 @@ describe('files of kept partitions', () => {
     expect(readCacheFile(path, sizeBytes)).toBeUndefined()
   })
 
-  test('of a disk without room are not made, and nothing of them stays', async () => {
+  test('are not created on a full disk', async () => {
     const directory = folder()
     const files = new CacheFiles({ directory, peer: 'p', reserveBytes: Number.MAX_SAFE_INTEGER })
     await expect(files.write({ partition: 0 }, chunks)).rejects.toMatchObject({ code: 'DISK_FULL' })
@@ -136,7 +136,7 @@ describe('copies', () => {
   const key = { fingerprint: 'f', partition: 3 }
   const rows = [Array<number>(10).fill(1), Array<number>(20).fill(2)]
 
-  test('are made before the task counts as done, and told to the leader by who has them', async () => {
+  test('are made before the task counts as done, and reported to the leader by their holder', async () => {
     const [a, b] = [await peer('a', 100), await peer('b', 100)]
     await keep(a, keptLevel(StorageLevel.MEMORY_ONLY_2))
     expect(b.cache.get(key)).toMatchObject({ sizeBytes: 30, session: 's' })
@@ -153,7 +153,7 @@ describe('copies', () => {
     b.cache.assertInvariants()
   })
 
-  test('go to disk or to another peer where there is no room in memory', async () => {
+  test('go to disk or to another peer when memory is full', async () => {
     const [a, b, c] = [await peer('a', 100), await peer('b', 10), await peer('c', 100)]
     await keep(a, keptLevel(StorageLevel.MEMORY_AND_DISK_2))
     expect(b.cache.get(key)).toMatchObject({ chunks: undefined, file: { sizeBytes: 46 } })

@@ -99,7 +99,7 @@ describe.each(KINDS)('$name', ({ hosts: make }) => {
 
   const until = (what: string): Promise<unknown> => waitFor(what, () => heard.includes(what))
 
-  test('tells that it is ready, and then of each end', async () => {
+  test('reports that it is ready, and then each outcome', async () => {
     start()
     run('short', 3)
     await waitFor('three ends', () => heard.length === 4)

@@ -21,7 +21,7 @@ test('a stream goes on when the worker has used what it got, and not before', as
   expect(posted).toEqual(['chunk', 'chunk', 'end'])
 })
 
-test('a task that was told to stop gets nothing more, be it asked for before or after that', async () => {
+test('stopping a task ends its open and future streams', async () => {
   const posted: ToWorker[] = []
   const streams = new TaskStreams(message => void posted.push(message))
   const waiting = streams.feed(1, () => chunks([STREAM_CREDIT_BYTES, 1]))

@@ -78,7 +78,7 @@ describe('tasks in threads', () => {
   })
 
   test('of a thread that is held up go to one that has nothing to do', async () => {
-    await using folder = await tempFolder('hands')
+    await using folder = await tempFolder('batches')
     const { path } = folder
     const plan = await planOf(context =>
       context
@@ -134,7 +134,7 @@ describe('tasks in threads', () => {
     expect(await pool.run({ jobId: 's/1', input: inputOf(0) }, plan)).toMatchObject(THREE)
   })
 
-  test('go to the thread that has read their kept partition before', async () => {
+  test('go to the thread that has read their cached partition before', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 2, 1, 2)
@@ -328,19 +328,22 @@ describe('errors that no code catches', () => {
     )
   const input = inputOf(0, { root: 1 })
 
-  test.each(['rejection', 'exception'] as const)('a stray %s fails the task that caused it', async how => {
-    const pool = poolOf()
-    // It would wait far longer than a test may.
-    const failed = await pool.run({ jobId: 's/1', input }, await leaving(how, 1, 1e6))
-    expect(failed).toMatchObject({
-      type: 'failed',
-      error: { code: 'TASK_FAILED', details: { message: `Error: nobody waits for this ${how}` } },
-    })
-    expect(await pool.run({ jobId: 's/2', input: inputOf(0) }, await threeNumbers())).toMatchObject(THREE)
-  })
+  test.each(['rejection', 'exception'] as const)(
+    'an unhandled %s fails the task that caused it',
+    async how => {
+      const pool = poolOf()
+      // It would wait far longer than a test may.
+      const failed = await pool.run({ jobId: 's/1', input }, await leaving(how, 1, 1e6))
+      expect(failed).toMatchObject({
+        type: 'failed',
+        error: { code: 'TASK_FAILED', details: { message: `Error: nobody waits for this ${how}` } },
+      })
+      expect(await pool.run({ jobId: 's/2', input: inputOf(0) }, await threeNumbers())).toMatchObject(THREE)
+    },
+  )
 
   test.each(['rejection', 'exception'] as const)(
-    'a stray %s after the end of its task is told, and fails no other',
+    'an unhandled %s after the end of its task is reported, and fails no other',
     async how => {
       const told = Promise.withResolvers<{ jobId: string | undefined; text: string }>()
       const pool = poolOf({ onStray: (attempt, text) => told.resolve({ jobId: attempt?.jobId, text }) })
@@ -459,7 +462,7 @@ describe('tasks that must stop', () => {
   })
 
   test.each(['little by little', 'in leaps'])(
-    'a task that eats all memory %s ends its worker only, and is told by its code',
+    'a task that eats all memory %s ends its worker only, and fails with TASK_OOM',
     async how => {
       const leaps = how === 'in leaps'
       const greedy = await planOf(context =>

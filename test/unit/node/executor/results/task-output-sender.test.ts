@@ -86,7 +86,7 @@ test('a job that is over keeps no lines', async () => {
   expect(got).toEqual([line(2)])
 })
 
-test('a job shows so many lines at once and so many a second, and tells the number of the others where they were', () => {
+test('job output is rate limited, with counts in place of suppressed lines', () => {
   const shown: TaskOutput[] = []
   const job = new JobOutput({ jobId: 's/1', name: 'collect' }, 0, output => shown.push(output))
   const source = {

@@ -96,7 +96,7 @@ test('a failure reaches a task that waits for the reply; a later task asks again
   expect(await later).toEqual([2])
 })
 
-test('requests are bounded, and those of a task that has ended make room', () => {
+test('requests are bounded, and those of a task that has ended are released', () => {
   const first = prefetcher.add([fetchOf(-1)])
   prefetcher.add(fetches(2 * EXECUTOR.prefetchesMax))
   expect(asked).toHaveLength(EXECUTOR.prefetchesMax)
@@ -105,7 +105,7 @@ test('requests are bounded, and those of a task that has ended make room', () =>
   expect(asked).toHaveLength(EXECUTOR.prefetchesMax + 1)
 })
 
-test('bytes are bounded, and those that a task takes make room', async () => {
+test('bytes are bounded, and those that a task takes are released', async () => {
   const fitting = EXECUTOR.prefetchedBytesMax / EXECUTOR.prefetchBytesMax
   prefetcher.add(fetches(fitting + 1))
   for (let at = 0; at <= fitting; at++) await answer(at, { sizeBytes: EXECUTOR.prefetchBytesMax })

@@ -173,7 +173,7 @@ test('the end of a job takes its results and leaves map outputs to the session, 
   expect(await bucketOf(store, 't/f', 0, 0)).toEqual(bytesOf(0, 90).subarray(0, 30))
 })
 
-test('a result whose file was damaged or lost is not handed out', async () => {
+test('a result whose file was damaged or lost is not served', async () => {
   const store = await opened(0)
   await sealResult(store, 0, 100)
   const [file] = await readdir(directory)
@@ -229,7 +229,7 @@ test('opening empties what an earlier process left, closing removes all', async 
   expect(await readdir(root)).toEqual([])
 })
 
-test('a result that its task wrote to a file is handed out with what was added to accumulators, and goes with the job', async () => {
+test('a result that its task wrote to a file is served with what was added to accumulators, and goes with the job', async () => {
   const store = await opened(0)
   const rows = bytesOf(1, 3_000_000)
   const file = join(directory, 'attempt.out')

@@ -98,7 +98,7 @@ test('they are not compressed on one host, by its label or because only it can r
   }
 })
 
-test('what is small travels as it is, also between hosts', async () => {
+test('small replies are not compressed, even between hosts', async () => {
   hosts('one', 'two')
   const small = encodeRows([['a', 'b']])
   const { bytes, wireBytes, fetchedBytes } = await fetched(small)

@@ -83,7 +83,7 @@ class Bench {
   }
 }
 
-test('a partition computed from what has changed since is not found, and goes when the new one wants room', async () => {
+test('a partition computed from what has changed since is not found, and is dropped when the new one reserves space', async () => {
   const bench = new Bench(10)
   const key = { fingerprint: 'a', partition: 0 }
   await bench.keep('a/0', 10, MEMORY, 's', 'old')
@@ -96,7 +96,7 @@ test('a partition computed from what has changed since is not found, and goes wh
   expect(bench.changes).toEqual(['a/0 memory', 'a/0 gone', 'a/0 memory'])
 })
 
-test('partitions used longest ago make room, and as few as will do', async () => {
+test('evicts the least recently used partitions, and no more than needed', async () => {
   const bench = new Bench(30)
   for (const name of ['a/0', 'a/1', 'a/2']) expect(await bench.keep(name, 10)).toBe(true)
   bench.cache.touch({ fingerprint: 'a', partition: 0 })
@@ -112,14 +112,14 @@ test('partitions used longest ago make room, and as few as will do', async () =>
   ])
 })
 
-test('an RDD never makes room for itself, or a pass over one that does not fit would find nothing', async () => {
+test('an RDD never evicts its own partitions, or a pass over one that does not fit would find nothing', async () => {
   const bench = new Bench(30)
   for (const name of ['a/0', 'a/1', 'a/2']) await bench.keep(name, 10)
   expect(await bench.keep('a/3', 10)).toBe(false)
   expect(bench.names).toEqual(['a/0', 'a/1', 'a/2'])
 })
 
-test('where it would not suffice, nobody makes room', async () => {
+test('nothing is evicted if that would not free enough', async () => {
   const bench = new Bench(30)
   await bench.keep('a/0', 20)
   await bench.keep('b/0', 10)
@@ -160,14 +160,14 @@ test('the disk has its own budget, in which what is pinned stays', async () => {
   expect(await bench.keep('d/0', 25, DISK)).toBe(false)
 })
 
-test('a partition kept again counts once, and its file goes', async () => {
+test('a partition cached again counts once, and its file goes', async () => {
   const bench = new Bench(30)
   await bench.keep('a/0', 20, DISK)
   await bench.keep('a/0', 20)
   expect([bench.cache.memoryBytes, bench.cache.diskBytes, bench.files.size]).toEqual([20, 0, 0])
 })
 
-test('an RDD is let go of alone, a session with all it has, and their room is free again', async () => {
+test('dropping an RDD or a session frees exactly its partitions', async () => {
   const bench = new Bench(100)
   await bench.keep('f/0', 10)
   await bench.keep('g/0', 10)
@@ -199,7 +199,7 @@ test('a damaged file is as good as none', async () => {
   expect([bench.names, bench.files.size]).toEqual([[], 0])
 })
 
-test('whatever is kept, dropped and moved, in whatever order: the budgets hold, and files are those of what is kept', async () => {
+test('any sequence of puts, drops and evictions respects the budgets and leaks no file', async () => {
   const levels = [MEMORY, BOTH, DISK, { ...BOTH, pinned: true as const }]
   const step = fc.oneof(
     fc.record({

@@ -33,7 +33,7 @@ test('what was written is read back, by place; nothing is left when it is closed
   expect(await readdir(join(root, 'spill'))).toEqual([])
 })
 
-test('a kept file has its name, is there when it is sealed, and gone when it is not', async () => {
+test('an output file has its name, is there when it is sealed, and gone when it is not', async () => {
   const made = files()
   const sealed = made.open('map.out')
   sealed.append(Uint8Array.of(1, 2, 3))

@@ -25,13 +25,13 @@ test('a batch that is closed before the worker has it never begins', () => {
   expect(mayBegin(cells, 2, 1)).toBe(false)
 })
 
-test('several hands that were closed before the worker has seen the first of them never begin', () => {
+test('several batches that were closed before the worker has seen the first of them never begin', () => {
   const cells = workerCells()
   expect([closeBatch(cells, 1), closeBatch(cells, 2)]).toEqual([0, 0])
   expect([mayBegin(cells, 1, 1), mayBegin(cells, 2, 1), mayBegin(cells, 3, 1)]).toEqual([false, false, true])
 })
 
-test('the numbers of hands begin anew, and neighbours are still told apart', () => {
+test('batch numbers wrap around, and neighbours stay ordered', () => {
   let last = 2 ** 24 - 1
   while (batchAfter(last) > last) last = batchAfter(last)
   const cells = workerCells()
