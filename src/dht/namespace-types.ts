@@ -1,50 +1,12 @@
 import type { BlockId, FileId, PeerId } from '../base/index.ts'
+import type { BlockReport } from './command-schemas.ts'
+import type { FileFormat, Seam } from './messages/message-fields.ts'
+import type { Usage, FileEntry } from './messages/namespace-messages.ts'
+import type { TrashEntry, QuotaStatus, SnapshotStatus } from './messages/operator-messages.ts'
+import type { UnderReplicatedBlock } from './messages/block-messages.ts'
 
-/** How a file was split: at line ends, at line ends outside quotes, or at fixed sizes. */
-export type FileFormat = 'lines' | 'csv' | 'binary'
-
-/**
- * A seam is a block boundary inside a record; its value is the parser's state there. All but `line` are for CSV: after
- * a delimiter, inside a quoted value, and after a quote that either closes the value or starts an escaped quote.
- */
-export const SEAMS = ['line', 'field', 'quoted', 'quote'] as const
-export type Seam = (typeof SEAMS)[number]
-
-/** One stored partition as the writer reports it: every holder has acknowledged it as durable. */
-export interface BlockReport {
-  index: number
-  blockId: BlockId
-  sizeBytes: number
-  /** 64 hexadecimal digits over the whole block. */
-  sha256: string
-  holders: PeerId[]
-  /** It ends inside a line (one longer than the splitter's hard limit): its file cannot be read as text. */
-  midLine?: boolean
-}
-
-/** One entry of a directory, or the answer of `stat`. */
-export interface FileStatus {
-  path: string
-  /** Last part of the path; '' for the root. */
-  name: string
-  type: 'file' | 'directory'
-  /** 0 for a directory. */
-  sizeBytes: number
-  /** Log time of the commit (file) or of the last change of its entries (directory). */
-  modifiedMs: number
-  /** This and the next four fields are set only for files. */
-  fileId?: FileId
-  partitions?: number
-  replication?: number
-  format?: FileFormat
-  partitionBytes?: number
-  /** Only directories: number of entries. */
-  children?: number
-  /** Stored, not enforced. */
-  mode?: number
-  owner?: string
-  group?: string
-}
+export type { BlockReport, FileFormat, Seam }
+export type FileStatus = FileEntry
 
 /** A committed partition and its holders. */
 export interface BlockStatus {
@@ -73,15 +35,6 @@ export interface SlotBlock {
   replication: number
 }
 
-export interface UnderReplicatedBlock {
-  path: string
-  blockId: BlockId
-  index: number
-  /** The number of live holders; 0 means that the block is missing. */
-  live: number
-  wanted: number
-}
-
 export interface ReplicaCounts {
   /** Blocks of files and snapshots with fewer live replicas than `min(replication, live peers)`. */
   underReplicated: number
@@ -91,44 +44,6 @@ export interface ReplicaCounts {
   lastCopies: number
   /** Blocks that are on every live peer, but still below their replication factor: only more peers can help. */
   short: number
-}
-
-export interface Usage {
-  files: number
-  directories: number
-  blocks: number
-  /** Logical size, without replication. */
-  sizeBytes: number
-  /** Size of all existing replicas. */
-  storedBytes: number
-}
-
-export interface TrashEntry {
-  /** The original path. */
-  path: string
-  /** The current path, in the trash. */
-  trashPath: string
-  /** Log time of the removal, which is unique and serves as its id. */
-  deletedMs: number
-  type: 'file' | 'directory'
-  files: number
-  sizeBytes: number
-}
-
-/** The quotas of a directory; an absent `limit` means unlimited. */
-export interface QuotaStatus {
-  path: string
-  /** Files and directories, itself included. */
-  names: { limit?: number; used: number }
-  /** File sizes times their replication factors. */
-  bytes: { limit?: number; used: number }
-}
-
-export interface SnapshotStatus {
-  name: string
-  createdMs: number
-  /** Where it can be read. */
-  path: string
 }
 
 /** A write that was begun and not committed yet. */
@@ -157,10 +72,10 @@ export interface LeaseStatus {
 
 /** Read-only queries on the local namespace. They throw `ShoalError` for invalid or missing paths. */
 export interface NamespaceView {
-  stat(path: string): FileStatus
+  stat(path: string): FileEntry
   exists(path: string): boolean
   /** Entries in code-unit order of their names; of a file, the file itself. `startAfter`: a name, exclusive. */
-  list(path: string, options?: { startAfter?: string; limit?: number }): FileStatus[]
+  list(path: string, options?: { startAfter?: string; limit?: number }): FileEntry[]
   /** The partitions of a file in order: all, or those with bytes of a range. */
   blocksOf(path: string, within?: { start: number; end: number }): BlockStatus[]
   /** One visible partition by its id. */

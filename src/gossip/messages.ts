@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { message } from '../base/index.ts'
 import type { MeshId, PeerId } from '../base/index.ts'
 import { resourcesSchema } from '../base/resources-schema.ts'
-import type { RaftMessage } from './raft/raft-types.ts'
 
 /** Wire messages of membership and Raft. The limits bound what a remote can make a peer store or compute. */
 
@@ -191,22 +190,52 @@ const logIndex = z.int().min(0).max(TERM_MAX)
 const readId = z.string().min(1).max(128)
 const voters = z.array(peerId).max(VOTERS_MAX)
 const lifeNumber = z.int().min(0).max(TERM_MAX)
-const life = z.object({ number: lifeNumber, forgot: z.boolean() }).optional()
-const entryHead = { term, index: logIndex, timeMs: z.number().min(0) }
 
+/**
+ * A generation of a peer's log. A new life begins when the log is found corrupt or restored from a backup. The peer
+ * then `forgot` its votes and acknowledgements, and counts towards no quorum until a config entry `settles` that life.
+ */
+const logLife = z.object({
+  /** Increases with each life; 0 for a log that was never lost. */
+  number: lifeNumber,
+  forgot: z.boolean(),
+})
+export type LogLife = z.infer<typeof logLife>
+const life = logLife.optional()
+
+const entryHead = {
+  /** The term of the leader that wrote the entry. */
+  term,
+  /** The first entry is 1. */
+  index: logIndex,
+  /** Log time (see `LogTime`), in milliseconds since the epoch. It never decreases along the log. */
+  timeMs: z.number().min(0),
+}
 const raftEntry = z.discriminatedUnion('kind', [
   z.object({ ...entryHead, kind: z.literal('command'), data: bytes(ENTRY_BYTES_MAX) }),
   z.object({ ...entryHead, kind: z.literal('no-op') }),
-  z.object({ ...entryHead, kind: z.literal('config'), voters, settles: lifeNumber.optional() }),
+  z.object({
+    ...entryHead,
+    kind: z.literal('config'),
+    /** The complete new voter set, in effect once appended, even if uncommitted (thesis §4.1). */
+    voters,
+    /** The `LogLife` that this entry settles: that of the added or removed voter, or else of a learner. */
+    settles: lifeNumber.optional(),
+  }),
 ])
+export type RaftEntry = z.infer<typeof raftEntry>
 
 const lastEntry = { lastIndex: logIndex, lastTerm: term }
+/** Asks whether the sender could win `term`, without raising any term (thesis §9.6). */
 const preVote = z.object({ type: z.literal('pre-vote'), term, ...lastEntry })
+/** `transfer`: the leader requested this election, so having heard it recently is no reason to refuse. */
 const vote = z.object({ type: z.literal('vote'), term, ...lastEntry, transfer: z.boolean().optional() })
+/** A hint on the gossip topic `leader`; it never raises a term. */
 const leaderHere = z.object({ type: z.literal('leader-here'), term, commit: logIndex })
 
 const raftMessage = z.discriminatedUnion('type', [
   preVote,
+  /** `term` is the requested one if granted, and the sender's own if refused. */
   z.object({ type: z.literal('pre-vote-reply'), term, granted: z.boolean() }),
   vote,
   z.object({ type: z.literal('vote-reply'), term, granted: z.boolean() }),
@@ -215,17 +244,20 @@ const raftMessage = z.discriminatedUnion('type', [
     term,
     prevIndex: logIndex,
     prevTerm: term,
+    /** Distinguishes two entries that a restored leader wrote in the same term. Absent if compacted. */
     prevTimeMs: entryHead.timeMs.optional(),
     entries: z.array(raftEntry).max(APPEND_ENTRIES_MAX),
     commit: logIndex,
   }),
   z.discriminatedUnion('ok', [
+    /** Sent only once everything up to `match` is durable. */
     z.object({ type: z.literal('append-reply'), term, ok: z.literal(true), match: logIndex, life }),
     z.object({
       type: z.literal('append-reply'),
       term,
       ok: z.literal(false),
       rejected: logIndex,
+      /** The highest index at which the logs may match, so that the leader can back up a term at a time. */
       hintIndex: logIndex,
       hintTerm: term,
       life,
@@ -236,7 +268,9 @@ const raftMessage = z.discriminatedUnion('type', [
     term,
     commit: logIndex,
     round: sequence,
+    /** The last index that the receiver has acknowledged. @default commit */
     match: logIndex.optional(),
+    /** The receiver's `LogLife` in which it did so. @default 0 */
     life: lifeNumber.optional(),
   }),
   z.object({
@@ -244,31 +278,24 @@ const raftMessage = z.discriminatedUnion('type', [
     term,
     round: sequence,
     life,
+    /** Asks the leader not to transfer leadership to the sender. */
     unfit: z.boolean().optional(),
   }),
   z.object({ type: z.literal('timeout-now'), term }),
+  /** Accepted in any term. `confirms`: the sender has not lost its log, so it counts towards the quorum in `term`. */
   z.object({ type: z.literal('read-index'), term, id: readId, confirms: z.boolean().optional() }),
+  /** Without `index`, the request was refused and should be retried. */
   z.object({ type: z.literal('read-index-reply'), term, id: readId, index: logIndex.optional() }),
   leaderHere,
 ])
 
 /** Snapshots go as bodies: `gossip.raft.snapshot`. */
-export type DirectRaftMessage = Exclude<RaftMessage, { type: 'snapshot' }>
-
-export interface RaftEnvelope {
-  meshId: MeshId
-  message: DirectRaftMessage
-}
-
-const raftEnvelope: z.ZodType<RaftEnvelope> = z.object({
-  meshId,
-  message: raftMessage,
-})
+export type DirectRaftMessage = z.infer<typeof raftMessage>
 
 /** One-way: Raft's own timers retransmit what is lost. */
 export const raftMessageType = message({
   name: 'gossip.raft.message',
-  request: raftEnvelope,
+  request: z.object({ meshId, message: raftMessage }),
   reply: z.void(),
   from: 'peers',
 })
@@ -276,10 +303,12 @@ export const raftMessageType = message({
 const raftSnapshotHead = z.object({
   meshId,
   term,
+  /** The last entry that the snapshot covers, with the voters and log time at that entry. */
   snapshot: z.object({ index: logIndex, term, timeMs: z.number().min(0), voters }),
   sizeBytes: z.int().min(0),
 })
 export type RaftSnapshotHead = z.infer<typeof raftSnapshotHead>
+export type SnapshotMeta = RaftSnapshotHead['snapshot']
 
 /** The state machine's bytes follow as the body, `sizeBytes` of them. */
 export const raftSnapshotType = message({

@@ -11,7 +11,12 @@ import {
 } from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import { FileRequests, type FileClientOptions, type FileClientPort } from './file-requests.ts'
-import { meshBlockHealth, replicationStatus, type MeshHealth } from '../messages/block-messages.ts'
+import {
+  meshBlockHealth,
+  replicationStatus,
+  type MeshHealth,
+  type ReplicationHealth,
+} from '../messages/block-messages.ts'
 import {
   fileAppend,
   fileCheck,
@@ -43,13 +48,13 @@ import {
   namespaceStat,
   namespaceUsage,
   type FileEntry,
+  type Usage,
 } from '../messages/namespace-messages.ts'
-import type { FileFormat, Usage } from '../namespace-types.ts'
+import type { FileFormat } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
 import { againIfReplaced } from './replaced-files.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { OperatorClient } from './operator-client.ts'
-import type { ReplicationHealth } from '../files/replication-health.ts'
 
 export { againIfReplaced }
 

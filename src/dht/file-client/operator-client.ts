@@ -13,8 +13,10 @@ import {
   namespaceTrash,
   namespaceUndelete,
   type OpenWriteEntry,
+  type TrashEntry,
+  type QuotaStatus,
+  type SnapshotStatus,
 } from '../messages/operator-messages.ts'
-import type { QuotaStatus, SnapshotStatus, TrashEntry } from '../namespace-types.ts'
 
 interface AskOptions extends AbortOptions {
   /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */

@@ -10,8 +10,9 @@ import {
   type VerifiedBlock,
 } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
-import type { BlockStatus, FileStatus, NamespaceView } from '../namespace-types.ts'
+import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
 import { handleRead } from './reads.ts'
+import type { FileEntry } from '../messages/namespace-messages.ts'
 
 /** Blocks checked per page, which bounds the time on the event loop and the size of the reply. */
 const BLOCKS_MAX = 4_000
@@ -100,7 +101,7 @@ export class FileChecker {
     return { files, more: false }
   }
 
-  #checked(file: FileStatus, blocks: readonly BlockStatus[], heard: Heard, living: number): CheckedFile {
+  #checked(file: FileEntry, blocks: readonly BlockStatus[], heard: Heard, living: number): CheckedFile {
     const checked = blocks.map(block => this.#checkedBlock(block, heard))
     let underReplicated = 0
     let missing = 0
@@ -226,7 +227,7 @@ export function* filesUnder(
   namespace: NamespaceView,
   path: string,
   after?: string,
-): Generator<FileStatus, void> {
+): Generator<FileEntry, void> {
   const root = namespace.stat(path)
   if (root.type === 'file') {
     if (after === undefined) yield root

@@ -18,8 +18,8 @@ import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
 import { FileSplicer } from '../writes/file-splicer.ts'
 import { RangeReader } from './range-reader.ts'
-import { FileWriter, type FileSource, type PutResult } from '../writes/file-writer.ts'
-import { fileAppend, fileGet, filePut, filePutMany } from '../messages/file-messages.ts'
+import { FileWriter, type FileSource } from '../writes/file-writer.ts'
+import { fileAppend, fileGet, filePut, filePutMany, type PutReply } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
@@ -86,7 +86,7 @@ export class FileService implements AsyncDisposable {
   }
 
   /** Writes a file and makes it visible atomically. */
-  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutResult> {
+  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutReply> {
     return this.#writer.put(path, source, options)
   }
 

@@ -1,19 +1,6 @@
 import type { PeerId } from '../../base/index.ts'
 import type { FileServicePorts } from '../file-ports.ts'
-import type { UnderReplicatedBlock } from '../namespace-types.ts'
-
-export interface ReplicationHealth {
-  /** Visible blocks with fewer live replicas than `min(replication, live peers)`. */
-  underReplicated: number
-  /** The subset with no live replica, whose files cannot be read in full. */
-  missing: number
-  /** Other blocks that are on every live peer, but still below their replication factor. */
-  short: number
-  /** Slots that change owners. */
-  movingSlots: number
-  /** The most under-replicated blocks, missing ones first. */
-  worst: UnderReplicatedBlock[]
-}
+import type { ReplicationHealth } from '../messages/block-messages.ts'
 
 /** Computes replication health from the local replicated state and peer liveness. */
 export function replicationHealth(

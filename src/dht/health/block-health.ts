@@ -9,9 +9,10 @@ import {
   meshBlockHealth,
   type MeshHealth,
   type StoreHealth,
+  type ReplicaVerdict,
 } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { ReplicaMender, type PullReplica, type ReplicaVerdict } from './replica-mender.ts'
+import { ReplicaMender, type PullReplica } from './replica-mender.ts'
 import { Scrubber } from './scrubber.ts'
 import { SlotAudit } from './slot-audit.ts'
 

@@ -6,16 +6,7 @@ import { NAMESPACE_DEFAULTS, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
-
-/** The state in which a check found a replica, and the outcome. */
-export interface ReplicaVerdict {
-  found: 'good' | 'corrupt' | 'missing'
-  /**
-   * `good`: intact on this disk. `reported`: removed from the holders, so the leader re-replicates the block. `bad`: no
-   * other replica is available, or the report failed; it is retried. `unneeded`: this peer is not a holder.
-   */
-  now: 'good' | 'reported' | 'bad' | 'unneeded'
-}
+import type { ReplicaVerdict } from '../messages/block-messages.ts'
 
 /** Counted since this peer started. */
 export interface MendCounts {

@@ -5,17 +5,7 @@ import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import type { ReplicaMender } from './replica-mender.ts'
 import { digestOf, sameDigest, StoreDigest } from './store-digest.ts'
-
-export interface AuditResult {
-  /** Slots whose digests differed, so that they were listed. */
-  listed: number
-  /** Blocks that the log lists for this peer but that are not on its disk; they are reported. */
-  missing: number
-  /** Blocks whose size differs from the log's; they are checked and repaired. */
-  misfits: number
-  /** Blocks that the log does not list for this peer; they are left to the orphan collector. */
-  surplus: number
-}
+import type { AuditResult } from '../messages/block-messages.ts'
 
 /** Slots compared per turn of the event loop: typically a fraction of a millisecond. */
 const SLICE_SLOTS = 64

@@ -123,10 +123,16 @@ export const blockCopy = message({
   reply: storedBlock.extend({ copied: z.boolean() }),
 })
 
+/** The state in which a check found a replica, and the outcome. */
 const replicaVerdict = z.object({
   found: z.enum(['good', 'corrupt', 'missing']),
+  /**
+   * `good`: intact on this disk. `reported`: removed from the holders, so the leader re-replicates the block. `bad`: no
+   * other replica is available, or the report failed; it is retried. `unneeded`: this peer is not a holder.
+   */
   now: z.enum(['good', 'reported', 'bad', 'unneeded']),
 })
+export type ReplicaVerdict = z.infer<typeof replicaVerdict>
 
 /** The holder verifies its replica against the log and repairs it if needed. BUSY if too many checks are running. */
 export const blockCheck = message({
@@ -135,6 +141,18 @@ export const blockCheck = message({
   request: z.object({ blockId }),
   reply: replicaVerdict,
 })
+
+const auditResult = z.object({
+  /** Slots whose digests differed, so that they were listed. */
+  listed: count,
+  /** Blocks that the log lists for this peer but that are not on its disk; they are reported. */
+  missing: count,
+  /** Blocks whose size differs from the log's; they are checked and repaired. */
+  misfits: count,
+  /** Blocks that the log does not list for this peer; they are left to the orphan collector. */
+  surplus: count,
+})
+export type AuditResult = z.infer<typeof auditResult>
 
 const storeHealth = z.object({
   blocks: count,
@@ -161,8 +179,8 @@ const storeHealth = z.object({
     /** The age of the least recent verification. */
     oldestAgeMs: z.number().optional(),
   }),
-  /** The latest `AuditResult`. `misfits` counts blocks of the wrong size. */
-  audit: z.object({ listed: count, missing: count, misfits: count, surplus: count }).optional(),
+  /** The latest comparison of the log with the disk. */
+  audit: auditResult.optional(),
   /** This peer's block reads, how many were hedged, and how often the hedge won. */
   reads: z.object({ reads: count, hedged: count, won: count }),
 })
@@ -200,16 +218,28 @@ export const blockDelete = message({
   reply: z.object({ deleted: z.boolean() }),
 })
 
+/** `live` counts the block's live holders; 0 means that it is missing. */
+const underReplicatedBlock = z.object({ path: z.string(), blockId, index: count, live: count, wanted: count })
+export type UnderReplicatedBlock = z.infer<typeof underReplicatedBlock>
+
+const replicationHealth = z.object({
+  /** Visible blocks with fewer live replicas than `min(replication, live peers)`. */
+  underReplicated: count,
+  /** The subset with no live replica, whose files cannot be read in full. */
+  missing: count,
+  /** Other blocks that are on every live peer, but still below their replication factor. */
+  short: count,
+  /** Slots that change owners. */
+  movingSlots: count,
+  /** The most under-replicated blocks, missing ones first. */
+  worst: z.array(underReplicatedBlock),
+})
+export type ReplicationHealth = z.infer<typeof replicationHealth>
+
 /** Replication health, as seen by the receiver. */
 export const replicationStatus = message({
   name: 'dht.replication.status',
   from: 'everyone',
   request: z.object({ worstMax: z.int().nonnegative().max(PAGE_MAX).optional() }),
-  reply: z.object({
-    underReplicated: count,
-    missing: count,
-    short: count,
-    movingSlots: count,
-    worst: z.array(z.object({ path: z.string(), blockId, index: count, live: count, wanted: count })),
-  }),
+  reply: replicationHealth,
 })

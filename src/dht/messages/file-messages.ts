@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
-import { SEAMS } from '../namespace-types.ts'
 import {
   asOf,
   blockId,
@@ -15,6 +14,7 @@ import {
   peerId,
   session,
   sha256,
+  seam,
 } from './message-fields.ts'
 
 /** Partitions verified by one request: each may be read whole by all its holders. */
@@ -32,7 +32,7 @@ const partitionPlace = z.object({
   /** True when it may end inside a record: one that was too long for a partition, or the next one has a `seam`. */
   midLine: z.boolean().optional(),
   /** It may begin inside a record, after an append or a `concat`. */
-  seam: z.enum(SEAMS).optional(),
+  seam: seam.optional(),
   /** An append wrote it, and a later one may merge it with its neighbours. */
   tail: z.boolean().optional(),
   sha256,

@@ -16,9 +16,19 @@ export const blockId = z.string().regex(BLOCK_ID_PATTERN).transform(asBlockId)
 export const sha256 = z.string().regex(/^[0-9a-f]{64}$/)
 export const count = z.int().nonnegative()
 export const offset = z.int().nonnegative()
+/** How a file was split: at line ends, at line ends outside quotes, or at fixed sizes. */
 export const format = z.enum(['lines', 'csv', 'binary'])
-/** Makes a mutation idempotent: a retry gets the original result. */
-export const session = z.object({ clientId: z.string().min(1).max(128), seq: z.int().positive() }).optional()
+export type FileFormat = z.infer<typeof format>
+/**
+ * A seam is a block boundary inside a record; its value is the parser's state there. All but `line` are for CSV: after
+ * a delimiter, inside a quoted value, and after a quote that either closes the value or starts an escaped quote.
+ */
+export const seam = z.enum(['line', 'field', 'quoted', 'quote'])
+export type Seam = z.infer<typeof seam>
+/** Makes a mutation idempotent: a retry gets the original result. Each client counts `seq` up from 1. */
+export const sessionSeq = z.object({ clientId: z.string().min(1).max(128), seq: z.int().positive() })
+export type SessionSeq = z.infer<typeof sessionSeq>
+export const session = sessionSeq.optional()
 /** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
 

@@ -5,15 +5,20 @@ import { PATH_BYTES_MAX } from '../paths.ts'
 
 const fileStatus = z.object({
   path: z.string(),
+  /** Last part of the path; '' for the root. */
   name: z.string(),
   type: z.enum(['file', 'directory']),
+  /** 0 for a directory. */
   sizeBytes: count,
+  /** Log time of the commit (file) or of the last change of its entries (directory). */
   modifiedMs: z.number(),
+  /** This and the next four fields are set only for files. */
   fileId: fileId.optional(),
   partitions: count.optional(),
   replication: count.optional(),
   format: format.optional(),
   partitionBytes: count.optional(),
+  /** Only directories: number of entries. */
   children: count.optional(),
   /** Stored, not enforced. */
   mode: count.optional(),
@@ -93,6 +98,7 @@ const blockUsage = z.object({
   /** Size of all existing replicas. */
   storedBytes: count,
 })
+export type Usage = z.infer<typeof blockUsage>
 
 export const namespaceUsage = message({
   name: 'dht.namespace.usage',

@@ -28,13 +28,17 @@ export const namespaceExpunge = message({
 })
 
 const trashEntry = z.object({
+  /** The original path. */
   path: z.string(),
+  /** The current path, in the trash. */
   trashPath: z.string(),
+  /** Log time of the removal, which is unique and serves as its id. */
   deletedMs: count,
   type: z.enum(['file', 'directory']),
   files: count,
   sizeBytes: count,
 })
+export type TrashEntry = z.infer<typeof trashEntry>
 export const namespaceTrash = message({
   name: 'dht.namespace.trash',
   from: 'everyone',
@@ -43,11 +47,21 @@ export const namespaceTrash = message({
 })
 
 const used = z.object({ limit: count.exactOptional(), used: count })
+/** The quotas of a directory; an absent `limit` means unlimited. */
+const quotaStatus = z.object({
+  path: z.string(),
+  /** Files and directories, itself included. */
+  names: used,
+  /** File sizes times their replication factors. */
+  bytes: used,
+})
+export type QuotaStatus = z.infer<typeof quotaStatus>
+
 export const namespaceQuota = message({
   name: 'dht.namespace.quota',
   from: 'everyone',
   request: z.object({ path, consistency }),
-  reply: z.object({ path: z.string(), names: used, bytes: used, asOf }),
+  reply: quotaStatus.extend({ asOf }),
 })
 
 const quotaLimit = z.int().positive().nullable().optional()
@@ -58,14 +72,15 @@ export const namespaceSetQuota = message({
   reply: z.object({ index }),
 })
 
+/** `path` is where the snapshot can be read. */
+const snapshotStatus = z.object({ name: z.string(), createdMs: z.number(), path: z.string() })
+export type SnapshotStatus = z.infer<typeof snapshotStatus>
+
 export const namespaceSnapshots = message({
   name: 'dht.namespace.snapshots',
   from: 'everyone',
   request: z.object({ path, consistency }),
-  reply: z.object({
-    snapshots: z.array(z.object({ name: z.string(), createdMs: z.number(), path: z.string() })),
-    asOf,
-  }),
+  reply: z.object({ snapshots: z.array(snapshotStatus), asOf }),
 })
 
 /** `path` of the reply: where the snapshot can be read. */

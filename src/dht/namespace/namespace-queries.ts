@@ -17,23 +17,20 @@ import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 import { isADirectory, notADirectory } from './tree/namespace-tree.ts'
 import type {
   BlockStatus,
-  FileStatus,
   LeaseStatus,
   NamespaceView,
   OpenWriteStatus,
-  QuotaStatus,
   ReplicaCounts,
   SlotBlock,
-  SnapshotStatus,
-  TrashEntry,
-  UnderReplicatedBlock,
-  Usage,
 } from '../namespace-types.ts'
 import { unpackHex } from './tree/packed-text.ts'
 import { joinNames, normalisePath, pathNames } from '../paths.ts'
 import { slotOf } from '../slots/ring.ts'
 import { SNAPSHOT_NAME } from './tree/snapshots.ts'
 import { trashNames } from './tree/trash.ts'
+import type { Usage, FileEntry } from '../messages/namespace-messages.ts'
+import type { TrashEntry, QuotaStatus, SnapshotStatus } from '../messages/operator-messages.ts'
+import type { UnderReplicatedBlock } from '../messages/block-messages.ts'
 
 /** Read-only queries on the namespace. */
 export class NamespaceQueries implements NamespaceView {
@@ -45,7 +42,7 @@ export class NamespaceQueries implements NamespaceView {
     this.#slotCount = slotCount
   }
 
-  stat(path: string): FileStatus {
+  stat(path: string): FileEntry {
     const found = lookUp(this.#state, path)
     const name = found.names.at(-1) ?? ''
     if (found.kind === 'node') return this.#status(found.node, joinNames(found.names), name, found.seq)
@@ -67,7 +64,7 @@ export class NamespaceQueries implements NamespaceView {
   list(
     path: string,
     { startAfter, limit = Infinity }: { startAfter?: string; limit?: number } = {},
-  ): FileStatus[] {
+  ): FileEntry[] {
     const found = lookUp(this.#state, path)
     const shown = joinNames(found.names)
     if (found.kind === 'snapshots') {
@@ -296,7 +293,7 @@ export class NamespaceQueries implements NamespaceView {
     return usage
   }
 
-  #status(node: TreeNode, path: string, name: string, seq: number | undefined): FileStatus {
+  #status(node: TreeNode, path: string, name: string, seq: number | undefined): FileEntry {
     if (node.kind === 'file') return fileStatus(node, path, name)
     const { modifiedMs, attributes } =
       seq === undefined ? node : this.#state.snapshots.attributesAt(node, seq)
@@ -371,15 +368,15 @@ export class NamespaceQueries implements NamespaceView {
   }
 }
 
-function folderOfSnapshots({ snapshots = [], modifiedMs }: DirectoryNode, path: string): FileStatus {
+function folderOfSnapshots({ snapshots = [], modifiedMs }: DirectoryNode, path: string): FileEntry {
   const status = { path, name: SNAPSHOT_NAME, type: 'directory' as const, sizeBytes: 0 }
   return { ...status, modifiedMs: snapshots.at(-1)?.createdMs ?? modifiedMs, children: snapshots.length }
 }
 
-function fileStatus(node: FileNode, path: string, name: string): FileStatus {
+function fileStatus(node: FileNode, path: string, name: string): FileEntry {
   const { fileId, sizeBytes, modifiedMs, blocks, shape } = node
   const attributes: Attributes = node.attributes ?? {}
-  const status: FileStatus = {
+  const status: FileEntry = {
     path,
     name,
     type: 'file',

@@ -8,6 +8,7 @@ import {
   type WireError,
 } from '../../base/index.ts'
 import { SLOT_COUNT } from '../config.ts'
+import type { SlotBatch, SlotCommand } from '../command-schemas.ts'
 
 /** The owners of one arc of the hash ring. */
 export interface SlotRow {
@@ -29,23 +30,7 @@ export interface SlotChange {
   owners: readonly PeerId[]
 }
 
-/** Many changes in one log entry; peer ids are named once (a row costs about 10 bytes, all 4,096 fit in 64 KiB). */
-export interface SlotBatch {
-  peers: PeerId[]
-  /** `[slot, epoch, ...positions in peers]` */
-  rows: number[][]
-}
-
-/**
- * `slots-assign` sets the owners of empty slots directly. Other slots move in phases: begin (writes go to old and new
- * owners) → promote (the pending list takes over; former owners retain their replicas) → retire (they may delete them).
- * `slot-move-cancel` abandons a move before its promotion, such as when a new owner dies.
- */
-export interface SlotCommand {
-  type: 'slots-assign' | 'slot-move-begin' | 'slot-move-promote' | 'slot-move-retire' | 'slot-move-cancel'
-  batch: SlotBatch
-}
-
+export type { SlotCommand }
 export type SlotResult = { ok: true; changed: number } | { ok: false; error: WireError }
 
 /** Read-only queries on the local slot table. */

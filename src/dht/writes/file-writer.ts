@@ -1,4 +1,4 @@
-import { bodyOf, untilAborted, type FileId } from '../../base/index.ts'
+import { bodyOf, untilAborted } from '../../base/index.ts'
 import { openAppend } from './append-opening.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
@@ -15,24 +15,10 @@ import {
   type WriteOpening,
   type WriteOptions,
 } from './write-opening.ts'
+import type { AppendReply, PutReply } from '../messages/file-messages.ts'
 
 /** The content of a file. Any drafts come before all plain bytes. */
 export type FileSource = AsyncIterable<Uint8Array | DraftPiece>
-
-export interface PutResult {
-  fileId: FileId
-  /** The size of the whole file. */
-  bytes: number
-  partitions: number
-  degraded?: number
-  fullDisks?: string[]
-  index: number
-}
-
-export interface AppendResult extends PutResult {
-  /** The number of bytes appended. */
-  appended: number
-}
 
 /**
  * Writes files: splits a stream into partitions, and streams each to its owners. Memory is bounded by the queues of the
@@ -57,7 +43,7 @@ export class FileWriter {
    * Errors: those of the path rules, UNDER_REPLICATED, LEASE_LOST, NO_QUORUM, UNKNOWN_OUTCOME (the commit may or may not have
    * happened), whatever the source throws.
    */
-  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutResult> {
+  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutReply> {
     const opening = await openWrite(this.#ports, this.#options, path, options)
     const { fileId, lease } = opening
     return this.#write(opening, source, options, async (file, signal) => {
@@ -73,7 +59,7 @@ export class FileWriter {
   }
 
   /** As `put`, for a file of at most `SMALL_BLOCK_BYTES`. It usually takes one log entry in place of three. */
-  async putSmall(path: string, bytes: Uint8Array, options: WriteOptions): Promise<PutResult> {
+  async putSmall(path: string, bytes: Uint8Array, options: WriteOptions): Promise<PutReply> {
     const file = await putSmall(
       { ports: this.#ports, defaults: this.#options, sink: this.#sink },
       path,
@@ -88,7 +74,7 @@ export class FileWriter {
     path: string,
     source: AsyncIterable<Uint8Array>,
     options: AppendOptions & { seams?: boolean | undefined } = {},
-  ): Promise<AppendResult> {
+  ): Promise<AppendReply> {
     const opening = await openAppend(this.#ports, this.#options, this.#readBlock, path, options)
     const { fileId, lease, from, seam, visibleBytes, commitsBlocks } = opening
     return this.#write(opening, source, options, async (file, signal) => {
@@ -123,8 +109,8 @@ export class FileWriter {
     })
   }
 
-  #result({ fileId, bytes, blockCount, degraded, fullDisks }: OpenFile): PutResult {
-    const result: PutResult = { fileId, bytes, partitions: blockCount, index: this.#ports.appliedIndex() }
+  #result({ fileId, bytes, blockCount, degraded, fullDisks }: OpenFile): PutReply {
+    const result: PutReply = { fileId, bytes, partitions: blockCount, index: this.#ports.appliedIndex() }
     if (degraded > 0) result.degraded = degraded
     if (fullDisks.length > 0) result.fullDisks = fullDisks
     return result

@@ -5,22 +5,6 @@ import { z } from 'zod'
 import { pack, unpack } from '../../base/index.ts'
 import { replaceFile, syncDirectory } from './durable-file.ts'
 import { nextLife } from '../raft/raft-types.ts'
-import type { LogLife } from '../raft/raft-types.ts'
-
-/** A log that was found corrupt: the cause, and where its files were moved. */
-export interface LogDamage {
-  atMs: number
-  reason: string
-  /** Relative to the log's directory. */
-  folder: string
-}
-
-export interface LifeRecord extends LogLife {
-  /** The last few, oldest first. */
-  damages: LogDamage[]
-  /** The files of the last damage are still being moved out of the way. */
-  moving: boolean
-}
 
 const LIFE_FILE = 'life'
 const SUM_BYTES = 4
@@ -31,9 +15,13 @@ const LOG_FILE = /^(?:hard|mark|log-\d{16}|snap-\d{16})$/
 const lifeRecord = z.object({
   number: z.int().min(1),
   forgot: z.boolean(),
+  /** The latest logs found corrupt, oldest first. `folder` is the subdirectory that has their files. */
   damages: z.array(z.object({ atMs: z.number(), reason: z.string(), folder: z.string() })),
+  /** The files of the last corrupt log are still being moved aside. */
   moving: z.boolean(),
 })
+export type LifeRecord = z.infer<typeof lifeRecord>
+export type LogDamage = LifeRecord['damages'][number]
 
 /** @returns undefined if the log was never lost. @throws if the file is unreadable */
 export async function readLife(directory: string): Promise<LifeRecord | undefined> {

@@ -1,28 +1,9 @@
 import type { ErrorCode, PeerId } from '../../base/index.ts'
+import type { DirectRaftMessage, LogLife, RaftEntry, SnapshotMeta } from '../messages.ts'
 
 /** The plain data types of `RaftMachine`: its state, its events (past tense) and its effects (imperative). */
 
-interface EntryHead {
-  /** Term of the leader that wrote it. */
-  term: number
-  /** Position in the log; the first entry is 1. */
-  index: number
-  /** Log time: milliseconds since the epoch as leaders saw them, never going back along the log. */
-  timeMs: number
-}
-
-export type RaftEntry = EntryHead &
-  (
-    | { kind: 'no-op' }
-    /** The whole new voter set, in force from the moment it is in a log (committed or not: Raft thesis §4.1). */
-    | {
-        kind: 'config'
-        voters: PeerId[]
-        /** A peer had lost its log: the one that comes or goes, or else a learner. That life's promises are settled here. */
-        settles?: number | undefined
-      }
-    | { kind: 'command'; data: Uint8Array }
-  )
+export type { LogLife, RaftEntry, SnapshotMeta }
 
 /** What must survive a crash besides entries: a vote given twice in a term could elect two leaders. */
 export interface HardState {
@@ -30,27 +11,9 @@ export interface HardState {
   votedFor?: PeerId | undefined
 }
 
-/**
- * A generation of a peer's log. A new life begins when the log is found corrupt or restored from a backup. The peer
- * then `forgot` its votes and acknowledgements, and counts towards no quorum until a config entry `settles` that life.
- */
-export interface LogLife {
-  /** Increases with each life; 0 for a log that was never lost. */
-  number: number
-  forgot: boolean
-}
-
 /** The life after number `after`. The number comes from the clock, because the last one's record may be lost too. */
 export function nextLife(after: number, wallMs: number): LogLife {
   return { number: Math.max(after + 1, Math.floor(wallMs)), forgot: true }
-}
-
-/** The last entry that a snapshot covers, with the voters and log time at that entry. */
-export interface SnapshotMeta {
-  index: number
-  term: number
-  timeMs: number
-  voters: PeerId[]
 }
 
 export interface Snapshot extends SnapshotMeta {
@@ -86,60 +49,7 @@ export interface LifeTold {
 /** Whether a peer should lead, given its free disk space. A `reluctant` peer uses a longer election timeout. */
 export type Fitness = 'fit' | 'reluctant' | 'unfit'
 
-export type RaftMessage =
-  /** Would you vote for me in `term`? Raises nobody's term (thesis §9.6). */
-  | { type: 'pre-vote'; term: number; lastIndex: number; lastTerm: number }
-  /** Granted: the term asked for. Refused: the refuser's own. */
-  | { type: 'pre-vote-reply'; term: number; granted: boolean }
-  /** `transfer`: the leader itself asked for this election, so hearing from it lately is no reason to refuse. */
-  | { type: 'vote'; term: number; lastIndex: number; lastTerm: number; transfer?: boolean | undefined }
-  | { type: 'vote-reply'; term: number; granted: boolean }
-  | {
-      type: 'append'
-      term: number
-      prevIndex: number
-      prevTerm: number
-      /** Tells two entries apart that a restored leader wrote in one term. Absent if compacted, and from 0.2.0. */
-      prevTimeMs?: number | undefined
-      entries: RaftEntry[]
-      commit: number
-    }
-  /** Sent only after everything up to `match` is durable. */
-  | ({ type: 'append-reply'; term: number; ok: true; match: number } & LifeTold)
-  /** The largest place at which sender and receiver may still agree, so that the leader backs up by terms, not by ones. */
-  | ({
-      type: 'append-reply'
-      term: number
-      ok: false
-      rejected: number
-      hintIndex: number
-      hintTerm: number
-    } & LifeTold)
-  /**
-   * The receiver has acknowledged all up to `match`, or up to `commit` without it. That holds for the life of its log
-   * that the leader knows, the first unless it says another.
-   */
-  | {
-      type: 'heartbeat'
-      term: number
-      commit: number
-      round: number
-      match?: number | undefined
-      life?: number | undefined
-    }
-  /** `unfit`: do not hand leadership over to me. */
-  | ({ type: 'heartbeat-reply'; term: number; round: number; unfit?: boolean | undefined } & LifeTold)
-  | { type: 'snapshot'; term: number; snapshot: Snapshot }
-  | { type: 'timeout-now'; term: number }
-  /**
-   * How far must I have applied to read what was acknowledged before now? Carries no authority, hence obeys no term.
-   * `confirms`: I remember all my votes, so count me as one who follows you in this term. Peers of 0.2.0 do not say so.
-   */
-  | { type: 'read-index'; term: number; id: string; confirms?: boolean | undefined }
-  /** Without `index`: refused, ask again (elsewhere). */
-  | { type: 'read-index-reply'; term: number; id: string; index?: number | undefined }
-  /** A hint on the gossip topic `leader`; never raises a term. */
-  | { type: 'leader-here'; term: number; commit: number }
+export type RaftMessage = DirectRaftMessage | { type: 'snapshot'; term: number; snapshot: Snapshot }
 
 export type MessageOf<Type extends RaftMessage['type']> = Extract<RaftMessage, { type: Type }>
 
