@@ -150,10 +150,10 @@ export const REPAIR_DEFAULTS: RepairOptions = {
   checkedForMs: 600_000,
 }
 
-/** What a copy is expected to do at least where its peer reports no progress, as in release 0.2.0. */
+/** The slowest rate assumed for the phases of a copy that report no progress, such as the final sync. */
 const COPY_BYTES_PER_SECOND_MIN = 1024 * 1024
 
-/** How long the bytes of one copy may take, beside the fixed part: a large block at the slowest useful rate. */
+/** The size-dependent part of a copy's stall timeout. */
 export function copyDeadlineMs(sizeBytes: number): number {
   return Math.ceil((sizeBytes * 1_000) / COPY_BYTES_PER_SECOND_MIN)
 }

@@ -1,7 +1,6 @@
 import { contentBytes, type FileContent } from './file-content.ts'
 import {
   bodyOf,
-  hasCode,
   invariant,
   ShoalError,
   WholeBody,
@@ -379,8 +378,7 @@ export class FileClient extends OperatorClient {
       await Promise.all(Array.from({ length: LOCATES_AT_ONCE }, locateRest))
     } catch (error) {
       next = paths.length
-      // Peers of 0.2.0 locate one file at a time.
-      if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
+      throw error
     }
     return located
   }

@@ -1,4 +1,4 @@
-import { collect, hasCode, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
+import { collect, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
 import { SMALL_READS } from '../config.ts'
 import { fileGetSmall } from '../messages/small-read-messages.ts'
 import type { FileRequests } from './file-requests.ts'
@@ -23,8 +23,8 @@ export async function* readSmallFiles(
 ): AsyncGenerator<SmallFile | undefined, void> {
   for (let at = 0; at < paths.length;) {
     const files = await readSome(requests, paths.slice(at, at + SMALL_READS.files), options)
-    yield* files ?? paths.slice(at).map(() => undefined)
-    at += files?.length ?? Infinity
+    yield* files
+    at += files.length
   }
 }
 
@@ -33,7 +33,7 @@ async function readSome(
   requests: FileRequests,
   paths: string[],
   { signal, ...request }: SmallFileOptions,
-): Promise<(SmallFile | undefined)[] | undefined> {
+): Promise<(SmallFile | undefined)[]> {
   for (let retries = 0; ; retries++) {
     try {
       const { head, body } = await requests.open(fileGetSmall, { paths, ...request }, signal)
@@ -46,7 +46,6 @@ async function readSome(
       const reason = `it has ${all.length} bytes for ${paths.length} paths, and names ${at} in ${files.length} files`
       throw new ShoalError('BAD_MESSAGE', { type: fileGetSmall.name, reason })
     } catch (error) {
-      if (hasCode(error, 'UNKNOWN_MESSAGE')) return undefined
       await requests.pause(error, retries, signal)
     }
   }

@@ -195,7 +195,6 @@ export const fileLocate = message({
     fileId,
     sizeBytes: count,
     partitions: count,
-    /** Release 0.2.0 does not say it. */
     format: format.optional(),
     places: z.array(partitionPlace),
     /** True if more partitions follow `places`. */

@@ -27,13 +27,13 @@ interface TableProposal {
  *
  * For each slot that it scans:
  * 1. If the plan has other owners, an empty slot gets them at once (`slots-assign`), and one with data starts to move
- * (`slot-move-begin`), the most endangered first.
+ *    (`slot-move-begin`), the most endangered first.
  * 2. A live current or pending owner that lacks a block copies it from a live holder. A block with a single live
- * replica has priority, and goes to any peer that can take it.
+ *    replica has priority, and goes to any peer that can take it.
  * 3. Once the pending owners have every available block, they are promoted.
  * 4. Once the owners have enough replicas, the former owners are retired.
  * 5. Before an excess replica is dropped, the remaining holders verify theirs, because the log cannot see bit rot. Then
- * the excess holder is removed from the log, and only then may it delete its replica.
+ *    the excess holder is removed from the log, and only then may it delete its replica.
  *
  * Invariants: at most one slot command and one holder report are in flight; copies stay within their limits, and none
  * targets a dead peer; a replica is dropped only if `min(replication, live peers)` others were verified recently; no

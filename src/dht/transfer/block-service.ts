@@ -178,7 +178,7 @@ export class BlockService implements Disposable {
     )
   }
 
-  /** A limit on standstill, but long enough for the whole copy at a peer of 0.2.0, which reports no progress. */
+  /** The stall timeout. It grows with the block, because syncing and throttling report no progress. */
   #copyTimeoutMs({ bytes }: CopyRequest): number {
     const { copyTimeoutMs, copyBytesPerSecond } = this.#options
     return copyTimeoutMs + copyDeadlineMs(bytes) + Math.ceil((bytes * 8_000) / copyBytesPerSecond)

@@ -25,7 +25,7 @@ export interface WriteOptions extends AppendOptions {
   replication?: number | undefined
   /** Place a replica of the first partition on this peer, which saves a transfer. @default false: random placement */
   near?: boolean | undefined
-  /** With `local`: the file may have several partitions, so place the next few on this peer too. @default false */
+  /** With `near`: the file may have several partitions, so place the next few on this peer too. @default false */
   isLarge?: boolean | undefined
   /**
    * Makes the upload resumable: its recorded blocks survive an interruption. 1–64 of `[0-9A-Za-z_-]`.

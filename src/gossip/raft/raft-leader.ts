@@ -275,7 +275,7 @@ export class RaftLeader {
     if (!reply.ok) {
       const { rejected, hintIndex, hintTerm } = reply
       const agreement = hintTerm > 0 ? log.agreementBefore(hintIndex, hintTerm).index : hintIndex
-      if (progress.backUp(rejected, agreement, this.#round)) this.#sendAppend(from, true)
+      if (progress.backUp(rejected, agreement)) this.#sendAppend(from, true)
       return
     }
     if (reply.match > log.lastIndex || !progress.acknowledged(reply.match)) return
@@ -295,7 +295,7 @@ export class RaftLeader {
     if (!this.#sameLife(from, progress, reply)) return
     progress.heard(this.#context)
     progress.unfit = reply.unfit === true
-    progress.resume(reply.round)
+    progress.resume()
     if (progress.match < log.lastIndex || progress.state === 'probe') this.#sendAppend(from, true)
     if (this.#rules.mayCount(reply.life)) this.#reads.acknowledged(from, reply.round)
     this.#answerReads()

@@ -21,6 +21,7 @@ export class RaftProgress {
    * Invariant: 0 <= match < next.
    */
   next: number
+  /** Invariant: changes only in `#enter`, which clears the appends in flight. */
   state: FeedState = 'probe'
   /** The commit index in the last append sent. Invariant: at most the leader's commit index; it may exceed `match`. */
   commitTold = 0
@@ -37,13 +38,11 @@ export class RaftProgress {
    * outcome.
    */
   snapshotIndex = 0
-  /** The latest round of heartbeats that the peer answered. */
-  #heardRound = 0
-  /** The round that was the latest when the peer first refused an append after `match`. */
-  #deniedRound: number | undefined
+  /** A probe is unanswered, which pauses appends. Invariant: false outside `probe`. */
   #probeSent = false
   /** Unacknowledged appends, by ascending index. Invariant: at most `inflightMax`, and none outside `replicate`. */
   #inflight: { lastIndex: number; bytes: number }[] = []
+  /** The flow-control window: `replicate` pauses at this many unacknowledged appends. */
   readonly #inflightMax: number
 
   constructor(next: number, now: { nowMs: number; awakeMs: number }, inflightMax: number) {
@@ -82,7 +81,6 @@ export class RaftProgress {
     const answersProbe = this.state === 'probe' && match === this.match
     const news = match > this.match
     this.answered = true
-    if (match >= this.match) this.#deniedRound = undefined
     if (news) this.match = match
     this.next = Math.max(this.next, match + 1)
     while (this.#inflight.length > 0 && this.#inflight[0]!.lastIndex <= match) this.#inflight.shift()
@@ -93,21 +91,15 @@ export class RaftProgress {
    * Handles a rejected append (etcd's `MaybeDecrTo`). Returns whether to send another.
    * @param agreement the highest index at which the logs may match
    */
-  backUp(rejected: number, agreement: number, round: number): boolean {
+  backUp(rejected: number, agreement: number): boolean {
     if (this.state === 'replicate') {
       if (rejected <= this.match) return false
       this.becomeProbe()
       return true
     }
     if (this.state !== 'probe' || this.next - 1 !== rejected) return false
-    if (rejected === this.match) {
-      // The peer lacks entries that it acknowledged. The next heartbeat makes it start a new `LogLife`.
-      this.#deniedRound ??= round
-      if (this.#heardRound <= this.#deniedRound) return false
-      // A peer of 0.2.0 does not, and is fed all the same.
-      this.#deniedRound = undefined
-      this.match = 0
-    }
+    // The peer lacks entries that it acknowledged. The next heartbeat makes it start a new `LogLife`.
+    if (rejected === this.match) return false
     this.next = Math.max(Math.min(rejected, agreement + 1), this.match + 1)
     this.#probeSent = false
     return true
@@ -120,14 +112,12 @@ export class RaftProgress {
     this.answered = false
     this.snapshotIndex = 0
     this.commitTold = 0
-    this.#deniedRound = undefined
     this.next = next
     this.#enter('probe')
   }
 
   /** A heartbeat reply shows that the link works, so unanswered appends may be lost. Allows one more. */
-  resume(round: number): void {
-    this.#heardRound = Math.max(this.#heardRound, round)
+  resume(): void {
     this.#probeSent = false
     if (this.#inflight.length >= this.#inflightMax) this.#inflight.shift()
   }

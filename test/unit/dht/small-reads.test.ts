@@ -100,10 +100,9 @@ it('leaves only the file without a good replica to get', async () => {
   expect(await textsAt('dan')).toEqual(TEXTS.map((text, index) => (index === 1 ? undefined : text)))
 })
 
-it('leaves all to get where the peer or the holders are of 0.2.0', async () => {
-  const unknown = (): Promise<never> => Promise.reject(new ShoalError('UNKNOWN_MESSAGE', { type: 'small' }))
-  const none = PATHS.map(() => undefined)
-  expect(await gather(FileClient.readSmall(new FileClient({ call: unknown }), PATHS))).toEqual(none)
-  vi.spyOn(mesh.peer('dan').transport, 'call').mockImplementation(unknown)
-  expect(await textsAt('dan')).toEqual(none)
+it('leaves all to get when every holder fails', async () => {
+  vi.spyOn(mesh.peer('dan').transport, 'call').mockRejectedValue(
+    new ShoalError('CONNECTION_LOST', { peer: 'ada' }),
+  )
+  expect(await textsAt('dan')).toEqual(PATHS.map(() => undefined))
 })

@@ -354,7 +354,6 @@ describe('election and log', () => {
     ['a voter of an earlier term', B, { term: 1, confirms: true }, false],
     ['a voter of a later term', B, { term: 3, confirms: true }, false],
     ['a voter that lost its log', B, { term: 2, confirms: false }, false],
-    ['a voter of 0.2.0', B, { term: 2 }, false],
     ['a learner', asPeerId('learner'), { term: 2, confirms: true }, false],
   ])('a leader of three and %s that asks for a read: a majority?', (_, from, said, isAnswered) => {
     const machine = leaderOfThree()
@@ -495,7 +494,7 @@ describe('an earlier copy of a log', () => {
     ])
   })
 
-  test('at a peer of 0.2.0, which does not notice, is fed again after a heartbeat has had its chance', () => {
+  test('is replicated to again only once it reports a new life', () => {
     const machine = leaderOfThree()
     machine.step({ type: 'connection-closed', peer: B }, 1_500)
     const refusal = {
@@ -509,7 +508,12 @@ describe('an earlier copy of a log', () => {
     expect(appendsTo(step(machine, refusal))).toEqual([])
     expect(appendsTo(step(machine, refusal))).toEqual([])
     step(machine, { type: 'heartbeat-reply', term: 2, round: 1 })
-    expect(appendsTo(step(machine, refusal))).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }] }])
+    expect(appendsTo(step(machine, refusal))).toEqual([])
+    const life = { number: WALL_MS, forgot: true }
+    step(machine, { type: 'heartbeat-reply', term: 2, round: 2, life })
+    expect(appendsTo(step(machine, { ...refusal, life }))).toMatchObject([
+      { prevIndex: 1, entries: [{ index: 2 }] },
+    ])
     expect(machine.progress()).toContainEqual(expect.objectContaining({ peer: B, match: 0 }))
   })
 
