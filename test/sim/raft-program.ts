@@ -9,10 +9,9 @@ import type {
   RaftEvent,
   RaftMessage,
 } from '../../src/gossip/raft/raft-types.ts'
-import { heirOf } from '../../src/gossip/raft/heir.ts'
 import { RaftMachine } from '../../src/gossip/raft/raft.machine.ts'
 import type { RaftComponents } from '../../src/gossip/raft/raft.machine.ts'
-import { VotersMachine } from '../../src/gossip/raft/voters.machine.ts'
+import { VotersMachine, heirOf } from '../../src/gossip/raft/voters.machine.ts'
 import type { LivePeer } from '../../src/gossip/raft/voters.machine.ts'
 import type { FakeDisk } from './fake-disk.ts'
 import type { RaftChecker } from './raft-checker.ts'

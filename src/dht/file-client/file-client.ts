@@ -9,7 +9,12 @@ import {
   type Reply,
 } from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
-import { FileRequests, type FileClientOptions, type FileClientPort } from './file-requests.ts'
+import {
+  FileRequests,
+  type FileClientOptions,
+  type FileClientPort,
+  againIfReplaced,
+} from './file-requests.ts'
 import {
   meshBlockHealth,
   replicationStatus,
@@ -51,7 +56,6 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { FileFormat } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
-import { againIfReplaced } from './replaced-files.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { OperatorClient } from './operator-client.ts'
 

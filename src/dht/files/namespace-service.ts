@@ -1,6 +1,6 @@
 import type { PeerId, Transport } from '../../base/index.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
-import { replicationStatus } from '../messages/block-messages.ts'
+import { replicationStatus, type ReplicationHealth } from '../messages/block-messages.ts'
 import { fileLocate, fileLocateSmall, type PartitionPlace } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
 import {
@@ -16,7 +16,6 @@ import type { SessionSeq } from '../namespace/namespace-commands.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OperatorService } from './operator-service.ts'
 import { handleRead } from './reads.ts'
-import { replicationHealth } from './replication-health.ts'
 
 /** Serves the metadata operations on files and directories. */
 export class NamespaceService {
@@ -122,4 +121,22 @@ export class NamespaceService {
 
 function seqOf(session: SessionSeq | undefined): { session?: SessionSeq } {
   return session === undefined ? {} : { session }
+}
+
+/** Computes replication health from the local replicated state and peer liveness. */
+function replicationHealth(
+  ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive'>,
+  worstMax = 100,
+): ReplicationHealth {
+  const living = ports.peers().filter(peer => ports.isAlive(peer.peerId))
+  const live: ReadonlySet<PeerId> = new Set(living.map(peer => peer.peerId))
+  const namespace = ports.namespace()
+  const { underReplicated, missing, short } = namespace.replicaCounts(live)
+  return {
+    underReplicated,
+    missing,
+    short,
+    movingSlots: ports.slots().moving().length,
+    worst: namespace.underReplicated(live, worstMax),
+  }
 }

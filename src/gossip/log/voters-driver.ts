@@ -1,10 +1,9 @@
 import type { Logger, PeerId } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import type { SpaceState } from '../disk/disk-space.ts'
-import { heirOf } from '../raft/heir.ts'
 import type { Fitness, RaftEvent } from '../raft/raft-types.ts'
 import type { RaftMachine } from '../raft/raft.machine.ts'
-import { stayingPeers, VotersMachine, votersTarget } from '../raft/voters.machine.ts'
+import { stayingPeers, VotersMachine, votersTarget, heirOf } from '../raft/voters.machine.ts'
 import type { LivePeer } from '../raft/voters.machine.ts'
 
 export interface VotersDriverInit {

@@ -2,6 +2,7 @@ import type { PeerId } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import { hasMajority } from './raft-quorum.ts'
+import type { FedPeer } from './raft-types.ts'
 
 /** A live peer of the mesh, and where it runs: voters are spread over zones, then over hosts. */
 export interface LivePeer {
@@ -262,4 +263,19 @@ class Places {
 
 function propose(voters: PeerId[], reason: string): ProposeVoters {
   return { type: 'propose-voters', voters, reason }
+}
+
+/** The target of a leadership transfer: the most recently heard voter that is caught up, staying and has disk space. */
+export function heirOf(
+  fed: readonly FedPeer[],
+  live: readonly LivePeer[],
+  lastIndex: number,
+): PeerId | undefined {
+  const staying = new Set(
+    live.flatMap(peer => (peer.draining === true || peer.quarantined === true ? [] : [peer.peerId])),
+  )
+  return fed
+    .filter(peer => peer.voter && peer.match === lastIndex && !peer.forgot && !peer.unfit)
+    .filter(peer => staying.has(peer.peer))
+    .sort((a, b) => a.silentMs - b.silentMs)[0]?.peer
 }

@@ -3,7 +3,6 @@ import { AbsorbedFiles } from './absorbed-files.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
 import { FileTable } from './file-table.ts'
-import { Interner } from './interner.ts'
 import {
   addSums,
   seamsBefore,
@@ -299,5 +298,22 @@ export class NamespaceState {
       }
     }
     this.trash.assertInvariants(this.tree)
+  }
+}
+
+/** An `Interner` is cleared when it reaches this size. */
+const INTERNED_MAX = 4_096
+
+/** Shares one object among equal plain values: most files have one of a few shapes. */
+class Interner<Value extends object> {
+  readonly #known = new Map<string, Value>()
+
+  of(value: Value): Value {
+    const key = JSON.stringify(value)
+    const known = this.#known.get(key)
+    if (known !== undefined) return known
+    if (this.#known.size >= INTERNED_MAX) this.#known.clear()
+    this.#known.set(key, Object.freeze(value))
+    return value
   }
 }
