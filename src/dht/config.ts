@@ -26,7 +26,7 @@ export const PACK_BLOCKS_MIN = 4
 /** Sources of one `concat`: their paths must fit into a log entry. */
 export const CONCAT_SOURCES_MAX = 1_000
 /** Sources of `concat` whose new location is remembered for running jobs. */
-export const ABSORBED_FILES_MAX = 100_000
+export const CONCAT_REDIRECTS_MAX = 100_000
 
 /** Thresholds at which an append merges the small blocks at the end of a file. */
 export const TAIL_MERGES = {

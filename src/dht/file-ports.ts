@@ -79,6 +79,6 @@ export function replicaTargets(
 }
 
 /** Fire and forget: suppresses the rejection of a promise that is not awaited. */
-export function forget(promise: Promise<unknown> | undefined): void {
+export function ignoreRejection(promise: Promise<unknown> | undefined): void {
   promise?.catch(() => undefined)
 }

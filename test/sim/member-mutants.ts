@@ -111,11 +111,11 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'accuses others of its own stall': class extends Membership {
-        protected override mayJudge(): boolean {
+        protected override mayAccuse(): boolean {
           return true
         }
 
-        protected override standStillMs(): number {
+        protected override stalledMs(): number {
           return 0
         }
       },
@@ -149,7 +149,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
         }
       },
       'counts no turns': class extends Membership {
-        protected override countsAsTurn(): boolean {
+        protected override countsAsFlap(): boolean {
           return false
         }
       },
@@ -180,7 +180,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
     catches: {
       'blames others for its own partition': class extends Membership {
-        protected override countsAsTurn(): boolean {
+        protected override countsAsFlap(): boolean {
           return true
         }
       },

@@ -107,7 +107,7 @@ export type MutantName = keyof typeof MUTANTS
 /** The same for membership. */
 export const MEMBER_MUTANTS = {
   'believes old news': class extends Membership {
-    protected override isNews(): boolean {
+    protected override isNewer(): boolean {
       return true
     }
   },

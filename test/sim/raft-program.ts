@@ -11,7 +11,7 @@ import type {
 } from '../../src/gossip/raft/raft-types.ts'
 import { RaftMachine } from '../../src/gossip/raft/raft.machine.ts'
 import type { RaftComponents } from '../../src/gossip/raft/raft.machine.ts'
-import { VotersMachine, heirOf } from '../../src/gossip/raft/voters.machine.ts'
+import { VotersMachine, transfereeOf } from '../../src/gossip/raft/voters.machine.ts'
 import type { LivePeer } from '../../src/gossip/raft/voters.machine.ts'
 import type { FakeDisk } from './fake-disk.ts'
 import type { RaftChecker } from './raft-checker.ts'
@@ -172,8 +172,15 @@ export class RaftProgram implements Program {
       this.#autopilot.step({ type: 'leadership-lost' }, nowMs)
       return
     }
-    const fed = this.machine.progress()
-    const view = { self, mayChange: !configPending, voters, lastIndex: log.lastIndex, fed, live: this.#live }
+    const progress = this.machine.progress()
+    const view = {
+      self,
+      mayChange: !configPending,
+      voters,
+      lastIndex: log.lastIndex,
+      progress,
+      live: this.#live,
+    }
     const proposals = this.#autopilot.step({ type: 'ticked', view }, nowMs)
     this.#autopilot.assertInvariants()
     for (const { voters, settles } of proposals) this.step({ type: 'voters-proposed', voters, settles })
@@ -192,7 +199,7 @@ export class RaftProgram implements Program {
     const nowMs = this.#around.nowMs()
     const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)
     if (machine.role !== 'leader' || (!this.#full && !draining) || nowMs < this.#handOverAtMs) return
-    const heir = heirOf(machine.progress(), this.#live, machine.log.lastIndex)
+    const heir = transfereeOf(machine.progress(), this.#live, machine.log.lastIndex)
     if (heir === undefined) return
     this.#handOverAtMs = nowMs + HAND_OVER_PAUSE_MS
     this.step({ type: 'transfer-requested', to: heir })

@@ -4,7 +4,7 @@ import { FILE_DEFAULTS, type FileOptions } from '../../src/dht/config.ts'
 import { HedgePolicy } from '../../src/dht/transfer/hedge-policy.ts'
 import type { BlockStatus } from '../../src/dht/index.ts'
 import { OrphanCollector } from '../../src/dht/health/orphan-collector.ts'
-import { ReplicaMender } from '../../src/dht/health/replica-mender.ts'
+import { ReplicaRepairer } from '../../src/dht/health/replica-mender.ts'
 import { Scrubber } from '../../src/dht/health/scrubber.ts'
 import { SlotAudit } from '../../src/dht/health/slot-audit.ts'
 import type { BlockId } from '../../src/base/index.ts'
@@ -15,7 +15,7 @@ import { bytesOf, chunked, DhtMesh, type MeshPeer } from './dht-mesh.ts'
  * parts, and with parts that have a bug planted, which they must find.
  */
 export interface HealthParts {
-  Mender: typeof ReplicaMender
+  Repairer: typeof ReplicaRepairer
   Audit: typeof SlotAudit
   Scrub: typeof Scrubber
   Hedges: typeof HedgePolicy
@@ -26,7 +26,7 @@ export interface HealthParts {
 }
 
 export const REAL_PARTS: HealthParts = {
-  Mender: ReplicaMender,
+  Repairer: ReplicaRepairer,
   Audit: SlotAudit,
   Scrub: Scrubber,
   Hedges: HedgePolicy,
@@ -61,9 +61,9 @@ export const HEALTH_SCENARIOS = {
     withFile(async (mesh, block, bytes) => {
       const { ports, store } = mesh.peer('bob')
       const options = { ...FILE_DEFAULTS, scrubPeriodMs: 1_000, scrubBytesPerSecond: 1e9 }
-      const mender = menderOf(parts, mesh.peer('bob'), options)
+      const repairer = menderOf(parts, mesh.peer('bob'), options)
       const later = (): number => Date.now() + 2_000
-      await using scrub = new parts.Scrub(ports, options, mender, later)
+      await using scrub = new parts.Scrub(ports, options, repairer, later)
       await mesh.flip('bob', block.blockId, SIZE_BYTES - 1)
       await scrub.pass()
       const read = await bytesOf(store.read(block.blockId)).catch(() => undefined)
@@ -73,8 +73,8 @@ export const HEALTH_SCENARIOS = {
   'what is missing on a disk is noticed and made elsewhere': parts =>
     withFile(async (mesh, block) => {
       const bob = mesh.peer('bob')
-      const mender = menderOf(parts, bob, FILE_DEFAULTS)
-      await using audit = new parts.Audit(bob.ports, FILE_DEFAULTS, mender)
+      const repairer = menderOf(parts, bob, FILE_DEFAULTS)
+      await using audit = new parts.Audit(bob.ports, FILE_DEFAULTS, repairer)
       await bob.store.delete(block.blockId)
       await audit.run()
       const { holders } = mesh.namespace.blockOf(block.blockId)!
@@ -130,8 +130,8 @@ export const HEALTH_SCENARIOS = {
   },
 } satisfies Record<string, Scenario>
 
-export function menderOf(parts: HealthParts, peer: MeshPeer, options: FileOptions): ReplicaMender {
-  return new parts.Mender(peer.ports, options, (request, copy) =>
+export function menderOf(parts: HealthParts, peer: MeshPeer, options: FileOptions): ReplicaRepairer {
+  return new parts.Repairer(peer.ports, options, (request, copy) =>
     peer.service.askToCopy(peer.id, request, copy),
   )
 }

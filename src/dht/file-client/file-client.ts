@@ -57,7 +57,7 @@ import {
 import type { FileFormat } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
-import { OperatorClient } from './operator-client.ts'
+import { AdminClient } from './operator-client.ts'
 
 export { againIfReplaced }
 
@@ -117,7 +117,7 @@ function formatOf(path: string): FileFormat | undefined {
 }
 
 /** The file system API, shared by the command line, the REPL and programs. */
-export class FileClient extends OperatorClient {
+export class FileClient extends AdminClient {
   readonly #requests: FileRequests
 
   constructor(port: FileClientPort, options: FileClientOptions = {}) {
@@ -228,7 +228,7 @@ export class FileClient extends OperatorClient {
         invariant(at === opened.bytes, `${path}: ${at} of ${opened.bytes} bytes came before the end`)
         return
       } catch (error) {
-        await this.#requests.pause(error, retries++, signal)
+        await this.#requests.backOff(error, retries++, signal)
       }
     }
   }

@@ -4,7 +4,7 @@ const TAIL_BYTES = 64 * 1024
 
 /** The first `lines` lines, with their newlines; reads no further. */
 export async function firstLines(source: AsyncIterable<Uint8Array>, lines: number): Promise<Uint8Array> {
-  const kept: Uint8Array[] = []
+  const parts: Uint8Array[] = []
   let missing = lines
   if (missing <= 0) return new Uint8Array(0)
   for await (const chunk of source) {
@@ -18,10 +18,10 @@ export async function firstLines(source: AsyncIterable<Uint8Array>, lines: numbe
       end = newline + 1
       missing--
     }
-    kept.push(chunk.subarray(0, end))
+    parts.push(chunk.subarray(0, end))
     if (missing === 0) break
   }
-  return Buffer.concat(kept)
+  return Buffer.concat(parts)
 }
 
 /** The last `lines` lines of a file of `sizeBytes`. Reads backwards, so the cost is proportional to the result. */
@@ -31,7 +31,7 @@ export async function lastLines(
   lines: number,
 ): Promise<Uint8Array> {
   if (lines <= 0) return new Uint8Array(0)
-  const kept: Uint8Array[] = []
+  const parts: Uint8Array[] = []
   let missing = lines
   let step = TAIL_BYTES
   for (let end = sizeBytes; end > 0; step *= 2) {
@@ -43,12 +43,12 @@ export async function lastLines(
     let from = end === sizeBytes ? piece.length - 1 : piece.length
     let newline = piece.lastIndexOf(NEWLINE, from - 1)
     while (from > 0 && newline !== -1) {
-      if (--missing === 0) return Buffer.concat([piece.subarray(newline + 1), ...kept])
+      if (--missing === 0) return Buffer.concat([piece.subarray(newline + 1), ...parts])
       from = newline
       newline = from === 0 ? -1 : piece.lastIndexOf(NEWLINE, from - 1)
     }
-    kept.unshift(piece)
+    parts.unshift(piece)
     end = start
   }
-  return Buffer.concat(kept)
+  return Buffer.concat(parts)
 }

@@ -72,7 +72,7 @@ export class FileRequests {
       try {
         return (await this.#port.call(type, head, { timeoutMs, signal })).head
       } catch (error) {
-        await this.pause(error, retries, signal)
+        await this.backOff(error, retries, signal)
       }
     }
   }
@@ -97,7 +97,7 @@ export class FileRequests {
   }
 
   /** Waits before the next retry, or rethrows if the error is not retryable or the retries are used up. */
-  async pause(error: unknown, retries: number, signal: AbortSignal | undefined): Promise<void> {
+  async backOff(error: unknown, retries: number, signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted()
     if (!PEER_GONE.some(code => hasCode(error, code)) || retries === this.#retriesMax) throw error
     await sleep(RETRY_MS * 2 ** retries, { signal })

@@ -18,13 +18,13 @@ import {
   type SnapshotStatus,
 } from '../messages/operator-messages.ts'
 
-interface AskOptions extends AbortOptions {
+interface QueryOptions extends AbortOptions {
   /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */
   consistency?: 'linearizable' | 'stale'
 }
 
 /** The administrative part of `FileClient`: trash, quotas, snapshots, replication and attributes. */
-export class OperatorClient {
+export class AdminClient {
   readonly #requests: FileRequests
 
   constructor(requests: FileRequests) {
@@ -32,7 +32,7 @@ export class OperatorClient {
   }
 
   /** Lists the trash, oldest first. */
-  async trash(options: AskOptions = {}): Promise<TrashEntry[]> {
+  async trash(options: QueryOptions = {}): Promise<TrashEntry[]> {
     const { signal, ...head } = options
     const all: TrashEntry[] = []
     for (;;) {
@@ -76,7 +76,7 @@ export class OperatorClient {
     }
   }
 
-  async quota(path: string, options: AskOptions = {}): Promise<QuotaStatus> {
+  async quota(path: string, options: QueryOptions = {}): Promise<QuotaStatus> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceQuota, { path, ...head }, signal)
   }
@@ -142,7 +142,7 @@ export class OperatorClient {
   }
 
   /** Oldest first. */
-  async snapshots(directory: string, options: AskOptions = {}): Promise<SnapshotStatus[]> {
+  async snapshots(directory: string, options: QueryOptions = {}): Promise<SnapshotStatus[]> {
     const { signal, ...head } = options
     return (await this.#requests.ask(namespaceSnapshots, { path: directory, ...head }, signal)).snapshots
   }
@@ -182,7 +182,7 @@ export class OperatorClient {
   }
 
   /** Lists the open writes at or below a path. With a token, returns only that write, including its blocks. */
-  async openWrites(path: string, options: AskOptions & { token?: string } = {}): Promise<OpenWriteEntry[]> {
+  async openWrites(path: string, options: QueryOptions & { token?: string } = {}): Promise<OpenWriteEntry[]> {
     const { signal, ...head } = options
     const all: OpenWriteEntry[] = []
     for (let startAt = 0; ;) {

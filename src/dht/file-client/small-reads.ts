@@ -46,7 +46,7 @@ async function readSome(
       const reason = `it has ${all.length} bytes for ${paths.length} paths, and names ${at} in ${files.length} files`
       throw new ShoalError('BAD_MESSAGE', { type: fileGetSmall.name, reason })
     } catch (error) {
-      await requests.pause(error, retries, signal)
+      await requests.backOff(error, retries, signal)
     }
   }
 }

@@ -17,17 +17,17 @@ import type { FileEntry } from '../messages/namespace-messages.ts'
 /** Blocks checked per page, which bounds the time on the event loop and the size of the reply. */
 const BLOCKS_MAX = 4_000
 /** Blocks per page when they are listed: with 16 holders of 150 bytes each, they still fit a message head. */
-const NAMED_MAX = 400
+const LISTED_BLOCKS_MAX = 400
 /** Concurrent verifications across all holders; no more than a single holder accepts. */
 const VERIFY_PARALLEL = 4
 /** Retry delay and count for a BUSY holder: half a minute in total. */
 const BUSY_WAIT_MS = 250
 const BUSY_TRIES = 120
 /** How long health reports are reused across pages. Short, so that a peer that has just died is not counted. */
-const HEARD_FRESH_MS = 500
+const REPORTS_TTL_MS = 500
 
 /** The live peers' reports on their replicas. */
-interface Heard {
+interface HealthReports {
   atMs: number
   tookMs: number
   /** The state of each peer's damaged replicas. */
@@ -40,7 +40,7 @@ interface Heard {
 export class FileChecker {
   readonly #ports: FileServicePorts
   readonly #health: BlockHealth
-  #heard: Heard | undefined
+  #reports: HealthReports | undefined
 
   constructor(ports: FileServicePorts, health: BlockHealth) {
     this.#ports = ports
@@ -50,8 +50,8 @@ export class FileChecker {
   register(transport: Transport): void {
     handleRead(transport, this.#ports, fileCheck, async (_, { head, signal }) => {
       const isFirstPage = head.startAfter === undefined && head.startBlock === undefined
-      const heard = this.#heardLately(isFirstPage) ?? (await this.#hear(signal))
-      return { ...this.#page(head, heard), unheard: [...heard.unheard] }
+      const reports = this.#cachedReports(isFirstPage) ?? (await this.#fetchReports(signal))
+      return { ...this.#page(head, reports), unheard: [...reports.unheard] }
     })
     handleRead(transport, this.#ports, fileVerify, async (namespace, { head, signal }) => {
       const { path, startAt = 0, limit = VERIFY_MAX } = head
@@ -73,12 +73,12 @@ export class FileChecker {
       startBlock?: number | undefined
       filesMax?: number | undefined
     },
-    heard: Heard,
+    reports: HealthReports,
   ): { files: CheckedFile[]; more: boolean; next?: string } {
     const { path, startAfter, startBlock = 0, filesMax = PAGE_MAX } = head
-    const blocksMax = head.blocks === true ? NAMED_MAX : BLOCKS_MAX
+    const blocksMax = head.blocks === true ? LISTED_BLOCKS_MAX : BLOCKS_MAX
     const namespace = this.#ports.namespace()
-    const living = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId)).length
+    const livePeers = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId)).length
     const files: CheckedFile[] = []
     let blocksSeen = 0
     let next = startAfter
@@ -91,18 +91,23 @@ export class FileChecker {
         continue
       }
       const blocks = namespace.blocksOf(file.path)
-      const room = Math.max(1, NAMED_MAX - blocksSeen)
+      const listedMax = Math.max(1, LISTED_BLOCKS_MAX - blocksSeen)
       blocksSeen += blocks.length + 1
-      const checked = this.#checked(file, blocks, heard, living)
+      const checked = this.#checked(file, blocks, reports, livePeers)
       if (head.blocks !== true) delete checked.blocks
-      else checked.blocks = checked.blocks?.slice(startBlock, startBlock + room)
+      else checked.blocks = checked.blocks?.slice(startBlock, startBlock + listedMax)
       files.push(checked)
     }
     return { files, more: false }
   }
 
-  #checked(file: FileEntry, blocks: readonly BlockStatus[], heard: Heard, living: number): CheckedFile {
-    const checked = blocks.map(block => this.#checkedBlock(block, heard))
+  #checked(
+    file: FileEntry,
+    blocks: readonly BlockStatus[],
+    reports: HealthReports,
+    livePeers: number,
+  ): CheckedFile {
+    const checked = blocks.map(block => this.#checkedBlock(block, reports))
     let underReplicated = 0
     let missing = 0
     let short = 0
@@ -113,7 +118,7 @@ export class FileChecker {
       corrupt += holders.filter(({ state }) => state === 'corrupt').length
       inDoubt += holders.filter(holder => holder.inDoubt).length
       if (good === 0) missing++
-      else if (good < Math.min(wanted, living)) underReplicated++
+      else if (good < Math.min(wanted, livePeers)) underReplicated++
       else if (good < wanted) short++
     }
     const { path, sizeBytes, replication = 0 } = file
@@ -133,7 +138,7 @@ export class FileChecker {
 
   #checkedBlock(
     { blockId, index, sizeBytes, holders, replication }: BlockStatus,
-    { damaged, unheard }: Heard,
+    { damaged, unheard }: HealthReports,
   ): CheckedBlock {
     return {
       index,
@@ -150,18 +155,18 @@ export class FileChecker {
   }
 
   /** A new check polls the holders again, unless an unresponsive one has just delayed the previous check. */
-  #heardLately(isFirstPage: boolean): Heard | undefined {
-    const heard = this.#heard
-    if (heard === undefined || this.#ports.clock.nowMs() - heard.atMs >= HEARD_FRESH_MS) return undefined
-    const wasHeldUp = heard.unheard.size > 0 && heard.tookMs >= HEARD_FRESH_MS
-    return isFirstPage && !wasHeldUp ? undefined : heard
+  #cachedReports(isFirstPage: boolean): HealthReports | undefined {
+    const reports = this.#reports
+    if (reports === undefined || this.#ports.clock.nowMs() - reports.atMs >= REPORTS_TTL_MS) return undefined
+    const wasHeldUp = reports.unheard.size > 0 && reports.tookMs >= REPORTS_TTL_MS
+    return isFirstPage && !wasHeldUp ? undefined : reports
   }
 
-  async #hear(signal: AbortSignal): Promise<Heard> {
+  async #fetchReports(signal: AbortSignal): Promise<HealthReports> {
     const { clock } = this.#ports
     const askedMs = clock.nowMs()
     const { peers } = await this.#health.ofMesh(signal)
-    this.#heard = {
+    this.#reports = {
       // Stamped on arrival, so that reports delayed by an unresponsive peer still serve the next pages.
       atMs: clock.nowMs(),
       tookMs: clock.nowMs() - askedMs,
@@ -173,7 +178,7 @@ export class FileChecker {
       ),
       unheard: new Set(peers.filter(({ health }) => health === undefined).map(({ peer }) => peer)),
     }
-    return this.#heard
+    return this.#reports
   }
 
   async #verify(blocks: readonly BlockStatus[], signal: AbortSignal): Promise<VerifiedBlock[]> {

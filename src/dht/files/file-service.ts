@@ -24,7 +24,7 @@ import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
 import { PausedUploads } from '../writes/paused-uploads.ts'
-import { answerSmallGets } from './small-get.ts'
+import { serveSmallGets } from './small-get.ts'
 import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
 import { putMany } from '../writes/small-put.ts'
 import { StagedWriter, type StagedTarget } from '../writes/staged-writer.ts'
@@ -159,7 +159,7 @@ export class FileService implements AsyncDisposable {
     this.#replicas.register(transport)
     this.#health.register(transport)
     this.smallBlocks.register(transport)
-    answerSmallGets(ports, this.smallBlocks)
+    serveSmallGets(ports, this.smallBlocks)
     transport.handle(filePut, async upload => {
       const {
         head: { path, small, ...options },

@@ -14,7 +14,7 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { SessionSeq } from '../namespace/namespace-commands.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { OperatorService } from './operator-service.ts'
+import { AdminService } from './operator-service.ts'
 import { handleRead } from './reads.ts'
 
 /** Serves the metadata operations on files and directories. */
@@ -26,7 +26,7 @@ export class NamespaceService {
   }
 
   register(transport: Transport): void {
-    new OperatorService(this.#ports).register(transport)
+    new AdminService(this.#ports).register(transport)
     transport.handle(namespaceMkdir, async ({ head: { path, parents, session }, signal }) => {
       const command = {
         type: 'mkdir' as const,
@@ -128,8 +128,8 @@ function replicationHealth(
   ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive'>,
   worstMax = 100,
 ): ReplicationHealth {
-  const living = ports.peers().filter(peer => ports.isAlive(peer.peerId))
-  const live: ReadonlySet<PeerId> = new Set(living.map(peer => peer.peerId))
+  const livePeers = ports.peers().filter(peer => ports.isAlive(peer.peerId))
+  const live: ReadonlySet<PeerId> = new Set(livePeers.map(peer => peer.peerId))
   const namespace = ports.namespace()
   const { underReplicated, missing, short } = namespace.replicaCounts(live)
   return {

@@ -19,7 +19,7 @@ import type { OpenWriteStatus } from '../namespace-types.ts'
 import { handleRead } from './reads.ts'
 
 /** Serves administrative requests: trash, quotas, snapshots, replication, attributes and open writes. */
-export class OperatorService {
+export class AdminService {
   readonly #ports: FileServicePorts
 
   constructor(ports: FileServicePorts) {
@@ -31,25 +31,25 @@ export class OperatorService {
     this.#registerSnapshots(transport)
     handleRead(transport, this.#ports, namespaceQuota, (namespace, { head }) => namespace.quota(head.path))
     transport.handle(namespaceSetQuota, async ({ head, signal }) => {
-      accepted(await this.#ports.propose({ type: 'set-quota', ...given(head) }, { signal }))
+      accepted(await this.#ports.propose({ type: 'set-quota', ...definedFields(head) }, { signal }))
       return { index: this.#ports.appliedIndex() }
     })
     transport.handle(namespaceSetReplication, async ({ head, signal }) => {
       const { files } = accepted(
-        await this.#ports.propose({ type: 'set-replication', ...given(head) }, { signal }),
+        await this.#ports.propose({ type: 'set-replication', ...definedFields(head) }, { signal }),
       )
       return { files, index: this.#ports.appliedIndex() }
     })
     transport.handle(namespaceSetAttributes, async ({ head, signal }) => {
       const { entries } = accepted(
-        await this.#ports.propose({ type: 'set-attributes', ...given(head) }, { signal }),
+        await this.#ports.propose({ type: 'set-attributes', ...definedFields(head) }, { signal }),
       )
       return { entries, index: this.#ports.appliedIndex() }
     })
     transport.handle(namespaceTouch, async ({ head, signal }) => {
       const fileId = newFileId(this.#ports.random)
       const { created } = accepted(
-        await this.#ports.propose({ type: 'touch', fileId, ...given(head) }, { signal }),
+        await this.#ports.propose({ type: 'touch', fileId, ...definedFields(head) }, { signal }),
       )
       return { created, index: this.#ports.appliedIndex() }
     })
@@ -81,12 +81,14 @@ export class OperatorService {
       return { entries: entries.slice(0, limit), more: entries.length > limit }
     })
     transport.handle(namespaceUndelete, async ({ head, signal }) => {
-      const { path } = accepted(await this.#ports.propose({ type: 'undelete', ...given(head) }, { signal }))
+      const { path } = accepted(
+        await this.#ports.propose({ type: 'undelete', ...definedFields(head) }, { signal }),
+      )
       return { path, index: this.#ports.appliedIndex() }
     })
     transport.handle(namespaceExpunge, async ({ head, signal }) => {
       const { entries, files, more } = accepted(
-        await this.#ports.propose({ type: 'expunge', ...given(head) }, { signal }),
+        await this.#ports.propose({ type: 'expunge', ...definedFields(head) }, { signal }),
       )
       return { entries, files, more, index: this.#ports.appliedIndex() }
     })
@@ -97,7 +99,7 @@ export class OperatorService {
       snapshots: namespace.snapshots(head.path),
     }))
     transport.handle(namespaceSnapshot, async ({ head, signal }) => {
-      const { action, to, ...rest } = given(head)
+      const { action, to, ...rest } = definedFields(head)
       const index = (): number => this.#ports.appliedIndex()
       switch (action) {
         case 'create': {
@@ -125,7 +127,9 @@ export class OperatorService {
 }
 
 /** Omits undefined fields, which commands do not allow. */
-function given<Head extends object>(head: Head): { [Key in keyof Head]: Exclude<Head[Key], undefined> } {
+function definedFields<Head extends object>(
+  head: Head,
+): { [Key in keyof Head]: Exclude<Head[Key], undefined> } {
   const entries = Object.entries(head).filter(([, value]) => value !== undefined)
   return Object.fromEntries(entries) as { [Key in keyof Head]: Exclude<Head[Key], undefined> }
 }

@@ -1,4 +1,4 @@
-import { forget } from '../file-ports.ts'
+import { ignoreRejection } from '../file-ports.ts'
 
 /** Reads that one reader has open at a time. Appends leave about this many small blocks at the end of a file. */
 const OPEN_READS_MAX = 4
@@ -45,11 +45,11 @@ class StartedRead implements AsyncIterable<Uint8Array> {
     this.#source = source
     this.#first = source.next()
     // A rejection surfaces on reading, which may never happen.
-    forget(this.#first)
+    ignoreRejection(this.#first)
   }
 
   cancel(): void {
-    forget(this.#source.return())
+    ignoreRejection(this.#source.return())
   }
 
   async *[Symbol.asyncIterator](): Chunks {

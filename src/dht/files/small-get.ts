@@ -6,7 +6,7 @@ import type { NamespaceView } from '../namespace-types.ts'
 import { SmallBatch, type SmallBlockReader } from '../transfer/small-block-reader.ts'
 
 /** Serves many small files in one reply, behind one read barrier. */
-export function answerSmallGets(ports: FileServicePorts, reader: SmallBlockReader): void {
+export function serveSmallGets(ports: FileServicePorts, reader: SmallBlockReader): void {
   ports.transport.handle(fileGetSmall, async ({ head: { paths, end, consistency }, signal, onProgress }) => {
     if (consistency !== 'stale') await ports.readBarrier({ signal })
     const { batch, found } = lookUp(ports.namespace(), paths)

@@ -12,7 +12,7 @@ import {
   type ReplicaVerdict,
 } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { ReplicaMender, type PullReplica } from './replica-mender.ts'
+import { ReplicaRepairer, type PullReplica } from './replica-mender.ts'
 import { Scrubber } from './scrubber.ts'
 import { SlotAudit } from './slot-audit.ts'
 
@@ -24,7 +24,7 @@ export class BlockHealth implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #reads: () => ReadCounts
-  readonly mender: ReplicaMender
+  readonly repairer: ReplicaRepairer
   readonly scrubber: Scrubber
   readonly audit: SlotAudit
   /** Pending checks requested by this peer's readers, keyed by block and peer. */
@@ -34,17 +34,17 @@ export class BlockHealth implements AsyncDisposable {
     this.#ports = ports
     this.#options = options
     this.#reads = reads
-    this.mender = new ReplicaMender(ports, options, pull)
-    this.scrubber = new Scrubber(ports, options, this.mender)
-    this.audit = new SlotAudit(ports, options, this.mender)
+    this.repairer = new ReplicaRepairer(ports, options, pull)
+    this.scrubber = new Scrubber(ports, options, this.repairer)
+    this.audit = new SlotAudit(ports, options, this.repairer)
   }
 
   register(transport: Transport): void {
     transport.handle(blockCheck, async ({ head: { blockId }, signal, onProgress }) => {
-      if (this.mender.busy && !this.mender.isMending(blockId)) {
+      if (this.repairer.busy && !this.repairer.isRepairing(blockId)) {
         throw new ShoalError('BUSY', { what: 'checks of replicas', limit: this.#options.mendsMax })
       }
-      return this.mender.check(blockId, { signal, onProgress, pace: async () => onProgress() })
+      return this.repairer.check(blockId, { signal, onProgress, pace: async () => onProgress() })
     })
     transport.handle(blockHealth, () => this.status())
     transport.handle(meshBlockHealth, ({ signal }) => this.ofMesh(signal))
@@ -81,7 +81,7 @@ export class BlockHealth implements AsyncDisposable {
     signal?: AbortSignal,
   ): Promise<ReplicaVerdict> {
     const { transport } = this.#ports
-    if (peer === transport.self) return this.mender.check(blockId, { signal })
+    if (peer === transport.self) return this.repairer.check(blockId, { signal })
     const timeoutMs = this.#options.copyTimeoutMs
     return (await transport.call(peer, blockCheck, { blockId }, { timeoutMs, signal })).head
   }
@@ -93,13 +93,13 @@ export class BlockHealth implements AsyncDisposable {
       .usage()
       .catch(() => ({ blocks: store.list().length, usedBytes: 0, freeBytes: 0 }))
     const { oldestMs, ...scrub } = this.scrubber.status()
-    const damaged = this.mender.damaged()
+    const damaged = this.repairer.damaged()
     const { failure } = store
     const { last } = this.audit
     return {
       ...usage,
       ...(failure !== undefined && { failure: failure.message.slice(0, 1_000) }),
-      ...this.mender.counts,
+      ...this.repairer.counts,
       damagedCount: damaged.length,
       damaged: damaged.slice(0, DAMAGED_MAX),
       quarantined: store.quarantined().length,
@@ -112,9 +112,9 @@ export class BlockHealth implements AsyncDisposable {
   /** Collects the store health of all live peers. */
   async ofMesh(signal?: AbortSignal): Promise<MeshHealth> {
     const { transport } = this.#ports
-    const living = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId))
+    const livePeers = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId))
     const peers = await Promise.all(
-      living.map(async ({ peerId }) => {
+      livePeers.map(async ({ peerId }) => {
         const named = { peer: peerId, name: this.#ports.nameOf(peerId) }
         try {
           if (peerId === transport.self) return { ...named, health: await this.status() }

@@ -9,7 +9,7 @@ import { slotOf } from '../slots/ring.ts'
 import type { ReplicaVerdict } from '../messages/block-messages.ts'
 
 /** Counted since this peer started. */
-export interface MendCounts {
+export interface RepairCounts {
   /** Replicas of this peer that differed from their checksums or could not be read. */
   corruptFound: number
   /** Replicas that the log lists for this peer but that are not on its disk. */
@@ -33,13 +33,13 @@ export type PullReplica = (request: CopyRequest, options: CopyOptions) => Promis
  * holder, or else reports it so that the leader re-replicates it. The last available replica stays in place, because
  * most of it may be readable.
  */
-export class ReplicaMender {
+export class ReplicaRepairer {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #pull: PullReplica
   readonly #running = new Map<BlockId, Promise<ReplicaVerdict>>()
   readonly #damaged = new Map<BlockId, DamagedReplica['state']>()
-  readonly counts: MendCounts = { corruptFound: 0, missingFound: 0, repaired: 0, reported: 0 }
+  readonly counts: RepairCounts = { corruptFound: 0, missingFound: 0, repaired: 0, reported: 0 }
 
   constructor(ports: FileServicePorts, options: FileOptions, pull: PullReplica) {
     this.#ports = ports
@@ -52,7 +52,7 @@ export class ReplicaMender {
     return [...this.#damaged].map(([blockId, state]) => ({ blockId, state }))
   }
 
-  isMending(blockId: BlockId): boolean {
+  isRepairing(blockId: BlockId): boolean {
     return this.#running.has(blockId)
   }
 
@@ -79,7 +79,7 @@ export class ReplicaMender {
 
   /** Reports replicas missing from this disk, so that the leader re-replicates them by its own priorities. */
   async reportMissing(blocks: readonly SlotBlock[]): Promise<void> {
-    for (const { blockId } of blocks) this.#note(blockId, 'missing')
+    for (const { blockId } of blocks) this.#markDamaged(blockId, 'missing')
     // The namespace never drops a block's last holder, so reporting that would only fill the log.
     const others = blocks.filter(({ holders }) => holders.length > 1)
     for (let at = 0; at < others.length; at += NAMESPACE_DEFAULTS.blocksPerCommandMax) {
@@ -88,7 +88,7 @@ export class ReplicaMender {
   }
 
   /** Retries damaged replicas, and deletes quarantined ones that are safe elsewhere or no longer needed. */
-  async settle(signal: AbortSignal): Promise<void> {
+  async retryAndRelease(signal: AbortSignal): Promise<void> {
     for (const { blockId } of this.damaged().slice(0, this.#options.mendsMax)) {
       if (!this.busy) await this.check(blockId, { signal })
     }
@@ -110,7 +110,7 @@ export class ReplicaMender {
   }
 
   async #check(blockId: BlockId, options: BlockVerifyOptions & CopyOptions): Promise<ReplicaVerdict> {
-    const found = await this.#look(blockId, options)
+    const found = await this.#verify(blockId, options)
     const block = this.recordOf(blockId)
     const expected = block?.holders.includes(this.#ports.transport.self) === true
     if (block === undefined || !expected) {
@@ -121,11 +121,11 @@ export class ReplicaMender {
       this.#damaged.delete(blockId)
       return { found, now: 'good' }
     }
-    this.#note(blockId, found)
+    this.#markDamaged(blockId, found)
     return { found, now: await this.#repair(block, found, options) }
   }
 
-  async #look(blockId: BlockId, options: BlockVerifyOptions): Promise<ReplicaVerdict['found']> {
+  async #verify(blockId: BlockId, options: BlockVerifyOptions): Promise<ReplicaVerdict['found']> {
     const { store } = this.#ports
     if (!store.has(blockId)) return 'missing'
     try {
@@ -153,7 +153,7 @@ export class ReplicaMender {
     const { blockId, sizeBytes, sha256 } = block
     const from = block.holders.filter(peer => peer !== transport.self && this.#ports.isAlive(peer))
     log.warn({ block: blockId, found, others: from.length }, 'a replica on this disk is bad')
-    if (!(await this.putAside(blockId, found, from.length))) return 'bad'
+    if (!(await this.quarantine(blockId, found, from.length))) return 'bad'
     try {
       await this.#pull({ blockId, bytes: sizeBytes, sha256, from }, options)
       this.counts.repaired++
@@ -171,7 +171,7 @@ export class ReplicaMender {
    * Quarantines a corrupt replica. Without another holder it stays, as most of it may be readable, and this returns
    * false.
    */
-  protected async putAside(
+  protected async quarantine(
     blockId: BlockId,
     found: DamagedReplica['state'],
     others: number,
@@ -203,7 +203,7 @@ export class ReplicaMender {
     return true
   }
 
-  #note(blockId: BlockId, state: DamagedReplica['state']): void {
+  #markDamaged(blockId: BlockId, state: DamagedReplica['state']): void {
     if (!this.#damaged.has(blockId)) {
       if (state === 'corrupt') this.counts.corruptFound++
       else this.counts.missingFound++
@@ -215,8 +215,8 @@ export class ReplicaMender {
     const block = this.recordOf(blockId)
     if (block === undefined) return !this.#ports.namespace().isReferenced(blockId)
     const { self } = this.#ports.transport
-    const living = this.#ports.peers().filter(peer => this.#ports.isAlive(peer.peerId)).length
+    const livePeers = this.#ports.peers().filter(peer => this.#ports.isAlive(peer.peerId)).length
     const good = block.holders.filter(peer => peer !== self && this.#ports.isAlive(peer)).length
-    return good >= Math.min(block.replication, Math.max(living - 1, 1))
+    return good >= Math.min(block.replication, Math.max(livePeers - 1, 1))
   }
 }

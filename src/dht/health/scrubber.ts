@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { sleep, type AbortOptions, type BlockId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
-import type { ReplicaMender } from './replica-mender.ts'
+import type { ReplicaRepairer } from './replica-mender.ts'
 
 export interface ScrubStatus {
   /** Since this peer started. */
@@ -34,25 +34,25 @@ const SLICE = 2_000
 export class Scrubber implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
-  readonly #mender: ReplicaMender
+  readonly #repairer: ReplicaRepairer
   readonly #wallMs: () => number
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #queue: BlockId[] = []
   /** The monotonic time at which the rate limit covers the bytes read so far. */
-  #paidMs = 0
+  #throttledUntilMs = 0
   readonly #status: ScrubStatus = { blocks: 0, bytes: 0, bad: 0, due: 0, oldestMs: undefined }
 
   /** @param wallMs the wall clock, since verification times must survive restarts */
   constructor(
     ports: FileServicePorts,
     options: FileOptions,
-    mender: ReplicaMender,
+    repairer: ReplicaRepairer,
     wallMs: () => number = Date.now,
   ) {
     this.#ports = ports
     this.#options = options
-    this.#mender = mender
+    this.#repairer = repairer
     this.#wallMs = wallMs
   }
 
@@ -97,7 +97,7 @@ export class Scrubber implements AsyncDisposable {
     if (!this.#ports.store.has(blockId)) return false
     try {
       const pace = (bytes: number): Promise<void> => this.#pace(bytes, signal)
-      const { found } = await this.#mender.check(blockId, { signal, pace })
+      const { found } = await this.#repairer.check(blockId, { signal, pace })
       this.#status.blocks++
       if (found !== 'good') this.#status.bad++
       return true
@@ -113,8 +113,8 @@ export class Scrubber implements AsyncDisposable {
     this.#status.bytes += bytes
     const { scrubBytesPerSecond, scrubYieldMs } = this.#options
     const beganMs = this.#ports.clock.nowMs()
-    this.#paidMs = Math.max(this.#paidMs, beganMs) + (bytes / scrubBytesPerSecond) * 1_000
-    const waitMs = this.#paidMs - beganMs
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, beganMs) + (bytes / scrubBytesPerSecond) * 1_000
+    const waitMs = this.#throttledUntilMs - beganMs
     if (waitMs >= 1) await sleep(waitMs, { signal })
     const yieldUntilMs = this.#ports.clock.nowMs() + scrubYieldMs
     while (this.#ports.store.busy() > 0 && this.#ports.clock.nowMs() < yieldUntilMs) {
@@ -127,9 +127,9 @@ export class Scrubber implements AsyncDisposable {
     const nowMs = this.#wallMs()
     const due: { blockId: BlockId; ageMs: number }[] = []
     let oldestMs: number | undefined
-    let looked = 0
+    let examined = 0
     for (const blockId of this.#ports.store.list()) {
-      if (++looked % SLICE === 0) {
+      if (++examined % SLICE === 0) {
         await nextTurn()
         signal.throwIfAborted()
       }

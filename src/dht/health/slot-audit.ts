@@ -3,14 +3,14 @@ import { sleep, withDeadline, type AbortOptions } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
-import type { ReplicaMender } from './replica-mender.ts'
+import type { ReplicaRepairer } from './replica-mender.ts'
 import { digestOf, sameDigest, StoreDigest } from './store-digest.ts'
 import type { AuditResult } from '../messages/block-messages.ts'
 
 /** Slots compared per turn of the event loop: typically a fraction of a millisecond. */
 const SLICE_SLOTS = 64
 /** Retry delay for the first audit. */
-const FIRST_AGAIN_MS = 500
+const FIRST_RETRY_MS = 500
 
 /**
  * Compares, slot by slot, the blocks that the log says this peer holds with those on its disk. It compares two digests
@@ -19,17 +19,17 @@ const FIRST_AGAIN_MS = 500
 export class SlotAudit implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
-  readonly #mender: ReplicaMender
+  readonly #repairer: ReplicaRepairer
   readonly #held: StoreDigest
   readonly #stop = new AbortController()
   #timer: NodeJS.Timeout | undefined
   #running: Promise<AuditResult> | undefined
   #last: AuditResult | undefined
 
-  constructor(ports: FileServicePorts, options: FileOptions, mender: ReplicaMender) {
+  constructor(ports: FileServicePorts, options: FileOptions, repairer: ReplicaRepairer) {
     this.#ports = ports
     this.#options = options
-    this.#mender = mender
+    this.#repairer = repairer
     this.#held = new StoreDigest(ports.slots().slotCount)
     ports.store.onChange((blockId, sizeBytes) => this.#held.set(blockId, sizeBytes))
   }
@@ -40,9 +40,9 @@ export class SlotAudit implements AsyncDisposable {
    */
   start(): void {
     if (this.#timer !== undefined) return
-    this.#timer = setInterval(() => this.#runQuietly(), this.#options.auditMs)
+    this.#timer = setInterval(() => this.#runInBackground(), this.#options.auditMs)
     this.#timer.unref()
-    this.#ports.store.onFailure(() => this.#runQuietly())
+    this.#ports.store.onFailure(() => this.#runInBackground())
     void this.#first()
   }
 
@@ -56,7 +56,7 @@ export class SlotAudit implements AsyncDisposable {
         return
       } catch {
         // There is no leader yet, or this peer is not a member.
-        await sleep(FIRST_AGAIN_MS, { signal }).catch(() => {})
+        await sleep(FIRST_RETRY_MS, { signal }).catch(() => {})
       }
     }
   }
@@ -79,7 +79,7 @@ export class SlotAudit implements AsyncDisposable {
     await this.#running?.catch(() => undefined)
   }
 
-  #runQuietly(): void {
+  #runInBackground(): void {
     this.run().catch((error: unknown) => {
       if (!this.#stop.signal.aborted)
         this.#ports.log.debug({ reason: String(error) }, 'the audit of the blocks must wait')
@@ -108,14 +108,14 @@ export class SlotAudit implements AsyncDisposable {
       // The local state may be stale: this peer may have stopped being a holder long ago.
       using deadline = withDeadline('a fresh view of the files', BARRIER_TIMEOUT_MS, signal)
       await this.#ports.readBarrier({ signal: deadline })
-      missing = missing.filter(({ blockId }) => this.#isMissing(this.#mender.recordOf(blockId)))
+      missing = missing.filter(({ blockId }) => this.#isMissing(this.#repairer.recordOf(blockId)))
       result.missing = missing.length
       if (missing.length > 0) {
         this.#ports.log.warn({ missing: missing.length }, 'blocks are not on this disk that should be')
-        await this.#mender.reportMissing(missing)
+        await this.#repairer.reportMissing(missing)
       }
     }
-    if (this.#ports.store.failure === undefined) await this.#mender.settle(signal)
+    if (this.#ports.store.failure === undefined) await this.#repairer.retryAndRelease(signal)
     this.#last = result
     return result
   }
@@ -148,13 +148,13 @@ export class SlotAudit implements AsyncDisposable {
       result.surplus--
       if (sizeBytes === block.sizeBytes) continue
       result.misfits++
-      if (!this.#mender.busy) this.#mender.check(block.blockId).catch(() => undefined)
+      if (!this.#repairer.busy) this.#repairer.check(block.blockId).catch(() => undefined)
     }
     return missing
   }
 
   #isMissing(block: SlotBlock | undefined): block is SlotBlock {
     if (block === undefined || !block.holders.includes(this.#ports.transport.self)) return false
-    return !this.#ports.store.has(block.blockId) && !this.#mender.isMending(block.blockId)
+    return !this.#ports.store.has(block.blockId) && !this.#repairer.isRepairing(block.blockId)
   }
 }

@@ -205,7 +205,7 @@ export class NamespaceQueries implements NamespaceView {
   underReplicated(live: ReadonlySet<PeerId>, limit = Infinity): UnderReplicatedBlock[] {
     const found: UnderReplicatedBlock[] = []
     if (limit <= 0) return found
-    for (const { block, holders } of this.#state.blocks.lacking(live)) {
+    for (const { block, holders } of this.#state.blocks.underReplicated(live)) {
       const file = this.#state.files.versionWith(block)
       if (file === undefined) continue
       const wanted = Math.min(this.#state.replicationOf(block), live.size)

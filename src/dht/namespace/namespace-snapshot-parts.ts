@@ -1,6 +1,6 @@
 import type { FileId, PeerId } from '../../base/index.ts'
 import type { FileFormat, Seam } from '../namespace-types.ts'
-import type { AbsorbedRow } from './tree/absorbed-files.ts'
+import type { RedirectRow } from './tree/absorbed-files.ts'
 import type { Trash } from './tree/trash.ts'
 
 /**
@@ -12,7 +12,7 @@ export type NamespacePart =
   | { kind: 'directories'; rows: DirectoryRow[] }
   | EntriesPart
   | { kind: 'writes'; rows: WriteRow[] }
-  | { kind: 'absorbed'; rows: AbsorbedRow[] }
+  | { kind: 'absorbed'; rows: RedirectRow[] }
 
 export interface NamespaceHead {
   kind: 'head'

@@ -25,7 +25,7 @@ import {
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
 import type { NamespaceState } from './tree/namespace-state.ts'
-import { ownText } from './tree/packed-text.ts'
+import { copyString } from './tree/packed-text.ts'
 
 /** Restores a namespace from the parts of a snapshot. It is consistent only after `finish` has completed. */
 export class NamespaceSnapshotReader {
@@ -58,9 +58,9 @@ export class NamespaceSnapshotReader {
       case 'absorbed':
         for (const [fileId, sizeBytes, into, offset, timeMs] of part.rows)
           this.#state.absorbed.add([
-            asFileId(ownText(fileId)),
+            asFileId(copyString(fileId)),
             sizeBytes,
-            asFileId(ownText(into)),
+            asFileId(copyString(into)),
             offset,
             timeMs,
           ])
@@ -91,7 +91,7 @@ export class NamespaceSnapshotReader {
 
   #directory([name, modifiedMs, attributes, savedSeq, rest]: DirectoryRow): void {
     const isRoot = this.#directories.length === 0
-    const node = isRoot ? this.#state.tree.root : newDirectory(ownText(name), modifiedMs)
+    const node = isRoot ? this.#state.tree.root : newDirectory(copyString(name), modifiedMs)
     Object.assign(node, { modifiedMs, savedSeq, attributes: this.#attributes[attributes] })
     this.#directories.push(node)
     if (rest !== null) this.#rest(node, rest)
@@ -142,7 +142,7 @@ export class NamespaceSnapshotReader {
       } else {
         const then = directory.versions?.[version]
         invariant(then !== undefined, 'a snapshot names the versions it has')
-        then.entries.set(ownText(names[at]!), node)
+        then.entries.set(copyString(names[at]!), node)
       }
     }
   }
@@ -173,7 +173,7 @@ export class NamespaceSnapshotReader {
     })
     const node: FileNode = {
       kind: 'file',
-      name: ownText(name),
+      name: copyString(name),
       parent: undefined,
       fileId,
       blocks,
@@ -184,7 +184,7 @@ export class NamespaceSnapshotReader {
       attributes: this.#attributes[attributes],
       other: undefined,
     }
-    this.#state.files.enter(node)
+    this.#state.files.add(node)
     return node
   }
 
@@ -198,7 +198,7 @@ export class NamespaceSnapshotReader {
     const block: BlockRecord = {
       fileId,
       index,
-      writeId: ownText(writeId),
+      writeId: copyString(writeId),
       sizeBytes,
       hash,
       holders: this.#state.blocks.groupOf(this.#holders[group]!),
@@ -223,7 +223,7 @@ export class NamespaceSnapshotReader {
       hashes,
       rows,
     ] = row
-    const id = asFileId(ownText(fileId))
+    const id = asFileId(copyString(fileId))
     const sums = new Hashes(hashes)
     const blocks = indices.map((index, position) => {
       const at = position * BLOCK_VALUES
@@ -231,7 +231,7 @@ export class NamespaceSnapshotReader {
     })
     this.#state.writes.set(id, {
       fileId: id,
-      path: ownText(path),
+      path: copyString(path),
       token: token === '' ? undefined : token,
       append,
       expiresAtMs,

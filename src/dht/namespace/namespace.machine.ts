@@ -67,27 +67,27 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
 
   apply(command: NamespaceCommand, { timeMs, index, term }: ApplyContext): NamespaceResult {
     invariant(timeMs >= this.#timeMs, 'log time does not go back')
-    this.#passTime(timeMs, term)
+    this.#advanceTime(timeMs, term)
     // Fence reports from a deposed leader's planner, which no longer controls the replicas.
     if (command.type === 'report-holders' && command.term !== undefined && command.term !== term) {
       const details = { term: command.term, seen: term }
       return { ok: false, error: toWire(new ShoalError('STALE_LEADER', details)) }
     }
     const { session } = command
-    const first = session === undefined ? undefined : this.#sessions.recall(session)
+    const first = session === undefined ? undefined : this.#sessions.cachedResult(session)
     if (first !== undefined) return first
     const result = attempt({ state: this.#state, limits: this.#limits, timeMs, index }, command)
     // BUSY is not cached, because a retry may succeed.
     const final = result.ok || result.error.code !== 'BUSY'
-    if (session !== undefined && final) this.#sessions.remember(session, result, timeMs)
+    if (session !== undefined && final) this.#sessions.cacheResult(session, result, timeMs)
     return result
   }
 
-  #passTime(timeMs: number, term: number): void {
-    const leapMs = timeMs - this.#timeMs - AGED_BETWEEN_TERMS_MS
-    if (term !== this.#term && leapMs > 0) {
-      this.#state.leapt(timeMs, leapMs)
-      this.#sessions.leapt(leapMs)
+  #advanceTime(timeMs: number, term: number): void {
+    const jumpMs = timeMs - this.#timeMs - AGED_BETWEEN_TERMS_MS
+    if (term !== this.#term && jumpMs > 0) {
+      this.#state.onTimeJump(timeMs, jumpMs)
+      this.#sessions.onTimeJump(jumpMs)
     }
     this.#timeMs = timeMs
     this.#term = term

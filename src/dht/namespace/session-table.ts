@@ -39,7 +39,7 @@ export class SessionTable {
   }
 
   /** The cached result; UNKNOWN_OUTCOME if it was evicted; undefined for a new mutation. */
-  recall({ clientId, seq }: SessionSeq): NamespaceResult | undefined {
+  cachedResult({ clientId, seq }: SessionSeq): NamespaceResult | undefined {
     const session = this.#sessions.get(clientId)
     if (session === undefined) return undefined
     const result = session.results.get(seq)
@@ -49,7 +49,7 @@ export class SessionTable {
     return { ok: false, error: toWire(error) }
   }
 
-  remember({ clientId, seq }: SessionSeq, result: NamespaceResult, timeMs: number): void {
+  cacheResult({ clientId, seq }: SessionSeq, result: NamespaceResult, timeMs: number): void {
     const session = this.#sessions.get(clientId) ?? { seenMs: timeMs, forgottenSeq: 0, results: new Map() }
     session.seenMs = timeMs
     session.results.set(seq, result)
@@ -64,8 +64,8 @@ export class SessionTable {
   }
 
   /** Excludes a jump in log time from the sessions' idle time. */
-  leapt(leapMs: number): void {
-    for (const session of this.#sessions.values()) session.seenMs += leapMs
+  onTimeJump(jumpMs: number): void {
+    for (const session of this.#sessions.values()) session.seenMs += jumpMs
   }
 
   #evict(timeMs: number): void {

@@ -13,7 +13,7 @@ export interface Check {
 }
 
 /** Verification results cached; an evicted one is verified again when needed. */
-const FOUND_MAX = 65_536
+const VERIFIED_MAX = 65_536
 
 /**
  * Tracks which replicas were fully verified recently. An excess replica is deleted only after the others were: the log
@@ -24,9 +24,9 @@ export class RepairChecks {
   readonly #running = new Map<string, Check>()
   readonly #perPeer = new Map<PeerId, number>()
   /** When each replica's verification expires; oldest first. */
-  readonly #good = new Map<string, number>()
+  readonly #verifiedUntilMs = new Map<string, number>()
   /** The earliest retry time of each failed check. */
-  readonly #waits = new Map<string, number>()
+  readonly #retryAtMs = new Map<string, number>()
 
   constructor(options: RepairOptions) {
     this.#options = options
@@ -41,8 +41,8 @@ export class RepairChecks {
   }
 
   /** True if the replica was verified or written recently. */
-  isGood(blockId: BlockId, peer: PeerId, nowMs: number): boolean {
-    return (this.#good.get(copyKey(blockId, peer)) ?? -Infinity) > nowMs
+  isVerified(blockId: BlockId, peer: PeerId, nowMs: number): boolean {
+    return (this.#verifiedUntilMs.get(copyKey(blockId, peer)) ?? -Infinity) > nowMs
   }
 
   /** Returns false if a concurrency limit or the retry delay prevents it. */
@@ -52,8 +52,8 @@ export class RepairChecks {
     const key = copyKey(blockId, peer)
     const ofPeer = this.#perPeer.get(peer) ?? 0
     if (this.#running.size >= copiesMax || ofPeer >= copiesPerPeerMax) return false
-    if (nowMs < (this.#waits.get(key) ?? -Infinity)) return false
-    this.#waits.set(key, nowMs + retryMs)
+    if (nowMs < (this.#retryAtMs.get(key) ?? -Infinity)) return false
+    this.#retryAtMs.set(key, nowMs + retryMs)
     this.#running.set(key, check)
     this.#perPeer.set(peer, ofPeer + 1)
     return true
@@ -74,20 +74,20 @@ export class RepairChecks {
     if (left === 0) this.#perPeer.delete(peer)
     else this.#perPeer.set(peer, left)
     if (good) {
-      this.#waits.delete(key)
-      this.written(blockId, peer, nowMs)
+      this.#retryAtMs.delete(key)
+      this.markVerified(blockId, peer, nowMs)
     }
     return check
   }
 
   /** Marks a replica that was just written or checked as verified. */
-  written(blockId: BlockId, peer: PeerId, nowMs: number): void {
+  markVerified(blockId: BlockId, peer: PeerId, nowMs: number): void {
     const key = copyKey(blockId, peer)
-    this.#good.delete(key)
-    this.#good.set(key, nowMs + this.#options.checkedForMs)
-    for (const [oldest] of this.#good) {
-      if (this.#good.size <= FOUND_MAX) break
-      this.#good.delete(oldest)
+    this.#verifiedUntilMs.delete(key)
+    this.#verifiedUntilMs.set(key, nowMs + this.#options.checkedForMs)
+    for (const [oldest] of this.#verifiedUntilMs) {
+      if (this.#verifiedUntilMs.size <= VERIFIED_MAX) break
+      this.#verifiedUntilMs.delete(oldest)
     }
   }
 
@@ -100,12 +100,12 @@ export class RepairChecks {
   }
 
   /** Drops expired results and retry delays. */
-  forget(nowMs: number): void {
-    for (const [key, untilMs] of this.#good) {
+  expire(nowMs: number): void {
+    for (const [key, untilMs] of this.#verifiedUntilMs) {
       if (untilMs > nowMs) break
-      this.#good.delete(key)
+      this.#verifiedUntilMs.delete(key)
     }
-    for (const [key, untilMs] of this.#waits) if (untilMs <= nowMs) this.#waits.delete(key)
+    for (const [key, untilMs] of this.#retryAtMs) if (untilMs <= nowMs) this.#retryAtMs.delete(key)
   }
 
   assertInvariants(): void {

@@ -49,7 +49,7 @@ export class RepairCopies {
   }
 
   /** True while the mesh-wide limit allows another copy. */
-  hasRoom(urgent: boolean): boolean {
+  hasCapacity(urgent: boolean): boolean {
     const { copiesMax, urgentCopiesMax } = this.#options
     return this.#counts(urgent).total < (urgent ? urgentCopiesMax : copiesMax)
   }
@@ -121,7 +121,7 @@ export class RepairCopies {
   }
 
   /** Drops backoffs that ended before this time; most belong to deleted blocks. */
-  forgetWaits(beforeMs: number): void {
+  expireBackoffs(beforeMs: number): void {
     for (const [key, { untilMs }] of this.#backoff) if (untilMs < beforeMs) this.#backoff.delete(key)
   }
 

@@ -3,7 +3,7 @@ import { parseBlockId } from '../block-id.ts'
 import type { CopyOptions, CopyRequest, CopyResult } from '../transfer/block-service.ts'
 import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
 import type { DhtCommand } from '../dht-commands.ts'
-import { forget, type FileServicePorts } from '../file-ports.ts'
+import { ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import { blockDelete } from '../messages/block-messages.ts'
 import type { SmallFile } from '../namespace/namespace-commands.ts'
 import { Repair, type RepairEffect, type RepairEvent, type RepairMember } from './repair.machine.ts'
@@ -105,12 +105,12 @@ export class RepairDriver implements Disposable {
   /** Proposes lease and trash expiry. Without the former, a dead writer's blocks would never be freed. */
   #expireLeases(signal: AbortSignal): void {
     const namespace = this.#ports.namespace()
-    if (namespace.openWrites() > 0) forget(this.#propose({ type: 'expire-leases' }, signal))
+    if (namespace.openWrites() > 0) ignoreRejection(this.#propose({ type: 'expire-leases' }, signal))
     // Expiry uses log time, which advances only with writes, so this proposes periodically whatever the age.
     const nowMs = this.#ports.clock.nowMs()
     if (namespace.oldestTrashMs() === undefined || nowMs < this.#trashDueMs) return
     this.#trashDueMs = nowMs + this.#trashAgeMs / TRASH_SWEEPS
-    forget(this.#propose({ type: 'expunge', ageMs: this.#trashAgeMs }, signal))
+    ignoreRejection(this.#propose({ type: 'expunge', ageMs: this.#trashAgeMs }, signal))
   }
 
   #step(event: RepairEvent): void {
@@ -184,10 +184,10 @@ export class RepairDriver implements Disposable {
   ): Promise<boolean> {
     const { slot, epoch, blockId, sizeBytes, sha256, to, from, urgent } = effect
     const { clock } = this.#ports
-    let toldMs = clock.nowMs()
+    let reportedMs = clock.nowMs()
     const onProgress = (): void => {
-      if (signal.aborted || clock.nowMs() - toldMs < this.#tickMs) return
-      toldMs = clock.nowMs()
+      if (signal.aborted || clock.nowMs() - reportedMs < this.#tickMs) return
+      reportedMs = clock.nowMs()
       this.#step({ type: 'copy-progress', blockId, peer: to })
     }
     try {

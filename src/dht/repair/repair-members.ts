@@ -42,7 +42,7 @@ export class RepairMembers {
     return this.#members.get(peer)?.state === 'alive'
   }
 
-  livingOf(peers: readonly PeerId[]): number {
+  liveCountOf(peers: readonly PeerId[]): number {
     return peers.filter(peer => this.isAlive(peer)).length
   }
 

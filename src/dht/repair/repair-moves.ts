@@ -28,7 +28,7 @@ export class RepairMoves {
   }
 
   /** Records which phases of a slot's move a scan found safe. */
-  found(slot: number, { promotable, retirable }: { promotable: boolean; retirable: boolean }): void {
+  setReadiness(slot: number, { promotable, retirable }: { promotable: boolean; retirable: boolean }): void {
     if (promotable) this.#promotable.add(slot)
     else this.#promotable.delete(slot)
     if (retirable) this.#retirable.add(slot)
@@ -36,8 +36,8 @@ export class RepairMoves {
   }
 
   /** Dequeues the next command to propose, with its slots. @param capacity how many more moves may begin */
-  next(room: (moving: number) => number): { command: SlotCommand; slots: readonly number[] } | undefined {
-    const step = this.#nextStep(room)
+  next(capacity: (moving: number) => number): { command: SlotCommand; slots: readonly number[] } | undefined {
+    const step = this.#nextStep(capacity)
     if (step === undefined) return undefined
     const { type, reachesGoals = false } = step
     const named = step.slots.slice(0, ROWS_MAX)
@@ -55,7 +55,7 @@ export class RepairMoves {
   }
 
   /** Commands that end a move come before those that begin one. */
-  #nextStep(room: (moving: number) => number): Step | undefined {
+  #nextStep(capacity: (moving: number) => number): Step | undefined {
     const { slots, blocks } = this.#views
     const goals = this.#goals
     const promotable = [...this.#promotable].filter(slot => !goals.has(slot))
@@ -73,9 +73,9 @@ export class RepairMoves {
     const endangered = goals
       .slots()
       .filter(slot => !isFree(slot))
-      .map(slot => ({ slot, live: this.#members.livingOf(slots.row(slot).owners) }))
+      .map(slot => ({ slot, live: this.#members.liveCountOf(slots.row(slot).owners) }))
       .sort((a, b) => a.live - b.live || a.slot - b.slot)
-      .slice(0, room(slots.moving().length))
+      .slice(0, capacity(slots.moving().length))
       .map(({ slot }) => slot)
     return endangered.length === 0
       ? undefined

@@ -2,15 +2,15 @@
 export class RepairQueue {
   readonly #endangered = new Set<number>()
   readonly #others = new Set<number>()
-  #isCut = false
+  #isIncomplete = false
 
   get size(): number {
     return this.#endangered.size + this.#others.size
   }
 
   /** The last scan ran out of budget. */
-  get isCut(): boolean {
-    return this.#isCut
+  get isIncomplete(): boolean {
+    return this.#isIncomplete
   }
 
   add(slots: Iterable<number>): void {
@@ -30,20 +30,20 @@ export class RepairQueue {
    * Scans slots until the budget is spent.
    * @param visit returns the cost, and whether to requeue the slot
    */
-  scan(budget: number, look: (slot: number) => { cost: number; again: boolean }): void {
+  scan(budget: number, visit: (slot: number) => { cost: number; again: boolean }): void {
     let left = budget
-    this.#isCut = false
+    this.#isIncomplete = false
     for (const queue of [this.#endangered, this.#others]) {
       const again: number[] = []
       for (const slot of queue) {
         if (left <= 0) {
-          this.#isCut = true
+          this.#isIncomplete = true
           break
         }
         queue.delete(slot)
-        const looked = look(slot)
-        left -= looked.cost
-        if (looked.again) again.push(slot)
+        const visited = visit(slot)
+        left -= visited.cost
+        if (visited.again) again.push(slot)
       }
       for (const slot of again) queue.add(slot)
     }

@@ -11,11 +11,11 @@ import type { HolderChange } from './repair-types.ts'
 export class RepairReports {
   /** Holder changes still to be reported, in order. */
   #changes: HolderChange[] = []
-  #underWay: readonly HolderChange[] = []
+  #inFlight: readonly HolderChange[] = []
   /** Replicas being removed, from the decision until their deletion, with the start time of the current phase. */
   readonly #removals = new Map<string, number>()
 
-  isGoing(blockId: BlockId, peer: PeerId): boolean {
+  isRemoving(blockId: BlockId, peer: PeerId): boolean {
     return this.#removals.has(copyKey(blockId, peer))
   }
 
@@ -52,21 +52,21 @@ export class RepairReports {
       peers.push(peer)
       taken++
     }
-    this.#underWay = this.#changes.splice(0, taken)
+    this.#inFlight = this.#changes.splice(0, taken)
     return { type: 'report-holders', ...(term === undefined ? {} : { term }), blocks: [...byBlock.values()] }
   }
 
   /** Returns the changes of the pending command, which has been applied. */
   accepted(): readonly HolderChange[] {
-    const changes = this.#underWay
-    this.#underWay = []
+    const changes = this.#inFlight
+    this.#inFlight = []
     return changes
   }
 
   /** Requeues the changes of the pending command. */
   refused(): void {
-    this.#changes.unshift(...this.#underWay)
-    this.#underWay = []
+    this.#changes.unshift(...this.#inFlight)
+    this.#inFlight = []
   }
 
   /** Stops waiting for deletions that were requested before this time. */
@@ -79,12 +79,12 @@ export class RepairReports {
 
   assertInvariants(isCopied: (blockId: BlockId, peer: PeerId) => boolean): void {
     for (const { blockId, peer, what } of this.#unsettled()) {
-      const known = what === 'add' ? isCopied(blockId, peer) : this.isGoing(blockId, peer)
+      const known = what === 'add' ? isCopied(blockId, peer) : this.isRemoving(blockId, peer)
       invariant(known, 'a change to be reported is remembered until it was')
     }
   }
 
   #unsettled(): HolderChange[] {
-    return [...this.#changes, ...this.#underWay]
+    return [...this.#changes, ...this.#inFlight]
   }
 }

@@ -57,7 +57,7 @@ export class Repair {
   #report: { id: number; sinceMs: number } | undefined
   #lastId = 0
   /** After a failed command nothing is proposed before this time. */
-  #quietUntilMs = 0
+  #retryAtMs = 0
   #rescannedMs: number | undefined
   #effects: RepairEffect[] = []
 
@@ -90,7 +90,7 @@ export class Repair {
         const copy = this.#copies.finish(event.blockId, event.to)
         if (copy === undefined) break
         this.#reports.added(copy.slot, copy.blockId, copy.to)
-        this.#checks.written(copy.blockId, copy.to, nowMs)
+        this.#checks.markVerified(copy.blockId, copy.to, nowMs)
         break
       }
       case 'copy-failed':
@@ -121,7 +121,7 @@ export class Repair {
 
   /** The machine has more to compute: it wants another tick soon. */
   get isBusy(): boolean {
-    return this.#goals.planning || this.#queue.isCut
+    return this.#goals.planning || this.#queue.isIncomplete
   }
 
   // ---- Safety rules, which mutation tests override.
@@ -137,13 +137,13 @@ export class Repair {
   }
 
   /** Whether to drop a block's excess replicas. `held`: the live owners that have the block. */
-  protected mayForget(held: number, wanted: number): boolean {
+  protected mayDropExcess(held: number, wanted: number): boolean {
     return held >= wanted
   }
 
   /** Whether to verify the remaining replicas before dropping this peer's. A dead peer's is only delisted. */
-  protected mustCheck(goes: PeerId): boolean {
-    return this.#members.isAlive(goes)
+  protected mustCheck(peer: PeerId): boolean {
+    return this.#members.isAlive(peer)
   }
 
   /** Whether to copy a block regardless of grace period and load. `live`: its live replicas. */
@@ -152,7 +152,7 @@ export class Repair {
   }
 
   /** How many more slots may start moving. */
-  protected roomToMove(moving: number): number {
+  protected moveCapacity(moving: number): number {
     const { slots } = this.#views
     const share = Math.floor(this.#options.movingShareMax * slots.slotCount)
     return Math.max(0, Math.max(1, Math.min(share, slots.movingMax)) - moving)
@@ -179,7 +179,7 @@ export class Repair {
       if (!this.#members.isAlive(peer)) this.#onChecked(blockId, peer, false, nowMs)
     this.#planStale = true
     const { slots, blocks } = this.#views
-    const isEndangered = (slot: number): boolean => this.#members.livingOf(slots.row(slot).owners) < 2
+    const isEndangered = (slot: number): boolean => this.#members.liveCountOf(slots.row(slot).owners) < 2
     this.#queue.putFirst(this.#members.owningCount < 2 ? [] : blocks.slotsWithData().filter(isEndangered))
   }
 
@@ -204,7 +204,7 @@ export class Repair {
       if (!accepted) this.#reports.refused()
       else for (const change of this.#reports.accepted()) this.#onReported(change, nowMs)
     } else return
-    if (!accepted) this.#quietUntilMs = nowMs + this.#options.retryMs
+    if (!accepted) this.#retryAtMs = nowMs + this.#options.retryMs
   }
 
   #onReported({ slot, blockId, peer, what }: HolderChange, nowMs: number): void {
@@ -236,8 +236,8 @@ export class Repair {
     this.#rescannedMs ??= nowMs
     if (nowMs - this.#rescannedMs < this.#options.rescanMs) return
     this.#queue.add(this.#views.blocks.slotsWithData())
-    this.#copies.forgetWaits(this.#rescannedMs)
-    this.#checks.forget(nowMs)
+    this.#copies.expireBackoffs(this.#rescannedMs)
+    this.#checks.expire(nowMs)
     this.#rescannedMs = nowMs
   }
 
@@ -282,7 +282,7 @@ export class Repair {
     let safe = true
     for (const block of blocks) {
       // A replica that is being deleted no longer counts, even if its peer is to become an owner again.
-      const holders = block.holders.filter(peer => !this.#reports.isGoing(block.blockId, peer))
+      const holders = block.holders.filter(peer => !this.#reports.isRemoving(block.blockId, peer))
       const sources = holders.filter(peer => this.#members.isAlive(peer))
       const [source] = sources
       // A block with no live holder cannot be repaired, and must not block the others.
@@ -308,16 +308,16 @@ export class Repair {
       const held = wanted.filter(peer => sources.includes(peer)).length
       const enough = Math.min(block.replication, this.#members.owningCount)
       if (held < enough) safe = false
-      if (row.pending.length > 0 || !this.mayForget(held, enough)) continue
+      if (row.pending.length > 0 || !this.mayDropExcess(held, enough)) continue
       const surplus = this.#surplus(holders, row, wanted)
       const stay = wanted.filter(peer => sources.includes(peer))
       if (surplus.length === 0) continue
-      if (!surplus.some(peer => this.mustCheck(peer)) || this.#areGood(block.blockId, stay, nowMs)) {
+      if (!surplus.some(peer => this.mustCheck(peer)) || this.#areVerified(block.blockId, stay, nowMs)) {
         for (const peer of surplus) this.#reports.remove(slot, block.blockId, peer, nowMs)
       } else if (!this.#startChecks(slot, row, block, stay, sources, nowMs)) allStarted = false
     }
     const moving = row.pending.length > 0
-    this.#moves.found(slot, {
+    this.#moves.setReadiness(slot, {
       promotable: moving && this.mayPromote(verified || blocks.length === 0),
       retirable: !moving && row.retiring.length > 0 && this.mayRetire(safe),
     })
@@ -346,8 +346,8 @@ export class Repair {
   ): boolean {
     if (this.#copies.get(blockId, to) !== undefined) return true
     // A pending deletion of the peer's old replica could hit the new one.
-    if (this.#reports.isGoing(blockId, to)) return false
-    if (!this.#copies.hasRoom(urgent)) return false
+    if (this.#reports.isRemoving(blockId, to)) return false
+    if (!this.#copies.hasCapacity(urgent)) return false
     const from = this.#copies.sourcesByLoad(sources, slot)
     const source = from[0]!
     if (this.#copies.mustWait(blockId, to, source, urgent, nowMs)) return false
@@ -366,8 +366,8 @@ export class Repair {
     )
   }
 
-  #areGood(blockId: BlockId, peers: readonly PeerId[], nowMs: number): boolean {
-    return peers.every(peer => this.#checks.isGood(blockId, peer, nowMs))
+  #areVerified(blockId: BlockId, peers: readonly PeerId[], nowMs: number): boolean {
+    return peers.every(peer => this.#checks.isVerified(blockId, peer, nowMs))
   }
 
   /** False when one of the checks has to wait. */
@@ -381,7 +381,7 @@ export class Repair {
   ): boolean {
     let allStarted = true
     for (const peer of stay) {
-      if (this.#checks.isGood(blockId, peer, nowMs) || this.#checks.isRunning(blockId, peer)) continue
+      if (this.#checks.isVerified(blockId, peer, nowMs) || this.#checks.isRunning(blockId, peer)) continue
       if (!this.#checks.begin({ slot, blockId, peer, sizeBytes, sinceMs: nowMs }, nowMs)) {
         allStarted = false
         continue
@@ -395,15 +395,15 @@ export class Repair {
   // ---- Commands
 
   #proposeTable(nowMs: number): void {
-    if (this.#table !== undefined || nowMs < this.#quietUntilMs) return
-    const next = this.#moves.next(moving => this.roomToMove(moving))
+    if (this.#table !== undefined || nowMs < this.#retryAtMs) return
+    const next = this.#moves.next(moving => this.moveCapacity(moving))
     if (next === undefined) return
     this.#table = { id: ++this.#lastId, sinceMs: nowMs, slots: next.slots }
     this.#effects.push({ type: 'propose', id: this.#lastId, command: next.command })
   }
 
   #proposeReport(nowMs: number): void {
-    if (this.#report !== undefined || nowMs < this.#quietUntilMs) return
+    if (this.#report !== undefined || nowMs < this.#retryAtMs) return
     const command = this.#reports.next(this.#term)
     if (command === undefined) return
     this.#report = { id: ++this.#lastId, sinceMs: nowMs }

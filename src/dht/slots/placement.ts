@@ -110,15 +110,15 @@ class Planner {
     for (const peer of topology.peers) this.#loads.set(peer.peerId, 0)
     this.#vacancies = table.map(() => [])
     this.owners = table.map((old, slot) => {
-      const kept: PeerId[] = []
+      const retained: PeerId[] = []
       for (const [position, peerId] of old.entries()) {
         const peer = topology.byId.get(peerId)
-        if (peer !== undefined && kept.length < topology.replication && this.#fits(kept, peer)) {
-          kept.push(peerId)
+        if (peer !== undefined && retained.length < topology.replication && this.#fits(retained, peer)) {
+          retained.push(peerId)
           this.#load(peerId, 1)
         } else this.#vacancies[slot]!.push(position)
       }
-      return kept
+      return retained
     })
   }
 
@@ -141,10 +141,10 @@ class Planner {
     const { byId } = this.#topology
     const others = replication - full.values().reduce((sum, due) => sum + due, 0)
     let misplaced = 0
-    for (const kept of this.owners) {
+    for (const retained of this.owners) {
       const here = new Map<string, number>()
       let elsewhere = 0
-      for (const peerId of kept) {
+      for (const peerId of retained) {
         const domain = domainOf(byId.get(peerId)!)
         if (full.has(domain)) here.set(domain, (here.get(domain) ?? 0) + 1)
         else elsewhere += 1
@@ -300,11 +300,11 @@ function topologyOf(all: readonly RingPeer[], slotCount: number, wanted: number)
   const zones = Map.groupBy(hosts.values(), members => members[0]!.zone)
   const sizes = [...hosts.values()].map(members => members.length)
   const hostPerSlotMax = smallestLimit(sizes, replication)
-  const hostRoom = (members: readonly RingPeer[]): number => Math.min(hostPerSlotMax, members.length)
-  const zoneRooms = [...zones.values()].map(group =>
-    group.reduce((room, members) => room + hostRoom(members), 0),
+  const hostCapacity = (members: readonly RingPeer[]): number => Math.min(hostPerSlotMax, members.length)
+  const zoneCapacities = [...zones.values()].map(group =>
+    group.reduce((sum, members) => sum + hostCapacity(members), 0),
   )
-  const zonePerSlotMax = smallestLimit(zoneRooms, replication)
+  const zonePerSlotMax = smallestLimit(zoneCapacities, replication)
   const targets = new Map<PeerId, number>()
   const fullHosts = new Map<string, number>()
   const fullZones = new Map<string, number>()
@@ -314,19 +314,19 @@ function topologyOf(all: readonly RingPeer[], slotCount: number, wanted: number)
     slotCount * replication,
     [...zones.values()].map((group, at) => ({
       weight: group.reduce((sum, members) => sum + weightOf(members), 0),
-      max: Math.min(zonePerSlotMax, zoneRooms[at]!) * slotCount,
+      max: Math.min(zonePerSlotMax, zoneCapacities[at]!) * slotCount,
     })),
   )
   for (const [at, [zone, group]] of [...zones].entries()) {
-    const zoneRoom = Math.min(zonePerSlotMax, zoneRooms[at]!)
-    if (zoneShares[at]! >= zoneRoom * slotCount) fullZones.set(zone, zoneRoom)
+    const zoneCapacity = Math.min(zonePerSlotMax, zoneCapacities[at]!)
+    if (zoneShares[at]! >= zoneCapacity * slotCount) fullZones.set(zone, zoneCapacity)
     const hostShares = shares(
       zoneShares[at]!,
-      group.map(members => ({ weight: weightOf(members), max: hostRoom(members) * slotCount })),
+      group.map(members => ({ weight: weightOf(members), max: hostCapacity(members) * slotCount })),
     )
     for (const [index, members] of group.entries()) {
-      if (hostShares[index]! >= hostRoom(members) * slotCount)
-        fullHosts.set(hostKey(members[0]!), hostRoom(members))
+      if (hostShares[index]! >= hostCapacity(members) * slotCount)
+        fullHosts.set(hostKey(members[0]!), hostCapacity(members))
       const peerShares = shares(
         hostShares[index]!,
         members.map(peer => ({ weight: peer.weight, max: slotCount })),

@@ -111,7 +111,7 @@ export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView 
         if (next.has(change.slot)) throw badMove(change.slot, 'a batch names a slot only once')
         next.set(change.slot, rowAfter(command.type, change, this.row(change.slot)))
       }
-      if (command.type === 'slot-move-begin') this.#needRoomFor(next)
+      if (command.type === 'slot-move-begin') this.#checkMovingLimit(next)
     } catch (error) {
       if (error instanceof ShoalError) return { ok: false, error: toWire(error) }
       throw error
@@ -124,7 +124,7 @@ export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView 
     return { ok: true, changed: next.size }
   }
 
-  #needRoomFor(next: ReadonlyMap<number, SlotRow>): void {
+  #checkMovingLimit(next: ReadonlyMap<number, SlotRow>): void {
     let added = 0
     for (const slot of next.keys()) if (!this.#moving.has(slot)) added++
     const limit = this.movingMax
@@ -243,8 +243,10 @@ function rowAfter(type: SlotCommand['type'], change: SlotChange, row: SlotRow): 
       if (row.pending.length === 0) throw badMove(slot, 'no move was begun')
       const dropped = row.owners.filter(peer => !row.pending.includes(peer))
       // An owner that comes back before its copies were retired keeps them.
-      const kept = row.retiring.filter(peer => !row.pending.includes(peer) && !dropped.includes(peer))
-      return { epoch, owners: row.pending, pending: [], retiring: [...kept, ...dropped] }
+      const stillRetiring = row.retiring.filter(
+        peer => !row.pending.includes(peer) && !dropped.includes(peer),
+      )
+      return { epoch, owners: row.pending, pending: [], retiring: [...stillRetiring, ...dropped] }
     }
     case 'slot-move-retire':
       if (row.retiring.length === 0) throw badMove(slot, 'nothing retires')

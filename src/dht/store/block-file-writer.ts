@@ -25,7 +25,7 @@ export async function writeBlockFiles(
   source: AsyncIterable<Uint8Array>,
   options: BlockFileOptions,
 ): Promise<BlockChecksums> {
-  await disk.do('start', blockId, () => disk.needSpace(options.expect?.sizeBytes ?? 0))
+  await disk.do('start', blockId, () => disk.checkSpace(options.expect?.sizeBytes ?? 0))
   await using files = new AsyncDisposableStack()
   const create = async (name: string, flags: OpenFlags): Promise<StoreFile> =>
     files.adopt(await disk.do('create', blockId, () => disk.fs.open(name, flags)), file =>
@@ -62,7 +62,7 @@ export async function adoptBlockFiles(
 ): Promise<BlockChecksums> {
   const { fs } = disk
   await disk.do('adopt', blockId, async () => {
-    await disk.needSpace(0)
+    await disk.checkSpace(0)
     await fs.rename(draft, path)
     // Some systems sync only what is open for writing.
     await using data = await fs.open(path, constants.O_RDWR)
@@ -88,15 +88,15 @@ async function fill(
   let batch: Uint8Array[] = []
   let batchBytes = 0
   let spaceCheckedAt = 0
-  let underWay: Promise<unknown> = Promise.resolve()
+  let inFlight: Promise<unknown> = Promise.resolve()
   const flush = async (): Promise<void> => {
-    await underWay
+    await inFlight
     const full = batch
     batch = []
     batchBytes = 0
-    underWay = write(full)
+    inFlight = write(full)
     // Awaited by the next flush; until then a rejection must not count as unhandled.
-    underWay.catch(() => undefined)
+    inFlight.catch(() => undefined)
   }
   try {
     for await (const chunk of untilAborted(source, signal)) {
@@ -115,14 +115,14 @@ async function fill(
       await flush()
       if (sums.sizeBytes - spaceCheckedAt < SPACE_CHECK_BYTES) continue
       spaceCheckedAt = sums.sizeBytes
-      await disk.do('write', blockId, () => disk.needSpace(0))
+      await disk.do('write', blockId, () => disk.checkSpace(0))
     }
     signal.throwIfAborted()
   } finally {
     // The file must not be closed during a write.
-    await underWay.catch(() => undefined)
+    await inFlight.catch(() => undefined)
   }
-  await underWay
+  await inFlight
   return { checksums: sums.finish(), rest: batch }
 }
 

@@ -20,17 +20,17 @@ import { WRITE_THROUGH, type StoreFile } from './store-fs.ts'
 interface Pack {
   name: string
   /** Its records that have no tombstone. */
-  live: Set<Place>
+  live: Set<RecordLocation>
   tombstones: string[]
   deadBytes: number
   /** The wall-clock time since which all its blocks were written or verified; stored as the file's mtime. */
   verifiedMs: number
   /** Blocks that were verified later. */
-  verified?: Set<Place> | undefined
+  verified?: Set<RecordLocation> | undefined
 }
 
 /** Where a block's record is. Compaction changes it. */
-interface Place extends PackEntry {
+interface RecordLocation extends PackEntry {
   pack: Pack
   offset: number
 }
@@ -49,7 +49,7 @@ const SCAN_PARALLEL = 16
 export class BlockPacks {
   readonly #disk: StoreDisk
   readonly #directory: string
-  readonly #places = new Map<BlockId, Place>()
+  readonly #places = new Map<BlockId, RecordLocation>()
   #changes: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -80,13 +80,13 @@ export class BlockPacks {
           continue
         }
         const pack = newPack(name, (await fs.stat(path)).mtimeMs)
-        const surplus: Place[] = []
+        const surplus: RecordLocation[] = []
         for (const place of placesIn(pack, head.entries, head.bytes)) {
-          if (names.has(tombstoneOf(place))) noteDead(place)
+          if (names.has(tombstoneOf(place))) markDead(place)
           else if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
           else surplus.push(place)
         }
-        if (surplus.length > 0 || pack.live.size === 0) await this.#bury(pack, surplus)
+        if (surplus.length > 0 || pack.live.size === 0) await this.#tombstone(pack, surplus)
       }
     }
     await Promise.all(Array.from({ length: SCAN_PARALLEL }, scan))
@@ -116,16 +116,16 @@ export class BlockPacks {
     })
     const head = encodePackHead(stored)
     const pack = await this.#disk.do('write', blocks[0]?.blockId ?? '', async () => {
-      await this.#disk.needSpace(stored.reduce((sum, block) => sum + recordBytes(block), head.length))
+      await this.#disk.checkSpace(stored.reduce((sum, block) => sum + recordBytes(block), head.length))
       return await this.#create([head, ...records])
     })
     this.#disk.throwIfFailed()
-    const surplus: Place[] = []
+    const surplus: RecordLocation[] = []
     for (const place of placesIn(pack, stored, head.length)) {
       if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
       else surplus.push(place)
     }
-    if (surplus.length > 0) await this.#inTurn(() => this.#bury(pack, surplus))
+    if (surplus.length > 0) await this.#serialized(() => this.#tombstone(pack, surplus))
     return stored
   }
 
@@ -176,15 +176,15 @@ export class BlockPacks {
     const place = this.#places.get(blockId)
     if (place === undefined) return
     this.#places.delete(blockId)
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       if (aside !== undefined) await this.#copy(place, aside).catch(() => undefined)
-      await this.#bury(place.pack, [place])
+      await this.#tombstone(place.pack, [place])
     })
   }
 
   /** Once all blocks of a pack are verified, checks its index too, and persists the time. */
-  async noteVerified(blockId: BlockId): Promise<void> {
-    await this.#inTurn(async () => {
+  async markVerified(blockId: BlockId): Promise<void> {
+    await this.#serialized(async () => {
       const place = this.#places.get(blockId)
       if (place === undefined) return
       const { pack } = place
@@ -204,15 +204,15 @@ export class BlockPacks {
   }
 
   /** Serializes changes to existing packs. */
-  #inTurn(change: () => Promise<void>): Promise<void> {
+  #serialized(change: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.resolve()
     const turn = this.#changes.then(change)
     this.#changes = turn.catch(() => undefined)
     return turn
   }
 
-  async #bury(pack: Pack, places: readonly Place[]): Promise<void> {
-    for (const place of places) noteDead(place)
+  async #tombstone(pack: Pack, places: readonly RecordLocation[]): Promise<void> {
+    for (const place of places) markDead(place)
     let liveBytes = 0
     for (const place of pack.live) liveBytes += recordBytes(place)
     try {
@@ -280,14 +280,14 @@ export class BlockPacks {
       .catch(() => undefined)
   }
 
-  async #copy(place: Place, path: string): Promise<void> {
+  async #copy(place: RecordLocation, path: string): Promise<void> {
     const record = await this.#records([place])
     await using file = await this.#disk.fs.open(path, 'wx')
     await writeAll(file, record)
   }
 
   /** Reads records of one pack. Bytes past the end of a truncated file read as zeros, which fail the checksum. */
-  async #records(places: readonly Place[]): Promise<Uint8Array[]> {
+  async #records(places: readonly RecordLocation[]): Promise<Uint8Array[]> {
     const { name } = places[0]!.pack
     const spans = places.map(place => ({ start: place.offset, end: place.offset + recordBytes(place) }))
     const first = Math.min(...spans.map(({ start }) => start))
@@ -320,7 +320,7 @@ function newPack(name: string, verifiedMs: number): Pack {
 }
 
 /** Computes the entries' locations, and adds them to the pack. */
-function placesIn(pack: Pack, entries: readonly PackEntry[], headBytes: number): Place[] {
+function placesIn(pack: Pack, entries: readonly PackEntry[], headBytes: number): RecordLocation[] {
   let offset = headBytes
   return entries.map(({ blockId, sizeBytes }) => {
     const place = { blockId, sizeBytes, pack, offset }
@@ -330,11 +330,11 @@ function placesIn(pack: Pack, entries: readonly PackEntry[], headBytes: number):
   })
 }
 
-function tombstoneOf({ pack, offset }: Place): string {
+function tombstoneOf({ pack, offset }: RecordLocation): string {
   return `${pack.name}.${offset}`
 }
 
-function noteDead(place: Place): void {
+function markDead(place: RecordLocation): void {
   const { pack } = place
   pack.live.delete(place)
   pack.verified?.delete(place)

@@ -8,7 +8,7 @@ const FAN_OUT = 256
 
 /** Where the data of a block is, or would be; for readers without the store (see block-file.ts). */
 export function blockDataPath(directory: string, blockId: BlockId): string {
-  return join(fanOf(directory, blockId), blockId)
+  return join(shardOf(directory, blockId), blockId)
 }
 
 /** The path prefix of directories whose files the store may adopt. It removes them when it opens. */
@@ -17,18 +17,18 @@ export function draftsPrefixIn(directory: string): string {
 }
 
 /** The directory that holds the block's two files. */
-export function fanOf(directory: string, blockId: BlockId): string {
+export function shardOf(directory: string, blockId: BlockId): string {
   // Prevents path traversal through a block id from a remote peer.
   if (!BLOCK_ID_PATTERN.test(blockId))
     throw new ShoalError('BAD_MESSAGE', { type: 'block id', reason: blockId })
-  return join(directory, 'blocks', fanName(hashText(blockId) % FAN_OUT))
+  return join(directory, 'blocks', shardName(hashText(blockId) % FAN_OUT))
 }
 
 /** All shard directories under `blocks/`. */
-export function fansOf(directory: string): string[] {
-  return Array.from({ length: FAN_OUT }, (_, fan) => join(directory, 'blocks', fanName(fan)))
+export function shardsOf(directory: string): string[] {
+  return Array.from({ length: FAN_OUT }, (_, shard) => join(directory, 'blocks', shardName(shard)))
 }
 
-function fanName(fan: number): string {
-  return fan.toString(16).padStart(2, '0')
+function shardName(shard: number): string {
+  return shard.toString(16).padStart(2, '0')
 }

@@ -6,7 +6,7 @@ import { adoptBlockFiles, writeBlockFiles } from './block-file-writer.ts'
 import { CHECKSUMS_SUFFIX, chunkSpan, corruptReplica, type BlockChecksums } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
 import { BlockPacks } from './block-packs.ts'
-import { blockDataPath, fanOf } from './block-paths.ts'
+import { blockDataPath, shardOf } from './block-paths.ts'
 import type {
   BlockReadOptions,
   BlockStore,
@@ -61,7 +61,7 @@ export class DiskBlockStore implements BlockStore {
   readonly #bad = new Set<BlockId>()
   readonly #listeners: StoreListener[] = []
   readonly #writing = new Set<Promise<unknown>>()
-  readonly #turns = new Map<BlockId, Promise<void>>()
+  readonly #locks = new Map<BlockId, Promise<void>>()
   readonly #closing = new AbortController()
   #usedBytes = 0
   #tmpCount = 0
@@ -80,7 +80,7 @@ export class DiskBlockStore implements BlockStore {
     this.#packs = new BlockPacks(this.#disk)
     this.#blockBytesMax = blockBytesMax
     this.#disk.onFailure(() => {
-      for (const blockId of this.#entries.keys()) this.#leave(blockId)
+      for (const blockId of this.#entries.keys()) this.#removeEntry(blockId)
     })
   }
 
@@ -98,30 +98,30 @@ export class DiskBlockStore implements BlockStore {
     for (const name of await fs.readdir(join(directory, 'bad'))) {
       if (BLOCK_ID_PATTERN.test(name)) this.#bad.add(asBlockId(name))
     }
-    const waiting = (await this.#disk.openFans()).values()
+    const waiting = (await this.#disk.openShards()).values()
     await Promise.all(
       Array.from({ length: SCAN_PARALLEL }, async () => {
-        for (const fan of waiting) await this.#scan(fan)
+        for (const shard of waiting) await this.#scan(shard)
       }),
     )
     // After the block files: one of those replaces a packed replica that was corrupt.
     await this.#packs.open((block, verifiedMs) => this.#admit(block, verifiedMs))
   }
 
-  async #scan(fan: string): Promise<void> {
+  async #scan(shard: string): Promise<void> {
     const { fs } = this.#disk
-    const names = new Set(await fs.readdir(fan))
+    const names = new Set(await fs.readdir(shard))
     for (const name of names) {
       if (BLOCK_ID_PATTERN.test(name)) {
-        const { size } = await fs.stat(join(fan, name))
+        const { size } = await fs.stat(join(shard, name))
         const sums = name + CHECKSUMS_SUFFIX
         // A block without checksums is corrupt, so the scrub should visit it first.
-        const verifiedMs = names.has(sums) ? (await fs.stat(join(fan, sums))).mtimeMs : 0
-        this.#enter(asBlockId(name), size, verifiedMs)
+        const verifiedMs = names.has(sums) ? (await fs.stat(join(shard, sums))).mtimeMs : 0
+        this.#addEntry(asBlockId(name), size, verifiedMs)
       } else if (name.endsWith(CHECKSUMS_SUFFIX) && !names.has(name.slice(0, -CHECKSUMS_SUFFIX.length))) {
-        await fs.unlink(join(fan, name))
+        await fs.unlink(join(shard, name))
       } else if (name.startsWith(PROBE_PREFIX)) {
-        await fs.unlink(join(fan, name))
+        await fs.unlink(join(shard, name))
       }
     }
   }
@@ -176,15 +176,15 @@ export class DiskBlockStore implements BlockStore {
     })
     const checksums = await make(tmp, signal)
     signal.throwIfAborted()
-    await this.#inTurn(blockId, async () => {
+    await this.#withLock(blockId, async () => {
       await this.#disk.do('rename', blockId, async () => {
-        await this.#disk.needFan(fanOf(directory, blockId))
+        await this.#disk.ensureShard(shardOf(directory, blockId))
         await fs.rename(tmp + CHECKSUMS_SUFFIX, path + CHECKSUMS_SUFFIX)
         await fs.rename(tmp, path)
-        await this.#disk.syncDirectory(fanOf(directory, blockId))
+        await this.#disk.syncDirectory(shardOf(directory, blockId))
       })
       this.#disk.throwIfFailed()
-      this.#enter(blockId, checksums.sizeBytes, Date.now())
+      this.#addEntry(blockId, checksums.sizeBytes, Date.now())
       await this.#packs.remove(blockId)
       await this.release(blockId)
     })
@@ -291,7 +291,7 @@ export class DiskBlockStore implements BlockStore {
     entry.verifiedMs = Date.now()
     const seconds = entry.verifiedMs / 1000
     // Best effort: without the timestamp, the block is only verified sooner after a restart.
-    if (isPacked) await this.#packs.noteVerified(blockId)
+    if (isPacked) await this.#packs.markVerified(blockId)
     else await this.#disk.fs.utimes(path + CHECKSUMS_SUFFIX, seconds, seconds).catch(() => undefined)
     return { blockId, sizeBytes, sha256 }
   }
@@ -302,7 +302,7 @@ export class DiskBlockStore implements BlockStore {
 
   async delete(blockId: BlockId): Promise<boolean> {
     // Remove it from the index BEFORE the disk, so that no caller can still acknowledge it.
-    if (!this.#leave(blockId)) return false
+    if (!this.#removeEntry(blockId)) return false
     if (this.#packs.has(blockId)) {
       await this.#packs.remove(blockId)
       return true
@@ -310,7 +310,7 @@ export class DiskBlockStore implements BlockStore {
     const path = this.pathOf(blockId)
     const { fs, directory } = this.#disk
     const trash = join(directory, 'trash', `${blockId}.${this.#tmpCount++}`)
-    await this.#inTurn(blockId, async () => {
+    await this.#withLock(blockId, async () => {
       // The block was rewritten meanwhile, and the deletion does not apply to the new bytes.
       if (this.has(blockId)) return
       await this.#disk.do('delete', blockId, async () => {
@@ -323,7 +323,7 @@ export class DiskBlockStore implements BlockStore {
   }
 
   async quarantine(blockId: BlockId): Promise<boolean> {
-    if (!this.#leave(blockId)) return false
+    if (!this.#removeEntry(blockId)) return false
     const path = this.pathOf(blockId)
     const aside = join(this.#disk.directory, 'bad', blockId)
     if (this.#packs.has(blockId)) {
@@ -332,14 +332,14 @@ export class DiskBlockStore implements BlockStore {
       return true
     }
     const { fs, directory } = this.#disk
-    await this.#inTurn(blockId, async () => {
+    await this.#withLock(blockId, async () => {
       if (this.has(blockId)) return
       this.#bad.add(blockId)
       await this.#disk.do('put aside', blockId, async () => {
         await fs.rename(path, aside)
         // The block may be bad because its checksums are missing.
         await fs.rename(path + CHECKSUMS_SUFFIX, aside + CHECKSUMS_SUFFIX).catch(() => undefined)
-        await this.#disk.syncDirectory(fanOf(directory, blockId))
+        await this.#disk.syncDirectory(shardOf(directory, blockId))
       })
     })
     return true
@@ -399,30 +399,30 @@ export class DiskBlockStore implements BlockStore {
   /** False when the block is there already. */
   #admit({ blockId, sizeBytes }: PackEntry, verifiedMs: number): boolean {
     if (this.has(blockId)) return false
-    this.#enter(blockId, sizeBytes, verifiedMs)
+    this.#addEntry(blockId, sizeBytes, verifiedMs)
     return true
   }
 
   /** Serializes the renames of one block. */
-  async #inTurn(blockId: BlockId, action: () => Promise<void>): Promise<void> {
-    const turn = (this.#turns.get(blockId) ?? Promise.resolve()).then(action)
+  async #withLock(blockId: BlockId, action: () => Promise<void>): Promise<void> {
+    const turn = (this.#locks.get(blockId) ?? Promise.resolve()).then(action)
     const settled = turn.catch(() => undefined)
-    this.#turns.set(blockId, settled)
+    this.#locks.set(blockId, settled)
     try {
       await turn
     } finally {
-      if (this.#turns.get(blockId) === settled) this.#turns.delete(blockId)
+      if (this.#locks.get(blockId) === settled) this.#locks.delete(blockId)
     }
   }
 
-  #enter(blockId: BlockId, sizeBytes: number, verifiedMs: number): void {
+  #addEntry(blockId: BlockId, sizeBytes: number, verifiedMs: number): void {
     this.#usedBytes += sizeBytes - (this.#entries.get(blockId)?.sizeBytes ?? 0)
     this.#entries.set(blockId, { sizeBytes, verifiedMs })
     for (const listener of this.#listeners) listener(blockId, sizeBytes)
   }
 
   /** False when it was not there. */
-  #leave(blockId: BlockId): boolean {
+  #removeEntry(blockId: BlockId): boolean {
     const entry = this.#entries.get(blockId)
     if (entry === undefined) return false
     this.#usedBytes -= entry.sizeBytes

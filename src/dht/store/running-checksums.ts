@@ -12,8 +12,8 @@ export class RunningChecksums {
   add(bytes: Uint8Array): void {
     this.#hash.update(bytes)
     for (let at = 0; at < bytes.length;) {
-      const room = CHUNK_BYTES - (this.sizeBytes % CHUNK_BYTES)
-      const part = bytes.subarray(at, at + room)
+      const remaining = CHUNK_BYTES - (this.sizeBytes % CHUNK_BYTES)
+      const part = bytes.subarray(at, at + remaining)
       this.#crc = crc32(part, this.#crc)
       this.sizeBytes += part.length
       at += part.length

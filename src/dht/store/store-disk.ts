@@ -2,7 +2,7 @@ import { basename, dirname, join } from 'node:path'
 import { asBlockId, freeBytesOf, ShoalError } from '../../base/index.ts'
 import { diskError } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
-import { fanOf, fansOf } from './block-paths.ts'
+import { shardOf, shardsOf } from './block-paths.ts'
 import { CHANGED_DIRECTORY, type StoreFile, type StoreFs } from './store-fs.ts'
 import { systemFs } from './system-fs.ts'
 
@@ -33,7 +33,7 @@ export class StoreDisk {
   readonly #listeners: ((failure: ShoalError) => void)[] = []
   #failure: ShoalError | undefined
   #probing: Promise<boolean> | undefined
-  readonly #fans = new Set<string>()
+  readonly #shards = new Set<string>()
   #measuring: Promise<number> | undefined
   #probes = 0
 
@@ -93,7 +93,7 @@ export class StoreDisk {
   }
 
   /** Throws DISK_FULL when no more than the reserve would be left. */
-  async needSpace(sizeBytes: number): Promise<void> {
+  async checkSpace(sizeBytes: number): Promise<void> {
     const freeBytes = await this.freeBytes()
     if (freeBytes - sizeBytes < this.#reserveBytes) throw this.#full(freeBytes)
   }
@@ -104,32 +104,32 @@ export class StoreDisk {
   }
 
   /** Lists the directories of blocks that exist, and makes sure that they are durable. */
-  async openFans(): Promise<string[]> {
+  async openShards(): Promise<string[]> {
     const blocks = join(this.directory, 'blocks')
     await this.fs.mkdir(blocks, { recursive: true })
     await this.syncDirectory(blocks)
     await this.syncDirectory(this.directory)
     const names = new Set(await this.fs.readdir(blocks))
-    for (const fan of fansOf(this.directory)) if (names.has(basename(fan))) this.#fans.add(fan)
-    return [...this.#fans]
+    for (const shard of shardsOf(this.directory)) if (names.has(basename(shard))) this.#shards.add(shard)
+    return [...this.#shards]
   }
 
   /** Creates a shard directory on first use. It is durable BEFORE this resolves. */
-  async needFan(fan: string): Promise<void> {
-    if (this.#fans.has(fan)) return
-    await this.fs.mkdir(fan, { recursive: false }).catch((error: NodeJS.ErrnoException) => {
+  async ensureShard(shard: string): Promise<void> {
+    if (this.#shards.has(shard)) return
+    await this.fs.mkdir(shard, { recursive: false }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error
     })
-    await this.syncDirectory(dirname(fan))
-    this.#fans.add(fan)
+    await this.syncDirectory(dirname(shard))
+    this.#shards.add(shard)
   }
 
   async #probe(block: string): Promise<boolean> {
     const name = `${PROBE_PREFIX}${this.#probes++}`
     const draft = join(this.directory, 'tmp', name)
     const folder = BLOCK_ID_PATTERN.test(block)
-      ? fanOf(this.directory, asBlockId(block))
-      : fansOf(this.directory)[0]!
+      ? shardOf(this.directory, asBlockId(block))
+      : shardsOf(this.directory)[0]!
     const path = join(folder, name)
     try {
       {
@@ -137,7 +137,7 @@ export class StoreDisk {
         await writeAll(file, [new Uint8Array(PROBE_BYTES).fill(0x5a)])
         await file.datasync()
       }
-      await this.needFan(folder)
+      await this.ensureShard(folder)
       await this.fs.rename(draft, path)
       await this.syncDirectory(folder)
       const read = await this.fs.readFile(path)

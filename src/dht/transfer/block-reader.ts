@@ -5,7 +5,7 @@ import type { FileServicePorts } from '../file-ports.ts'
 import { HedgePolicy, type ReadCounts } from './hedge-policy.ts'
 import { HedgedStream } from './hedged-stream.ts'
 import { HolderRanking } from './holder-ranking.ts'
-import { IdleLimit } from './idle-limit.ts'
+import { IdleTimeout } from './idle-limit.ts'
 import { SmallBlockReader, type BadReplicaListener } from './small-block-reader.ts'
 import { blockRead } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
@@ -111,11 +111,11 @@ export class BlockReader {
           throw corrupt(block, stream.peer, 'it has too many bytes')
       } catch (error) {
         // The holder has verified the buffered chunk, so yield it, unless it is the last, which needs the hash check.
-        if (held !== undefined && at < progress.end) yield handOut(progress, held)
+        if (held !== undefined && at < progress.end) yield deliver(progress, held)
         throw error
       }
       if (chunk === undefined) break
-      if (held !== undefined) yield handOut(progress, held)
+      if (held !== undefined) yield deliver(progress, held)
       // Local reads are already verified on this machine, and a range cannot be checked against the block's hash.
       else if (progress.at === 0 && progress.whole && stream.peer !== this.#ports.transport.self)
         progress.hash = createHash('sha256')
@@ -186,7 +186,7 @@ export class BlockReader {
     const { transport, store } = this.#ports
     const { blockId } = block
     const { readHeadTimeoutMs, readIdleMs } = this.#options
-    const idle = new IdleLimit(`block ${blockId} from ${this.#ports.nameOf(peer)}`, readIdleMs)
+    const idle = new IdleTimeout(`block ${blockId} from ${this.#ports.nameOf(peer)}`, readIdleMs)
     if (peer === transport.self) {
       // A disk may hang too.
       yield* idle.watch(store.read(blockId, { start, end, signal }), signal)
@@ -226,7 +226,7 @@ interface Progress {
   failures: Map<PeerId, string>
 }
 
-function handOut(progress: Progress, chunk: Uint8Array): Uint8Array {
+function deliver(progress: Progress, chunk: Uint8Array): Uint8Array {
   progress.at += chunk.length
   if (typeof progress.hash === 'object') progress.hash.update(chunk)
   return chunk

@@ -11,11 +11,11 @@ import {
   type Transport,
 } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
-import { IdleLimit } from './idle-limit.ts'
+import { IdleTimeout } from './idle-limit.ts'
 import type { StoredBlock } from '../store/block-store.ts'
 import { copyDeadlineMs, type FileOptions } from '../config.ts'
 import { CopyThrottle } from './copy-throttle.ts'
-import { forget, replicaTargets, type FileServicePorts } from '../file-ports.ts'
+import { ignoreRejection, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { blockCopy, blockDelete, blockRead } from '../messages/block-messages.ts'
 
 export interface CopyRequest {
@@ -56,7 +56,7 @@ export class BlockService implements Disposable {
   readonly #copies = new Map<BlockId, RunningCopy>()
   readonly #stop = new AbortController()
   /** Blocks that this peer has acknowledged, each protected from deletion until the given monotonic time. */
-  readonly #vouched = new Map<BlockId, number>()
+  readonly #pinned = new Map<BlockId, number>()
 
   readonly #throttle: CopyThrottle
 
@@ -118,7 +118,7 @@ export class BlockService implements Disposable {
   /** True if the locally applied state shows that this peer's replica is not needed. */
   isSurplus(blockId: BlockId): boolean {
     // The leader requested this replica, and this peer may not have applied the corresponding move yet.
-    if (this.#copies.has(blockId) || (this.#vouched.get(blockId) ?? 0) > this.#ports.clock.nowMs())
+    if (this.#copies.has(blockId) || (this.#pinned.get(blockId) ?? 0) > this.#ports.clock.nowMs())
       return false
     const namespace = this.#ports.namespace()
     if (!namespace.isReferenced(blockId)) return true
@@ -142,7 +142,7 @@ export class BlockService implements Disposable {
         const copied = await this.#copy(request, () => {
           for (const listener of listeners) listener()
         })
-        this.#vouch(blockId)
+        this.#pin(blockId)
         return copied
       } finally {
         this.#copies.delete(blockId)
@@ -153,14 +153,14 @@ export class BlockService implements Disposable {
     return copy
   }
 
-  #vouch(blockId: BlockId): void {
+  #pin(blockId: BlockId): void {
     const nowMs = this.#ports.clock.nowMs()
-    this.#vouched.delete(blockId)
-    this.#vouched.set(blockId, nowMs + this.#options.orphanGraceMs)
+    this.#pinned.delete(blockId)
+    this.#pinned.set(blockId, nowMs + this.#options.orphanGraceMs)
     // The map is ordered by expiry.
-    for (const [old, untilMs] of this.#vouched) {
+    for (const [old, untilMs] of this.#pinned) {
       if (untilMs > nowMs) break
-      this.#vouched.delete(old)
+      this.#pinned.delete(old)
     }
   }
 
@@ -261,7 +261,7 @@ export class BlockService implements Disposable {
   ): Promise<StoredBlock> {
     const { blockId, bytes, sha256 } = request
     const { readHeadTimeoutMs, readIdleMs } = this.#options
-    const idle = new IdleLimit(`block ${blockId} from ${source}`, readIdleMs)
+    const idle = new IdleTimeout(`block ${blockId} from ${source}`, readIdleMs)
     const onProgress = (): void => {
       idle.onProgress()
       report()
@@ -281,7 +281,7 @@ export class BlockService implements Disposable {
       )
     } finally {
       // A full disk fails before reading, and an unread body would hold its share of the flow-control budget.
-      forget(reply.body[Symbol.asyncIterator]().return?.())
+      ignoreRejection(reply.body[Symbol.asyncIterator]().return?.())
     }
   }
 }

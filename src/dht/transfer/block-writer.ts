@@ -176,8 +176,8 @@ export class BlockWriter {
 
   #onFailed(failure: ReplicaFailure, isReported: boolean): void {
     const { peer, code } = failure
-    this.#note(failure)
-    if (peer === this.#ports.transport.self) this.#hashHere()
+    this.#recordFailure(failure)
+    if (peer === this.#ports.transport.self) this.#hashLocally()
     // An owner that only its neighbour in the pipeline cannot reach gets the block another way.
     const isReachable = isReported && code === 'UNREACHABLE' && this.#ports.transport.linkTo(peer)
     if (isReachable) this.#spares.unshift(peer)
@@ -188,13 +188,13 @@ export class BlockWriter {
   }
 
   /** Replaces the failed local store's hash. Agreement within a pipeline proves little, as all copy its first peer. */
-  #hashHere(): void {
+  #hashLocally(): void {
     if (this.#hash !== undefined || !this.#replicator.isReplayable) return
     this.#hash = createHash('sha256')
     for (const chunk of this.#replicator.chunks) this.#hash.update(chunk)
   }
 
-  #note(failure: ReplicaFailure): void {
+  #recordFailure(failure: ReplicaFailure): void {
     const { peer, reason } = failure
     this.#failures.push(failure)
     this.#ports.log.warn(
@@ -232,7 +232,7 @@ export class BlockWriter {
         holders.push(peer)
       } catch (error) {
         signal.throwIfAborted()
-        this.#note(failureOf(peer, error))
+        this.#recordFailure(failureOf(peer, error))
       }
     }
   }

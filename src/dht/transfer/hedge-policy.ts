@@ -15,7 +15,7 @@ export interface ReadCounts {
 /** The size of the latency window. */
 const SAMPLES = 128
 /** The largest burst of hedges: a holder that stalls affects several reads at once. */
-const SAVED_MAX = 16
+const BUDGET_MAX = 16
 
 /**
  * Decides when to hedge a read with a second holder: after the p95 latency, and within a budget of a small fraction of
@@ -26,7 +26,7 @@ export class HedgePolicy {
   readonly #waitsMs: number[] = []
   #next = 0
   /** The remaining hedge budget. */
-  #saved = 1
+  #budget = 1
   #delayMs: number
   readonly counts: ReadCounts = { reads: 0, hedged: 0, won: 0 }
 
@@ -37,7 +37,7 @@ export class HedgePolicy {
 
   onRead(): void {
     this.counts.reads++
-    this.#saved = Math.min(SAVED_MAX, this.#saved + this.#options.hedgeShareMax)
+    this.#budget = Math.min(BUDGET_MAX, this.#budget + this.#options.hedgeShareMax)
   }
 
   /** Records a time to first byte. */
@@ -57,8 +57,8 @@ export class HedgePolicy {
 
   /** Takes one hedge from the budget; false if it is exhausted. */
   take(): boolean {
-    if (this.#saved < 1) return false
-    this.#saved -= 1
+    if (this.#budget < 1) return false
+    this.#budget -= 1
     this.counts.hedged++
     return true
   }

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../base/index.ts'
-import { forget } from '../file-ports.ts'
+import { ignoreRejection } from '../file-ports.ts'
 import type { HedgePolicy } from './hedge-policy.ts'
 
 /** Opens a block at a holder from byte `at`. The signal cancels the read; `onProgress` reports bytes in transit. */
@@ -103,7 +103,7 @@ export class HedgedStream implements Disposable {
       policy.won()
       this.#parts.onSlow(late.peer)
     }
-    if (isGood(first) && answer.source === spare) this.#hearOut(late)
+    if (isGood(first) && answer.source === spare) this.#drainLoser(late)
     else this.#end(answer.source === spare ? late : spare)
     return answer
   }
@@ -112,7 +112,7 @@ export class HedgedStream implements Disposable {
    * Awaits the losing holder in the background, to report its error. A failing disk is slow first, and its bad replica
    * would otherwise remain until the next scrub.
    */
-  #hearOut(late: Source): void {
+  #drainLoser(late: Source): void {
     void this.#ask(late).then(answer => {
       if ('error' in answer) this.#parts.onFailed(late.peer, answer.error)
       this.#end(late)
@@ -139,7 +139,7 @@ export class HedgedStream implements Disposable {
 
   #end(source: Source): void {
     source.controller.abort()
-    forget(source.iterator.return?.())
+    ignoreRejection(source.iterator.return?.())
   }
 
   async #within(answer: Promise<Answer>, timeoutMs: number): Promise<Answer | undefined> {

@@ -16,7 +16,7 @@ export class HolderRanking {
     FileServicePorts,
     'transport' | 'random' | 'namespace' | 'slots' | 'peers' | 'isAlive' | 'clock'
   >
-  readonly #underWay = new Map<PeerId, number>()
+  readonly #inFlight = new Map<PeerId, number>()
   readonly #slowUntilMs = new Map<PeerId, number>()
 
   constructor(ports: FileServicePorts) {
@@ -35,9 +35,9 @@ export class HolderRanking {
     const ranked = shuffled(this.#ports.random, [...holders, ...others]).map(peer => ({
       peer,
       rank: this.#rank(peer, holders.has(peer), self, peers.get(peer), nowMs),
-      underWay: this.#underWay.get(peer) ?? 0,
+      inFlight: this.#inFlight.get(peer) ?? 0,
     }))
-    return ranked.sort((a, b) => a.rank - b.rank || a.underWay - b.underWay).map(({ peer }) => peer)
+    return ranked.sort((a, b) => a.rank - b.rank || a.inFlight - b.inFlight).map(({ peer }) => peer)
   }
 
   /** The best-ranked live holder that `mayAsk` accepts. */
@@ -51,12 +51,12 @@ export class HolderRanking {
 
   /** Counts a read from this holder as in flight until the result is disposed. */
   begin(peer: PeerId): Disposable {
-    this.#underWay.set(peer, (this.#underWay.get(peer) ?? 0) + 1)
+    this.#inFlight.set(peer, (this.#inFlight.get(peer) ?? 0) + 1)
     return {
       [Symbol.dispose]: () => {
-        const left = (this.#underWay.get(peer) ?? 1) - 1
-        if (left === 0) this.#underWay.delete(peer)
-        else this.#underWay.set(peer, left)
+        const left = (this.#inFlight.get(peer) ?? 1) - 1
+        if (left === 0) this.#inFlight.delete(peer)
+        else this.#inFlight.set(peer, left)
       },
     }
   }

@@ -1,7 +1,7 @@
 import { ShoalError, timerMs, untilAborted } from '../../base/index.ts'
 
 /** An idle timeout for a stream. Time spent in the consumer does not count. */
-export class IdleLimit {
+export class IdleTimeout {
   readonly #what: string
   readonly #idleMs: number
   #timer: NodeJS.Timeout | undefined

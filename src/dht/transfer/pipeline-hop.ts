@@ -4,7 +4,7 @@ import { ACK_BYTES, blockAck, type PipeRequest, type ReplicaOutcome } from '../m
 import { Replicator, type SendReplica } from './replicator.ts'
 
 /** An upstream request that carries the block's bytes. */
-interface Feed {
+interface Upstream {
   from: PeerId
   ackedBytes: number
   onProgress: () => void
@@ -19,7 +19,7 @@ export class PipelineHop {
   readonly #transport: Transport
   readonly #head: PipeRequest
   readonly #replicator: Replicator
-  readonly #feeds = new Set<Feed>()
+  readonly #upstreams = new Set<Upstream>()
 
   constructor(head: PipeRequest, transport: Transport, options: FileOptions, send: SendReplica) {
     const { blockId, path, leaseIndex, next, needed } = head
@@ -42,8 +42,8 @@ export class PipelineHop {
     return this.#replicator.settled
   }
 
-  get isFed(): boolean {
-    return this.#feeds.size > 0
+  get hasUpstream(): boolean {
+    return this.#upstreams.size > 0
   }
 
   /** Consumes a request's bytes. Resolves with the outcomes of this and the downstream replicas. */
@@ -51,13 +51,13 @@ export class PipelineHop {
     const { from, head, signal, onProgress } = incoming
     if (head.offset > this.#replicator.bytes) throw bytesMissing(head)
     const feed = { from, ackedBytes: 0, onProgress }
-    this.#feeds.add(feed)
+    this.#upstreams.add(feed)
     try {
       this.#acknowledge()
       await raceAbort(Promise.race([this.#take(incoming), this.settled]), signal)
       return await raceAbort(this.settled, signal)
     } finally {
-      this.#feeds.delete(feed)
+      this.#upstreams.delete(feed)
     }
   }
 
@@ -79,13 +79,13 @@ export class PipelineHop {
   }
 
   #onProgress(): void {
-    for (const feed of this.#feeds) feed.onProgress()
+    for (const feed of this.#upstreams) feed.onProgress()
   }
 
   #acknowledge(): void {
     const { ackedBytes } = this.#replicator
     const bytes = ackedBytes - (ackedBytes % ACK_BYTES)
-    for (const feed of this.#feeds) {
+    for (const feed of this.#upstreams) {
       if (bytes <= feed.ackedBytes) continue
       feed.ackedBytes = bytes
       this.#transport.send(feed.from, blockAck, { blockId: this.#head.blockId, bytes })

@@ -98,7 +98,7 @@ export class ReplicaService implements Disposable {
     try {
       return await hop.feed(incoming)
     } finally {
-      if (!hop.isFed && this.#hops.get(head.blockId) === hop) this.#wait(hop)
+      if (!hop.hasUpstream && this.#hops.get(head.blockId) === hop) this.#wait(hop)
     }
   }
 

@@ -77,7 +77,7 @@ export class Replicator {
   readonly #routes = new Set<Route>()
   readonly #outcomes: ReplicaOutcome[] = []
   readonly #settled = Promise.withResolvers<ReplicaOutcome[]>()
-  #room: PromiseWithResolvers<void> | undefined
+  #drained: PromiseWithResolvers<void> | undefined
   #timer: NodeJS.Timeout | undefined
   #isOver = false
 
@@ -160,7 +160,7 @@ export class Replicator {
   async write(chunk: Uint8Array): Promise<void> {
     if (this.#isOver) return
     this.#tee.push(chunk)
-    while (this.#isFull()) await (this.#room ??= Promise.withResolvers()).promise
+    while (this.#isFull()) await (this.#drained ??= Promise.withResolvers()).promise
   }
 
   end(): void {
@@ -199,10 +199,10 @@ export class Replicator {
     this.#parts.onAck?.()
   }
 
-  #onEnded(route: Route, said: readonly ReplicaOutcome[]): void {
+  #onEnded(route: Route, reported: readonly ReplicaOutcome[]): void {
     if (!this.#routes.delete(route)) return
     const [first] = route.peers
-    const outcomes = route.peers.flatMap(peer => said.find(outcome => outcome.peer === peer) ?? [])
+    const outcomes = route.peers.flatMap(peer => reported.find(outcome => outcome.peer === peer) ?? [])
     if (first !== undefined && outcomes[0]?.peer !== first)
       outcomes.unshift({ peer: first, code: 'BAD_MESSAGE', reason: 'its reply says nothing of its replica' })
     this.#outcomes.push(...outcomes)
@@ -257,8 +257,8 @@ export class Replicator {
   }
 
   #wake(): void {
-    this.#room?.resolve()
-    this.#room = undefined
+    this.#drained?.resolve()
+    this.#drained = undefined
   }
 }
 

@@ -2,7 +2,7 @@ import { appendWriteId, parseBlockId } from '../block-id.ts'
 import { TAIL_MERGES, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { seamBehind } from './seams.ts'
+import { seamAfter } from './seams.ts'
 import { abandonWrite } from './write-lease.ts'
 import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
@@ -58,7 +58,7 @@ export async function openAppend(
       const from = firstMerged(blocks, partitionBytes, isMergeable)
       if (from < partitions) return rewriting(from)
     } else if (last.sizeBytes < partitionBytes) return rewriting(last.index)
-    const seam = await seamBehind(format, last, start => readBlock(path, last, { start, signal }))
+    const seam = await seamAfter(format, last, start => readBlock(path, last, { start, signal }))
     return seam === undefined || seams ? { ...opening, seam } : rewriting(last.index)
   } catch (error) {
     abandonWrite(ports, fileId, lease)

@@ -4,7 +4,7 @@ import type { BlockPlan, ReplicaSink, WrittenBlock } from '../transfer/block-wri
 import type { FileOptions } from '../config.ts'
 import type { DraftPiece } from './draft-writer.ts'
 import { DraftedBlock } from './drafted-block.ts'
-import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
+import { accepted, ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import type { BlockReport } from '../namespace-types.ts'
 import { PausableBlock, type PausableBlockParts } from './pausable-block.ts'
 import type { SplitPiece } from './splitter.ts'
@@ -143,7 +143,7 @@ export class BlockStream {
     const index = this.#next - 1
     this.#current = undefined
     const finished = block.finish(this.#stop.signal).then(written => this.#report(written, index, midLine))
-    forget(finished)
+    ignoreRejection(finished)
     await this.#endPause(signal)
     this.#inFlight.push(finished)
     const factor = this.#file.partitionBytes <= SHORT_BLOCK_BYTES ? SHORT_BLOCKS_FACTOR : 1

@@ -87,7 +87,7 @@ export class DraftWriter {
   /** False when the disk is at its reserve or fails. The peer's store finds out which, and other peers take the block. */
   #append(bytes: Uint8Array): boolean {
     try {
-      if (!this.#hasRoom(bytes.length)) return false
+      if (!this.#hasFreeSpace(bytes.length)) return false
       const { descriptor, sums } = (this.#draft ??= this.#open())
       for (let at = 0; at < bytes.length;) at += writeSync(descriptor, bytes, at)
       sums.add(bytes)
@@ -97,7 +97,7 @@ export class DraftWriter {
     }
   }
 
-  #hasRoom(bytes: number): boolean {
+  #hasFreeSpace(bytes: number): boolean {
     this.#uncheckedBytes += bytes
     if (this.#uncheckedBytes < SPACE_CHECK_BYTES) return true
     this.#uncheckedBytes = 0

@@ -2,7 +2,7 @@ import { open, rm, type FileHandle } from 'node:fs/promises'
 import { hexDigits, invariant, raceAbort, ShoalError, withDeadline } from '../../base/index.ts'
 import { blockIdOf } from '../block-id.ts'
 import type { FileOptions } from '../config.ts'
-import { forget, type FileServicePorts } from '../file-ports.ts'
+import { ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import { corruptReplica, decodeChecksums, diskError, type BlockChecksums } from '../store/block-file.ts'
 import { BlockWriter, type BlockPlan, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
 import type { DraftPiece } from './draft-writer.ts'
@@ -44,7 +44,7 @@ export class DraftedBlock {
     this.#sink = parts.sink
     this.#path = path
     this.#file = open(path, 'r')
-    forget(this.#file)
+    ignoreRejection(this.#file)
     this.#writer = this.#newWriter()
     this.#isDeferred = this.#writer.isLocalOnly
   }
@@ -171,8 +171,8 @@ export class DraftedBlock {
   /** Deletes an unadopted draft now rather than with its directory, since a part may be larger than this disk. */
   #release(): void {
     clearTimeout(this.#pause)
-    forget(this.#file.then(file => file.close()))
-    forget(rm(this.#path, { force: true }))
+    ignoreRejection(this.#file.then(file => file.close()))
+    ignoreRejection(rm(this.#path, { force: true }))
   }
 
   #corrupt(reason: string): Error {

@@ -6,7 +6,7 @@ import { fileConcat, fileTruncate, type SpliceReply } from '../messages/file-mes
 import type { BlockStatus } from '../namespace-types.ts'
 import type { Concat, Truncate } from '../namespace/namespace-commands.ts'
 import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
-import { seamBehind } from './seams.ts'
+import { seamAfter } from './seams.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import type { ReadBlock } from './write-opening.ts'
 
@@ -61,7 +61,7 @@ export class FileSplicer {
       if (last === undefined) return
       const read = (start: number) => this.#readBlock(each, last, { start, signal })
       // An unreadable block does not prevent the concat; assume a seam.
-      const seam = await seamBehind(format, last, read).catch(() => 'line')
+      const seam = await seamAfter(format, last, read).catch(() => 'line')
       if (seam === undefined) blockIds.push(last.blockId)
     }
     const isWorthIt = format !== 'binary' && sources.length <= CONCAT_SOURCES_MAX

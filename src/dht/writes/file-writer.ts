@@ -132,17 +132,17 @@ export class FileWriter {
     )
     const splitter = new Splitter(opening)
     const sources = opening.prefix === undefined ? [source] : [opening.prefix, source]
-    const pour = async (pieces: FileSource): Promise<void> => {
+    const writeAll = async (pieces: FileSource): Promise<void> => {
       for await (const piece of untilAborted(pieces, signal)) {
         if (piece instanceof Uint8Array) {
           const before = stream.dissolveDraft()
-          if (before !== undefined) await pour(before)
+          if (before !== undefined) await writeAll(before)
           await stream.write(splitter.push(piece), signal)
         } else await stream.writeDraft(piece, signal)
       }
     }
     try {
-      for (const each of sources) await pour(each)
+      for (const each of sources) await writeAll(each)
       await stream.write(splitter.finish(), signal)
       return await commit(await stream.end(signal), signal)
     } catch (error) {

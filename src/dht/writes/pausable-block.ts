@@ -2,7 +2,7 @@ import { addAbortListener } from 'node:events'
 import { hexDigits, ShoalError } from '../../base/index.ts'
 import { appendLeaseOf, appendWriteId, blockIdOf, parseBlockId } from '../block-id.ts'
 import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
-import { forget, type FileServicePorts } from '../file-ports.ts'
+import { ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 import { slotOf } from '../slots/ring.ts'
 import { BlockWriter, type BlockPlan, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
 import type { ReadBlock } from './write-opening.ts'
@@ -74,7 +74,7 @@ export class PausableBlock {
   #storePiece(): void {
     if (this.#writer === undefined) return
     const piece = this.#writer.finish(this.#aborted.signal)
-    forget(piece)
+    ignoreRejection(piece)
     this.#pieces.push(piece)
     this.#writer = undefined
     this.#writerBytes = 0

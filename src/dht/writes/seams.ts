@@ -18,7 +18,7 @@ export function quotesAt(seam: Seam | undefined): CsvQuotes {
  * The seam that a block would have with the next one; undefined when it ends with a record.
  * @param read gives the block from a byte on
  */
-export async function seamBehind(
+export async function seamAfter(
   format: FileFormat,
   { sizeBytes, seam }: BlockStatus,
   read: (start: number) => AsyncIterable<Uint8Array>,

@@ -10,7 +10,7 @@ import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-write
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { OpenFile } from './block-stream.ts'
 import { Splitter } from './splitter.ts'
-import { nearFileId, type WriteOptions } from './write-opening.ts'
+import { localFileId, type WriteOptions } from './write-opening.ts'
 
 /** Files of at most `SMALL_BLOCK_BYTES` take one log entry: first their blocks are written, without a lease, and then their names. */
 
@@ -93,7 +93,7 @@ async function writeUnleased(
   if (bytes.length > partitionBytes && new Splitter({ format, partitionBytes }).push(bytes).length > 1)
     return undefined
 
-  const fileId = options.near === true ? nearFileId(ports, replication) : newFileId(ports.random)
+  const fileId = options.near === true ? localFileId(ports, replication) : newFileId(ports.random)
   const entry: SmallFile = { path, fileId, overwrite, parents, format, replication, partitionBytes }
   if (bytes.length === 0)
     return { entry, file: { fileId, bytes: 0, blockCount: 0, degraded: 0, fullDisks: [] } }

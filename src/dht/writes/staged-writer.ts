@@ -9,7 +9,7 @@ import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { DraftPiece } from './draft-writer.ts'
 import type { FileSource, FileWriter } from './file-writer.ts'
-import { nearFileId } from './write-opening.ts'
+import { localFileId } from './write-opening.ts'
 
 /** Files up to this size wait in memory, and share log entries. Larger ones are streamed. */
 const SMALL_BYTES = 2 ** 20
@@ -163,7 +163,7 @@ export class StagedWriter {
     const { format, replication } = this.#target
     const files = small.map((file): StagedFile => ({
       name: file.name,
-      fileId: nearFileId(this.#ports, replication),
+      fileId: localFileId(this.#ports, replication),
       blockCount: 0,
     }))
     const leases = {

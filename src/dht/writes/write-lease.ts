@@ -1,5 +1,5 @@
 import { hasCode, withDeadline, type FileId } from '../../base/index.ts'
-import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
+import { accepted, ignoreRejection, type FileServicePorts } from '../file-ports.ts'
 
 /** A write as the log granted it. */
 export interface WriteGrant {
@@ -56,5 +56,5 @@ export function abandonWrite(ports: FileServicePorts, fileId: FileId, lease?: nu
     const command = { type: 'abandon-file' as const, fileId, ...(lease !== undefined && { lease }) }
     await ports.propose(command, { signal: deadline })
   }
-  forget(abandon())
+  ignoreRejection(abandon())
 }

@@ -78,8 +78,9 @@ export async function openWrite(
   const { token, from = 0, keep = false, signal, partitionBytes = defaults.partitionBytes } = options
   signal?.throwIfAborted()
   const leaseMs = token !== undefined && keep ? defaults.resumableLeaseMs : defaults.leaseMs
-  const nearBlocks = options.isLarge === true ? NEAR_BLOCKS : 1
-  const fileId = options.near === true ? nearFileId(ports, replication, nearBlocks) : newFileId(ports.random)
+  const localBlocks = options.isLarge === true ? LOCAL_BLOCKS : 1
+  const fileId =
+    options.near === true ? localFileId(ports, replication, localBlocks) : newFileId(ports.random)
   const propose = async (): Promise<{ fileId: FileId; lease: number; blocks: number }> => {
     const file = { path, fileId, leaseMs, overwrite, parents, format, replication, partitionBytes }
     const command = { type: 'begin-file' as const, ...file, ...(token !== undefined && { token }) }
@@ -104,7 +105,7 @@ export async function openWrite(
       `of the upload to ${path} ${begun.blocks} partitions are stored, not ${from}; look again and go on from there`,
     )
   }
-  const kept = from === 0 ? [] : (ports.namespace().openWrite(begun.fileId)?.blocks ?? [])
+  const recorded = from === 0 ? [] : (ports.namespace().openWrite(begun.fileId)?.blocks ?? [])
   return {
     path,
     fileId: begun.fileId,
@@ -115,22 +116,22 @@ export async function openWrite(
     partitionBytes,
     replication,
     from,
-    bytesBefore: kept.reduce((sum, block) => (block.index < from ? sum + block.sizeBytes : sum), 0),
+    bytesBefore: recorded.reduce((sum, block) => (block.index < from ? sum + block.sizeBytes : sum), 0),
     visibleBytes: 0,
     isResumable: token !== undefined,
   }
 }
 
 /** Random ids tried: enough for hundreds of peers. A peer that stores no blocks never finds a match. */
-const NEAR_DRAWS_MAX = 1024
+const LOCAL_DRAWS_MAX = 1024
 /** 128 MiB by default, which HDFS also keeps on the writer's machine. The rest of a file is spread over all peers. */
-const NEAR_BLOCKS = 4
+const LOCAL_BLOCKS = 4
 
 /**
  * Placement follows from the file id, so this samples ids for one whose first `blocks` partitions are local (best
  * effort).
  */
-export function nearFileId(ports: FileServicePorts, replication: number, blocks = 1): FileId {
+export function localFileId(ports: FileServicePorts, replication: number, blocks = 1): FileId {
   const { slotCount } = ports.slots()
   const { self } = ports.transport
   const draw = (): { fileId: FileId; near: number } => {
@@ -144,7 +145,7 @@ export function nearFileId(ports: FileServicePorts, replication: number, blocks 
     return { fileId, near }
   }
   let best = draw()
-  for (let draws = 1; draws < NEAR_DRAWS_MAX && best.near < blocks; draws++) {
+  for (let draws = 1; draws < LOCAL_DRAWS_MAX && best.near < blocks; draws++) {
     const next = draw()
     if (next.near > best.near) best = next
   }

@@ -8,8 +8,15 @@ import type { PeerId } from '../../base/index.ts'
 import type { DiskSpaceOptions } from '../config.ts'
 import { DiskSpace } from './disk-space.ts'
 import type { OpenFile, SpaceState } from './disk-space.ts'
-import { placeFile, prepareFile, replaceFile, syncDirectory, TEMPORARY_SUFFIX } from './durable-file.ts'
-import { finishSettingAside, readLife, readSummed, setAside, summed, writeLife } from './log-damage.ts'
+import { commitFile, prepareFile, replaceFile, syncDirectory, TEMPORARY_SUFFIX } from './durable-file.ts'
+import {
+  finishSettingAside,
+  readLife,
+  readChecksummed,
+  setAside,
+  withChecksum,
+  writeLife,
+} from './log-damage.ts'
 import type { LifeRecord } from './log-damage.ts'
 import { corrupt, segmentFirstIndex } from './log-segment.ts'
 import { LogSegments } from './log-segments.ts'
@@ -35,7 +42,7 @@ export interface DiskLogStoreOptions {
 }
 
 /** The older snapshot is the fallback if the newer one is corrupt, as long as the log reaches back to it. */
-const SNAPSHOTS_KEPT = 2
+const SNAPSHOTS_RETAINED = 2
 
 const HARD_STATE_FILE = 'hard'
 /**
@@ -99,7 +106,7 @@ export class DiskLogStore implements LogStore {
     } catch (error) {
       await this.#closeFiles()
       if (!hasCode(error, 'LOG_CORRUPT') || this.#self === undefined) throw error
-      await this.#refuseIfAlone(error)
+      await this.#throwIfSoleVoter(error)
       this.#life = await setAside(this.#directory, error.message, this.#wallMs())
       this.#hardState = { term: 0 }
       this.#hasHardState = false
@@ -125,7 +132,7 @@ export class DiskLogStore implements LogStore {
   }
 
   /** Refuses to move a corrupt log aside on the only voter: no other peer is guaranteed to have its entries. */
-  async #refuseIfAlone(error: ShoalError<'LOG_CORRUPT'>): Promise<void> {
+  async #throwIfSoleVoter(error: ShoalError<'LOG_CORRUPT'>): Promise<void> {
     const voters = await this.#knownVoters()
     if (voters === undefined || voters.some(voter => voter !== this.#self)) return
     throw new ShoalError(
@@ -137,7 +144,7 @@ export class DiskLogStore implements LogStore {
   }
 
   async #knownVoters(): Promise<PeerId[] | undefined> {
-    const bytes = await readSummed(path.join(this.#directory, VOTERS_FILE)).catch(() => undefined)
+    const bytes = await readChecksummed(path.join(this.#directory, VOTERS_FILE)).catch(() => undefined)
     return bytes === undefined ? undefined : z.array(peerId).parse(unpack(bytes))
   }
 
@@ -262,7 +269,7 @@ export class DiskLogStore implements LogStore {
 
   async #loadHardState(): Promise<void> {
     const file = path.join(this.#directory, HARD_STATE_FILE)
-    const body = await readSummed(file).catch(() => undefined)
+    const body = await readChecksummed(file).catch(() => undefined)
     if (body === undefined) throw corrupt(file, 0, 'term and vote are unreadable')
     const { term, votedFor, durableIndex } = hardStateSchema.parse(unpack(body))
     this.#hardState = { term, votedFor }
@@ -276,7 +283,7 @@ export class DiskLogStore implements LogStore {
     const file = path.join(this.#directory, HARD_STATE_FILE)
     if (this.#mark !== undefined && !(await this.#isInPlace()))
       throw new Error(`${this.#directory} was removed or replaced`)
-    await this.#space.use(() => replaceFile(file, summed(body), this.#openFile))
+    await this.#space.use(() => replaceFile(file, withChecksum(body), this.#openFile))
     this.#hardState = hardState
     this.#hasHardState = true
     this.#markedIndex = durableIndex
@@ -303,9 +310,9 @@ export class DiskLogStore implements LogStore {
     if (index < this.#markedIndex) await this.#writeHardState(this.#hardState, index)
   }
 
-  async #noteVoters(voters: readonly PeerId[]): Promise<void> {
+  async #writeVoters(voters: readonly PeerId[]): Promise<void> {
     const file = path.join(this.#directory, VOTERS_FILE)
-    await this.#space.use(() => replaceFile(file, summed(pack(voters)), this.#openFile))
+    await this.#space.use(() => replaceFile(file, withChecksum(pack(voters)), this.#openFile))
   }
 
   // ---- Entries
@@ -313,7 +320,7 @@ export class DiskLogStore implements LogStore {
   async #append(entries: readonly RaftEntry[]): Promise<void> {
     await this.#segments.append(entries)
     const config = entries.findLast(entry => entry.kind === 'config')
-    if (config !== undefined) await this.#noteVoters(config.voters)
+    if (config !== undefined) await this.#writeVoters(config.voters)
   }
 
   async #truncateFrom(index: number): Promise<void> {
@@ -328,17 +335,17 @@ export class DiskLogStore implements LogStore {
     if (reset && this.#lastIndex > meta.index) await this.#lowerMarks(meta.index)
     const file = this.#snapshotFile(snapshot.index)
     if (this.#staged === snapshot.data) {
-      await placeFile(file)
+      await commitFile(file)
     } else {
       const parts = await snapshotParts(snapshot)
       await this.#space.use(() => replaceFile(file, parts, this.#openFile))
     }
     this.#staged = undefined
-    if (reset) await this.#noteVoters(meta.voters)
+    if (reset) await this.#writeVoters(meta.voters)
     this.#snapshots.push(snapshot.index)
     // A leader's snapshot replaces everything: the older one no longer leads to it through the log.
-    const kept = reset ? 1 : SNAPSHOTS_KEPT
-    while (this.#snapshots.length > kept) await unlink(this.#snapshotFile(this.#snapshots.shift()!))
+    const retained = reset ? 1 : SNAPSHOTS_RETAINED
+    while (this.#snapshots.length > retained) await unlink(this.#snapshotFile(this.#snapshots.shift()!))
     if (reset) await this.#segments.truncateFrom(0)
     else await this.#segments.dropBefore(this.#snapshots[0]! + 1)
     await syncDirectory(this.#directory)

@@ -85,13 +85,13 @@ export class DiskSpace {
       if (await this.#release()) continue
       this.#waiting++
       try {
-        this.#become('full')
+        this.#setState('full')
         await sleep(this.#options.spaceRetryMs, { signal: this.#stopped.signal })
       } finally {
         this.#waiting--
       }
       // The retry shows whether there is space; only `check` returns the state to `ok`.
-      if (this.#waiting === 0) this.#become('reserve')
+      if (this.#waiting === 0) this.#setState('reserve')
     }
   }
 
@@ -105,19 +105,19 @@ export class DiskSpace {
 
   async #check(): Promise<void> {
     const { reserveBytes, lowShare, lowBytesMax } = this.#options
-    const room = await statfs(this.#directory)
-    const freeBytes = freeBytesOf(room)
-    const lowBytes = Math.min(room.blocks * countedBytes(room) * lowShare, lowBytesMax)
+    const stats = await statfs(this.#directory)
+    const freeBytes = freeBytesOf(stats)
+    const lowBytes = Math.min(stats.blocks * countedBytes(stats) * lowShare, lowBytesMax)
     if (this.#stopped.signal.aborted || this.#waiting > 0) return
     // Recreate the reserve only when twice its size is free, because the log needs space too.
     if (!this.#holdsReserve && freeBytes > reserveBytes * 2) await this.#fill()
     if (this.#waiting > 0) return
     if (!this.#holdsReserve && reserveBytes > 0) {
       // The reserve was released or never allocated, so the log is unprotected against a full disk.
-      if (this.#state !== 'full') this.#become('reserve')
+      if (this.#state !== 'full') this.#setState('reserve')
       return
     }
-    this.#become(freeBytes < lowBytes ? 'low' : 'ok')
+    this.#setState(freeBytes < lowBytes ? 'low' : 'ok')
   }
 
   async #fill(): Promise<void> {
@@ -157,11 +157,11 @@ export class DiskSpace {
     } finally {
       this.#waiting--
     }
-    this.#become('reserve')
+    this.#setState('reserve')
     return true
   }
 
-  #become(state: SpaceState): void {
+  #setState(state: SpaceState): void {
     if (this.#state === state) return
     this.#state = state
     for (const listener of this.#listeners) listener(state)

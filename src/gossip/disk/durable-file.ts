@@ -10,7 +10,7 @@ const SLICE_BYTES = 1024 * 1024
 export const TEMPORARY_SUFFIX = '.tmp'
 
 /** CRC-32 over the parts, in slices that let heartbeats through. */
-export async function sumInSlices(parts: readonly Uint8Array[]): Promise<number> {
+export async function checksumInSlices(parts: readonly Uint8Array[]): Promise<number> {
   let sum = 0
   for (const part of parts) {
     for (let at = 0; at < part.byteLength; at += SLICE_BYTES) {
@@ -28,7 +28,7 @@ export async function replaceFile(
   openFile: typeof open = open,
 ): Promise<void> {
   await prepareFile(file, parts, openFile)
-  await placeFile(file)
+  await commitFile(file)
 }
 
 /** The slow half of `replaceFile`: writes and syncs the temporary file. */
@@ -49,7 +49,7 @@ export async function prepareFile(
 }
 
 /** The second half of `replaceFile`: renames the temporary file into place. */
-export async function placeFile(file: string): Promise<void> {
+export async function commitFile(file: string): Promise<void> {
   await rename(file + TEMPORARY_SUFFIX, file)
   await syncDirectory(path.dirname(file))
 }

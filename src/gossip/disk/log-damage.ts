@@ -7,7 +7,7 @@ import { replaceFile, syncDirectory } from './durable-file.ts'
 import { nextLife } from '../raft/raft-types.ts'
 
 const LIFE_FILE = 'life'
-const SUM_BYTES = 4
+const CHECKSUM_BYTES = 4
 const DAMAGES_MAX = 16
 /** The files that belong to the lost log. `voters` stays, because the voter set is still valid. */
 const LOG_FILE = /^(?:hard|mark|log-\d{16}|snap-\d{16})$/
@@ -25,12 +25,12 @@ export type LogDamage = LifeRecord['damages'][number]
 
 /** @returns undefined if the log was never lost. @throws if the file is unreadable */
 export async function readLife(directory: string): Promise<LifeRecord | undefined> {
-  const bytes = await readSummed(path.join(directory, LIFE_FILE))
+  const bytes = await readChecksummed(path.join(directory, LIFE_FILE))
   return bytes === undefined ? undefined : lifeRecord.parse(unpack(bytes))
 }
 
 export async function writeLife(directory: string, record: LifeRecord): Promise<void> {
-  await replaceFile(path.join(directory, LIFE_FILE), summed(pack(record)))
+  await replaceFile(path.join(directory, LIFE_FILE), withChecksum(pack(record)))
 }
 
 /**
@@ -72,14 +72,14 @@ export async function finishSettingAside(directory: string, record: LifeRecord):
 }
 
 /** Prefixes a file's content with its CRC-32. */
-export function summed(body: Uint8Array): Uint8Array[] {
-  const sum = Buffer.alloc(SUM_BYTES)
+export function withChecksum(body: Uint8Array): Uint8Array[] {
+  const sum = Buffer.alloc(CHECKSUM_BYTES)
   sum.writeUInt32LE(crc32(body))
   return [sum, body]
 }
 
 /** Reads a `withChecksum` file; undefined if it does not exist. @throws on a checksum mismatch */
-export async function readSummed(file: string): Promise<Uint8Array | undefined> {
+export async function readChecksummed(file: string): Promise<Uint8Array | undefined> {
   let bytes: Buffer
   try {
     bytes = await readFile(file)
@@ -87,8 +87,8 @@ export async function readSummed(file: string): Promise<Uint8Array | undefined> 
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined
     throw error
   }
-  const body = bytes.subarray(SUM_BYTES)
-  if (bytes.byteLength <= SUM_BYTES || bytes.readUInt32LE(0) !== crc32(body)) {
+  const body = bytes.subarray(CHECKSUM_BYTES)
+  if (bytes.byteLength <= CHECKSUM_BYTES || bytes.readUInt32LE(0) !== crc32(body)) {
     throw new Error(`${file} is not as its checksum says`)
   }
   return body

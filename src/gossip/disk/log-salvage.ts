@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { hasCode, unpack } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import { DiskLogStore } from './disk-log-store.ts'
-import { readLife, readSummed, setAside } from './log-damage.ts'
+import { readLife, readChecksummed, setAside } from './log-damage.ts'
 import { readableEntries, segmentFirstIndex } from './log-segment.ts'
 import { peerId } from '../messages.ts'
 import type { HardState, RaftEntry, Snapshot } from '../raft/raft-types.ts'
@@ -69,7 +69,7 @@ export async function salvageLog(directory: string): Promise<SalvagedLog> {
 }
 
 async function readHardState(directory: string): Promise<HardState | undefined> {
-  const bytes = await readSummed(path.join(directory, 'hard'))
+  const bytes = await readChecksummed(path.join(directory, 'hard'))
   return bytes === undefined ? undefined : hardStateSchema.parse(unpack(bytes))
 }
 

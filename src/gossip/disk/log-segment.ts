@@ -51,11 +51,11 @@ export function encodeEntry(entry: RaftEntry): Buffer {
   record.writeUIntLE(term, 8, 6)
   record.writeUIntLE(index, 14, 6)
   record.set(body, HEADER_BYTES)
-  record.writeUInt32LE(sumOf(record), 4)
+  record.writeUInt32LE(checksumOf(record), 4)
   return record
 }
 
-function sumOf(record: Buffer): number {
+function checksumOf(record: Buffer): number {
   return crc32(record.subarray(8), crc32(record.subarray(0, 4)))
 }
 
@@ -65,7 +65,7 @@ function recordAt(bytes: Buffer, offset: number): Buffer | undefined {
   const length = bytes.readUInt32LE(offset)
   if (length > PAYLOAD_BYTES_MAX || offset + HEADER_BYTES + length > bytes.byteLength) return undefined
   const record = bytes.subarray(offset, offset + HEADER_BYTES + length)
-  return record.readUInt32LE(4) === sumOf(record) ? record : undefined
+  return record.readUInt32LE(4) === checksumOf(record) ? record : undefined
 }
 
 function decodeRecord(file: string, offset: number, record: Buffer): RaftEntry {

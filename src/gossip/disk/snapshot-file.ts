@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises'
 import { z } from 'zod'
 import { pack, unpack } from '../../base/index.ts'
-import { sumInSlices } from './durable-file.ts'
+import { checksumInSlices } from './durable-file.ts'
 import { peerId } from '../messages.ts'
 import type { Snapshot } from '../raft/raft-types.ts'
 
@@ -33,7 +33,7 @@ export async function snapshotParts({ data, ...meta }: Snapshot): Promise<Uint8A
   const prefix = Buffer.alloc(PREFIX_BYTES)
   MAGIC.copy(prefix)
   prefix.writeUInt32LE(head.byteLength, 12)
-  prefix.writeUInt32LE(await sumInSlices([prefix.subarray(12), head, data]), 8)
+  prefix.writeUInt32LE(await checksumInSlices([prefix.subarray(12), head, data]), 8)
   return [prefix, head, data]
 }
 
@@ -42,7 +42,7 @@ export async function readSnapshotFile(file: string): Promise<Snapshot | undefin
   await using handle = await open(file, 'r')
   const bytes = await handle.readFile()
   if (bytes.byteLength < PREFIX_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
-  if ((await sumInSlices([bytes.subarray(12)])) !== bytes.readUInt32LE(8)) return undefined
+  if ((await checksumInSlices([bytes.subarray(12)])) !== bytes.readUInt32LE(8)) return undefined
   const dataAt = PREFIX_BYTES + bytes.readUInt32LE(12)
   const meta = metaSchema.parse(unpack(bytes.subarray(PREFIX_BYTES, dataAt)))
   return { ...meta, data: new Uint8Array(bytes.buffer, bytes.byteOffset + dataAt, bytes.byteLength - dataAt) }

@@ -62,9 +62,9 @@ export class LogApplier {
     this.#results.clear()
     await inSlices(this.#applying(entries, keepResults), this.#clock, {
       signal: this.#signal,
-      onPause: () => this.#tellWaiters(),
+      onPause: () => this.#notifyWaiters(),
     })
-    this.#tellWaiters()
+    this.#notifyWaiters()
   }
 
   *#applying(entries: readonly RaftEntry[], keepResults: boolean): Generator<undefined> {
@@ -89,7 +89,7 @@ export class LogApplier {
     await inSlices(this.#stateMachine.restore(snapshot.data), this.#clock, { signal: this.#signal })
     if (this.#signal.aborted) return
     this.#index = snapshot.index
-    this.#tellWaiters()
+    this.#notifyWaiters()
   }
 
   /**
@@ -117,7 +117,7 @@ export class LogApplier {
     for (const waiter of this.#waiters.keys()) waiter.reject(reason)
   }
 
-  #tellWaiters(): void {
+  #notifyWaiters(): void {
     for (const [waiter, { wanted, onProgress }] of this.#waiters) {
       if (wanted <= this.#index) waiter.resolve()
       else onProgress()

@@ -26,7 +26,7 @@ export class LogReads {
   readonly #port: LogReadsPort
   #running: Promise<number> | undefined
   #next: Promise<number> | undefined
-  #question: { id: string; resolve: (answer: Answer) => void } | undefined
+  #request: { id: string; resolve: (answer: Answer) => void } | undefined
   #asked = 0
   /** Requests sent after the running reads began: a reply to any of them is recent enough. */
   readonly #valid = new Set<string>()
@@ -53,13 +53,13 @@ export class LogReads {
   /** `index` is undefined if the request was refused. */
   answered(id: string, index: number | undefined): void {
     // On a slow link or a busy machine, every reply may arrive after its request was retried.
-    if (index === undefined ? this.#question?.id === id : this.#valid.has(id))
-      this.#question?.resolve(index ?? 'refused')
+    if (index === undefined ? this.#request?.id === id : this.#valid.has(id))
+      this.#request?.resolve(index ?? 'refused')
   }
 
   failAll(reason: ShoalError): void {
     this.#stopped = reason
-    this.#question?.resolve('unanswered')
+    this.#request?.resolve('unanswered')
   }
 
   async #startAfter(previous: Promise<number> | undefined): Promise<number> {
@@ -86,7 +86,7 @@ export class LogReads {
   async #askOnce(): Promise<Answer> {
     const { promise, resolve } = Promise.withResolvers<Answer>()
     const id = `${this.#port.prefix}/${++this.#asked}`
-    this.#question = { id, resolve }
+    this.#request = { id, resolve }
     this.#valid.add(id)
     const timer = setTimeout(() => resolve('unanswered'), this.#limits.readRetryMs)
     try {
@@ -94,7 +94,7 @@ export class LogReads {
       return await promise
     } finally {
       clearTimeout(timer)
-      this.#question = undefined
+      this.#request = undefined
     }
   }
 }

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import type { SpaceState } from '../disk/disk-space.ts'
 import type { LogDamage } from '../disk/log-damage.ts'
-import type { ElectionReport, FedPeer, RaftRole } from '../raft/raft-types.ts'
+import type { ElectionReport, PeerProgress, RaftRole } from '../raft/raft-types.ts'
 
 export interface LeaderView {
   /** Undefined while no leader is known. */
@@ -23,7 +23,7 @@ export interface LogStatus extends LeaderView {
   lastIndex: number
   snapshotIndex: number
   /** Replication progress of each peer; empty except on the leader. */
-  fed: FedPeer[]
+  fed: PeerProgress[]
   /** Free-space state of the log's disk. */
   space: SpaceState
   /** This peer lost its log. It neither votes nor counts towards a quorum until a config entry settles that. */
@@ -33,7 +33,7 @@ export interface LogStatus extends LeaderView {
 }
 
 /** One peer's account of how the current leader was elected. */
-export interface ElectionStory extends ElectionReport {
+export interface ElectionHistory extends ElectionReport {
   /** The current time on the monotonic clock that the report's times refer to. */
   nowMs: number
   changes: LeaderChange[]
@@ -57,7 +57,7 @@ const CHANGES_MAX = 32
 export class LeaderHistory {
   #changes: LeaderChange[] = []
 
-  note(change: LeaderChange): void {
+  record(change: LeaderChange): void {
     const last = this.#changes.at(-1)
     if (last?.term === change.term && last.leader === change.leader && last.role === change.role) return
     this.#changes = [...this.#changes, change].slice(-CHANGES_MAX)

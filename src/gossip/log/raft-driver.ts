@@ -18,7 +18,7 @@ import type { StateMachine } from './log-applier.ts'
 import type { LogDamage } from '../disk/log-damage.ts'
 import { LogProposals, notLeader } from './log-proposals.ts'
 import { LogReads } from './log-reads.ts'
-import { type ElectionStory, type LeaderView, type LogStatus, LeaderHistory } from './log-status.ts'
+import { type ElectionHistory, type LeaderView, type LogStatus, LeaderHistory } from './log-status.ts'
 import type { LogStore } from '../disk/log-store.ts'
 import type { DirectRaftMessage } from '../messages.ts'
 import { internal, RaftEffects } from './raft-effects.ts'
@@ -27,7 +27,7 @@ import { RaftMessenger } from './raft-messenger.ts'
 import { genesisRaftState } from '../raft/raft-types.ts'
 import type { RaftEvent, RaftRole, Snapshot } from '../raft/raft-types.ts'
 import { RaftMachine } from '../raft/raft.machine.ts'
-import { SnapshotTaker } from './snapshot-taker.ts'
+import { Snapshotter } from './snapshot-taker.ts'
 import { SnapshotTransfer } from './snapshot-transfer.ts'
 import { VotersDriver } from './voters-driver.ts'
 import type { LivePeer } from '../raft/voters.machine.ts'
@@ -74,7 +74,7 @@ export class ReplicatedLog implements AsyncDisposable {
   readonly #snapshots: SnapshotTransfer
   readonly #applier: LogApplier
   readonly #messenger: RaftMessenger
-  readonly #taker: SnapshotTaker
+  readonly #snapshotter: Snapshotter
   readonly #effects: RaftEffects
 
   readonly #history = new LeaderHistory()
@@ -107,7 +107,7 @@ export class ReplicatedLog implements AsyncDisposable {
       wallMs: (init.wallMs ?? Date.now)(),
     })
     const log = new ReplicatedLog(init, machine, stored.damages ?? [])
-    log.#taker.sizeBytes = stored.snapshot?.data.byteLength ?? 0
+    log.#snapshotter.sizeBytes = stored.snapshot?.data.byteLength ?? 0
     return log
   }
 
@@ -154,7 +154,7 @@ export class ReplicatedLog implements AsyncDisposable {
       clock: this.#clock,
       signal: this.#stopped.signal,
     })
-    this.#taker = new SnapshotTaker({
+    this.#snapshotter = new Snapshotter({
       stateMachine: init.stateMachine,
       applier: this.#applier,
       store: init.store,
@@ -271,7 +271,7 @@ export class ReplicatedLog implements AsyncDisposable {
     }
   }
 
-  story(): ElectionStory {
+  story(): ElectionHistory {
     return {
       ...this.#machine.election(),
       nowMs: this.#clock.nowMs(),
@@ -305,15 +305,15 @@ export class ReplicatedLog implements AsyncDisposable {
   /** Transfers leadership to the best other voter before a clean shutdown. False if none took over in time. */
   async handOver(options: WaitOptions = {}): Promise<boolean> {
     if (this.#machine.role !== 'leader') return true
-    const heir = this.#voters.lastHeir
-    if (heir === undefined) return false
+    const transferee = this.#voters.shutdownTransferee
+    if (transferee === undefined) return false
     const over = Promise.withResolvers<void>()
     using deadline = withDeadline('handing leadership over', options.timeoutMs ?? 1_000, options.signal)
     const stop = this.onLeader(({ role }) => {
       if (role !== 'leader') over.resolve()
     })
     try {
-      this.#step({ type: 'transfer-requested', to: heir })
+      this.#step({ type: 'transfer-requested', to: transferee })
       await raceAbort(over.promise, deadline)
       return true
     } catch {
@@ -371,7 +371,7 @@ export class ReplicatedLog implements AsyncDisposable {
 
   async #restore(snapshot: Snapshot): Promise<void> {
     await this.#applier.restore(snapshot)
-    this.#taker.sizeBytes = snapshot.data.byteLength
+    this.#snapshotter.sizeBytes = snapshot.data.byteLength
   }
 
   /** Returns a promise when the next effect must wait for this one. */
@@ -391,7 +391,7 @@ export class ReplicatedLog implements AsyncDisposable {
         void this.#sendSnapshot(effect.to, effect.term)
         break
       case 'take-snapshot':
-        this.#taker.take(effect.index)
+        this.#snapshotter.take(effect.index)
         break
       case 'proposal-committed':
         this.#proposals.committed(effect.id, {
@@ -415,14 +415,14 @@ export class ReplicatedLog implements AsyncDisposable {
         this.#logger.debug({ voters: effect.voters }, `voters stay: ${effect.reason}`)
         break
       case 'role-changed':
-        this.#history.note({ atMs: this.#wallMs(), ...roleOf(effect), reason: effect.reason })
-        this.#tellLeader(effect)
+        this.#history.record({ atMs: this.#wallMs(), ...roleOf(effect), reason: effect.reason })
+        this.#notifyLeaderChange(effect)
         break
     }
     return undefined
   }
 
-  #tellLeader(view: LeaderView): void {
+  #notifyLeaderChange(view: LeaderView): void {
     const { role, term, leader, ready } = view
     if (ready) this.#readyTerm = term
     const name = leader === undefined ? 'nobody' : shortPeer(leader)

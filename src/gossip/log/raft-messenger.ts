@@ -39,22 +39,22 @@ export class RaftMessenger {
   }
 
   send(to: PeerId, message: RaftMessage): void {
-    this.#say(message, direct => {
+    this.#trySend(message, direct => {
       this.#transport.send(to, raftMessageType, { meshId: this.#meshId, message: direct })
     })
   }
 
   publish(topic: 'leader' | 'vote', message: RaftMessage): void {
-    this.#say(message, direct => {
+    this.#trySend(message, direct => {
       const envelope = { meshId: this.#meshId, message: direct }
       this.#transport.publish(topic === 'vote' ? VOTE_TOPIC : LEADER_TOPIC, pack(envelope))
     })
   }
 
-  #say(message: RaftMessage, leave: (message: DirectRaftMessage) => void): void {
+  #trySend(message: RaftMessage, send: (message: DirectRaftMessage) => void): void {
     if (message.type === 'snapshot') return
     try {
-      leave(message)
+      send(message)
     } catch (error) {
       this.#logger.debug({ type: message.type, error: String(error) }, 'a message did not leave')
     }

@@ -3,7 +3,7 @@ import type { LogApplier, ReplayedEntry, StateMachine } from './log-applier.ts'
 import type { LogStore } from '../disk/log-store.ts'
 import type { RaftEntry, SnapshotMeta } from '../raft/raft-types.ts'
 
-export interface SnapshotTakerPort {
+export interface SnapshotterPort {
   stateMachine: StateMachine
   applier: LogApplier
   store: LogStore
@@ -25,12 +25,12 @@ export interface SnapshotTakerPort {
  * Snapshots the state machine without blocking the log. A large snapshot is built in another thread from the last one
  * and the entries since, and is on disk BEFORE it is reported to the log.
  */
-export class SnapshotTaker {
-  readonly #port: SnapshotTakerPort
+export class Snapshotter {
+  readonly #port: SnapshotterPort
   /** Size of the last snapshot. */
   #sizeBytes = 0
 
-  constructor(port: SnapshotTakerPort) {
+  constructor(port: SnapshotterPort) {
     this.#port = port
   }
 
@@ -47,16 +47,16 @@ export class SnapshotTaker {
     if (base !== undefined && base.index >= index) return
     const commands = entries.filter(entry => entry.kind === 'command')
     const bytes = commands.reduce((sum, { data }) => sum + data.byteLength, this.#sizeBytes)
-    if (stateMachine.replay === undefined || bytes <= this.#port.inlineBytes) this.#takeHere()
-    else void this.#takeElsewhere(index, base, commands)
+    if (stateMachine.replay === undefined || bytes <= this.#port.inlineBytes) this.#takeInline()
+    else void this.#takeInBackground(index, base, commands)
   }
 
-  #takeHere(): void {
+  #takeInline(): void {
     const { applier, stateMachine } = this.#port
     this.#taken(applier.index, stateMachine.snapshot())
   }
 
-  async #takeElsewhere(
+  async #takeInBackground(
     index: number,
     base: SnapshotMeta | undefined,
     entries: readonly ReplayedEntry[],
@@ -83,7 +83,7 @@ export class SnapshotTaker {
         { error: String(error) },
         'a snapshot could not be made aside, so it is made in the way of the log',
       )
-      this.#takeHere()
+      this.#takeInline()
     }
   }
 

@@ -3,7 +3,7 @@ import type { VotersOptions } from '../config.ts'
 import type { SpaceState } from '../disk/disk-space.ts'
 import type { Fitness, RaftEvent } from '../raft/raft-types.ts'
 import type { RaftMachine } from '../raft/raft.machine.ts'
-import { stayingPeers, VotersMachine, votersTarget, heirOf } from '../raft/voters.machine.ts'
+import { stayingPeers, VotersMachine, votersTarget, transfereeOf } from '../raft/voters.machine.ts'
 import type { LivePeer } from '../raft/voters.machine.ts'
 
 export interface VotersDriverInit {
@@ -14,7 +14,7 @@ export interface VotersDriverInit {
 }
 
 /** Delay between attempts to transfer leadership. */
-const HAND_OVER_PAUSE_MS = 2_000
+const TRANSFER_RETRY_MS = 2_000
 
 const FITNESS: Record<SpaceState, Fitness> = {
   ok: 'fit',
@@ -40,7 +40,7 @@ export class VotersDriver {
   readonly #step: VotersDriverInit['step']
   #live: readonly LivePeer[] = []
   #space: SpaceState = 'ok'
-  #handOverAtMs = -Infinity
+  #transferAtMs = -Infinity
   #retired = false
 
   constructor({ machine, options, logger, step }: VotersDriverInit) {
@@ -61,12 +61,12 @@ export class VotersDriver {
   }
 
   /** The successor when this leader must stop; if need be, a voter whose disk is nearly full. */
-  get lastHeir(): PeerId | undefined {
-    const fed = this.#machine.progress()
+  get shutdownTransferee(): PeerId | undefined {
+    const progress = this.#machine.progress()
     const { lastIndex } = this.#machine.log
     return (
-      heirOf(fed, this.#live, lastIndex) ??
-      fed.find(peer => peer.voter && peer.match === lastIndex && !peer.forgot)?.peer
+      transfereeOf(progress, this.#live, lastIndex) ??
+      progress.find(peer => peer.voter && peer.match === lastIndex && !peer.forgot)?.peer
     )
   }
 
@@ -95,13 +95,13 @@ export class VotersDriver {
       this.#voters.step({ type: 'leadership-lost' }, awakeMs)
       return
     }
-    this.#handOverIfUnfit(nowMs)
+    this.#transferIfUnfit(nowMs)
     const view = {
       self: machine.self,
       mayChange: !machine.configPending,
       voters: machine.voters,
       lastIndex: machine.log.lastIndex,
-      fed: machine.progress(),
+      progress: machine.progress(),
       live: this.#live,
     }
     for (const { voters, settles, reason } of this.#voters.step({ type: 'ticked', view }, awakeMs)) {
@@ -111,14 +111,14 @@ export class VotersDriver {
   }
 
   /** Transfers leadership if this peer is draining or its disk is nearly full. */
-  #handOverIfUnfit(nowMs: number): void {
+  #transferIfUnfit(nowMs: number): void {
     const machine = this.#machine
     const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)
-    if ((this.#space === 'ok' && !draining) || nowMs < this.#handOverAtMs) return
-    const heir = heirOf(machine.progress(), this.#live, machine.log.lastIndex)
-    if (heir === undefined) return
-    this.#handOverAtMs = nowMs + HAND_OVER_PAUSE_MS
-    this.#logger.warn({ heir, space: this.#space, draining }, 'handing leadership over')
-    this.#step({ type: 'transfer-requested', to: heir })
+    if ((this.#space === 'ok' && !draining) || nowMs < this.#transferAtMs) return
+    const transferee = transfereeOf(machine.progress(), this.#live, machine.log.lastIndex)
+    if (transferee === undefined) return
+    this.#transferAtMs = nowMs + TRANSFER_RETRY_MS
+    this.#logger.warn({ transferee, space: this.#space, draining }, 'handing leadership over')
+    this.#step({ type: 'transfer-requested', to: transferee })
   }
 }

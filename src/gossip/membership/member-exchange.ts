@@ -4,7 +4,7 @@ import type { MembershipOptions } from '../config.ts'
 import type { MemberEntry, MemberTable } from './member-table.ts'
 import type { MembershipMessage } from '../messages.ts'
 
-export interface MemberExchangeInit {
+export interface AntiEntropyInit {
   options: MembershipOptions
   random: Random
   table: MemberTable
@@ -20,12 +20,12 @@ type MessageOf<Type extends MembershipMessage['type']> = Extract<MembershipMessa
  * member versions if the hashes differ. The partner is a random live peer, occasionally a dead one, or a join peer
  * while no live member is known. Responses are rate-limited, because one sync is enough to catch up.
  */
-export class MemberExchange {
+export class AntiEntropy {
   readonly #options: MembershipOptions
   readonly #random: Random
   readonly #table: MemberTable
   readonly #self: MemberEntry
-  readonly #send: MemberExchangeInit['send']
+  readonly #send: AntiEntropyInit['send']
   #joinPeers: PeerId[] = []
   #joinAtMs: number
   #syncAtMs: number
@@ -33,7 +33,7 @@ export class MemberExchange {
   #strangerAtMs: number
   #answerAtMs: number
 
-  constructor({ options, random, table, self, nowMs, send }: MemberExchangeInit) {
+  constructor({ options, random, table, self, nowMs, send }: AntiEntropyInit) {
     this.#options = options
     this.#random = random
     this.#table = table
@@ -55,12 +55,12 @@ export class MemberExchange {
   }
 
   /** Starts the comparisons that are due. Returns the dead member that it contacted, if any. */
-  ticked(nowMs: number, maySeekDead: (dead: number, living: number) => boolean): PeerId | undefined {
+  ticked(nowMs: number, maySeekDead: (dead: number, live: number) => boolean): PeerId | undefined {
     const options = this.#options
     if (nowMs >= this.#joinAtMs) {
       this.#joinAtMs = nowMs + options.joinRetryMs
       const joinPeer = pick(this.#random, this.#joinPeers)
-      if (joinPeer !== undefined && this.#table.liveBeside(this.#self.peerId) === 0) this.sync(joinPeer)
+      if (joinPeer !== undefined && this.#table.liveCountExcept(this.#self.peerId) === 0) this.sync(joinPeer)
     }
     if (nowMs >= this.#syncAtMs) {
       this.#syncAtMs = nowMs + options.syncIntervalMs
@@ -98,19 +98,19 @@ export class MemberExchange {
     this.sync(from)
   }
 
-  compared(from: PeerId, hash: number, nowMs: number): void {
+  onCompare(from: PeerId, hash: number, nowMs: number): void {
     // Many peers compare with a returning peer at once, but one sync brings it up to date.
     if (nowMs < this.#answerAtMs || hash === this.#table.hash()) return
     this.#answerAtMs = nowMs + this.#options.strangerSyncIntervalMs
     this.sync(from)
   }
 
-  synced(from: PeerId, message: MessageOf<'sync'>, nowMs: number): void {
+  onSync(from: PeerId, message: MessageOf<'sync'>, nowMs: number): void {
     this.#send(from, { type: 'news', ...this.#table.difference(message, message.digest, nowMs) })
   }
 
   /** @param grew whether the message, which is already merged, added members to the table */
-  informed(from: PeerId, message: MessageOf<'news'>, grew: boolean, nowMs: number): void {
+  onNews(from: PeerId, message: MessageOf<'news'>, grew: boolean, nowMs: number): void {
     if (message.wanted.length > 0) {
       const { updates } = this.#table.records(message.wanted, nowMs)
       if (updates.length > 0) this.#send(from, { type: 'news', updates, wanted: [], more: false })

@@ -1,11 +1,11 @@
 import { invariant } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
-import { estimatedBytes, MemberRumours } from './member-rumours.ts'
+import { estimatedBytes, PiggybackQueue } from './member-rumours.ts'
 import { compareVersions } from './member-table.ts'
 import type { MemberUpdate } from '../messages.ts'
 
 /** A subset of `MembershipOptions`. */
-export interface NewsOptions {
+export interface BroadcastOptions {
   publishIntervalMs: number
   publishBatchesMax: number
   batchBytes: number
@@ -17,35 +17,35 @@ export interface NewsOptions {
  * that originate here are also published, batched for `publishIntervalMs`. Bounded by the member table: each queue
  * holds only the newest update per member.
  */
-export class MemberNews {
-  readonly #options: NewsOptions
-  readonly #rumours = new MemberRumours()
+export class MemberBroadcasts {
+  readonly #options: BroadcastOptions
+  readonly #piggybacks = new PiggybackQueue()
   readonly #unpublished = new Map<PeerId, MemberUpdate>()
   #publishAtMs: number
 
-  constructor(options: NewsOptions, nowMs: number) {
+  constructor(options: BroadcastOptions, nowMs: number) {
     this.#options = options
     this.#publishAtMs = nowMs
   }
 
   /** Queues another peer's update for piggybacking only, since its originator has published it. */
-  passOn(update: MemberUpdate): void {
-    this.#rumours.add(update)
+  relay(update: MemberUpdate): void {
+    this.#piggybacks.add(update)
   }
 
   /** Queues an update that most peers already have, for a single transmission. */
-  mention(update: MemberUpdate): void {
-    this.#rumours.add(update, true)
+  relayOnce(update: MemberUpdate): void {
+    this.#piggybacks.add(update, true)
   }
 
   /** Queues a locally originated update for piggybacking and publishing. */
   announce(update: MemberUpdate): void {
-    this.#rumours.add(update)
+    this.#piggybacks.add(update)
     this.#unpublished.set(update.peerId, update)
   }
 
   /** Drops an unpublished update that `update` subsumes, so that few peers publish what many detect at once. */
-  heard(update: MemberUpdate): void {
+  dropSubsumed(update: MemberUpdate): void {
     const mine = this.#unpublished.get(update.peerId)
     if (mine === undefined || compareVersions(update, mine) < 0) return
     if (mine.accusers.every(accuser => update.accusers.includes(accuser)))
@@ -53,7 +53,7 @@ export class MemberNews {
   }
 
   forget(peer: PeerId): void {
-    this.#rumours.drop(peer)
+    this.#piggybacks.drop(peer)
     this.#unpublished.delete(peer)
   }
 
@@ -86,16 +86,16 @@ export class MemberNews {
    * @param first always included, ahead of the others
    * @param members the table's size, which determines the retransmission count
    */
-  ride(to: PeerId, first: readonly MemberUpdate[], members: number): MemberUpdate[] {
+  piggyback(to: PeerId, first: readonly MemberUpdate[], members: number): MemberUpdate[] {
     const { retransmitFactor, batchBytes } = this.#options
     const reserved = first.reduce((bytes, update) => bytes + estimatedBytes(update), 0)
     const transmissions = retransmitFactor * Math.ceil(Math.log10(members + 1))
-    const rumours = this.#rumours.take(batchBytes, reserved, transmissions)
-    return [...first, ...rumours.filter(update => update.peerId !== to)]
+    const queued = this.#piggybacks.take(batchBytes, reserved, transmissions)
+    return [...first, ...queued.filter(update => update.peerId !== to)]
   }
 
   assertInvariants(members: number): void {
-    invariant(this.#rumours.size <= members, 'at most one rumour per member')
+    invariant(this.#piggybacks.size <= members, 'at most one rumour per member')
     invariant(this.#unpublished.size <= members, 'at most one unpublished update per member')
   }
 }

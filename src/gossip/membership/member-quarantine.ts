@@ -11,7 +11,7 @@ export interface QuarantineOptions {
 
 interface Flapper {
   /** Times of its dead-to-alive transitions, oldest first; at most `flapTurns`. */
-  turnsAtMs: number[]
+  flapsAtMs: number[]
   /** Quarantines in a row: each lasts twice as long as the one before. */
   quarantines: number
   /** End of the present or latest quarantine. */
@@ -41,17 +41,17 @@ export class MemberQuarantine {
   }
 
   /** Records a dead-to-alive transition. Returns true if it starts a quarantine; a current one is extended. */
-  turned(peer: PeerId, nowMs: number): boolean {
+  recordFlap(peer: PeerId, nowMs: number): boolean {
     const { flapTurns, flapWindowMs, quarantineMs, quarantineMaxMs } = this.#options
     let flapper = this.#flappers.get(peer)
     if (flapper === undefined) {
-      flapper = { turnsAtMs: [], quarantines: 0, untilMs: nowMs, quarantined: false }
+      flapper = { flapsAtMs: [], quarantines: 0, untilMs: nowMs, quarantined: false }
       this.#flappers.set(peer, flapper)
     }
-    flapper.turnsAtMs = [...flapper.turnsAtMs.filter(atMs => nowMs - atMs < flapWindowMs), nowMs].slice(
+    flapper.flapsAtMs = [...flapper.flapsAtMs.filter(atMs => nowMs - atMs < flapWindowMs), nowMs].slice(
       -flapTurns,
     )
-    if (!flapper.quarantined && flapper.turnsAtMs.length < flapTurns) return false
+    if (!flapper.quarantined && flapper.flapsAtMs.length < flapTurns) return false
     const entered = !flapper.quarantined
     flapper.quarantined = true
     flapper.untilMs = nowMs + Math.min(quarantineMaxMs, quarantineMs * 2 ** flapper.quarantines)
@@ -68,7 +68,7 @@ export class MemberQuarantine {
         flapper.quarantined = false
         released.push(peer)
       }
-      if (!flapper.quarantined && this.#isForgiven(flapper, nowMs)) this.#flappers.delete(peer)
+      if (!flapper.quarantined && this.#isStable(flapper, nowMs)) this.#flappers.delete(peer)
     }
     return released
   }
@@ -78,16 +78,16 @@ export class MemberQuarantine {
   }
 
   assertInvariants(): void {
-    for (const [peer, { turnsAtMs, quarantined }] of this.#flappers) {
+    for (const [peer, { flapsAtMs, quarantined }] of this.#flappers) {
       const { flapTurns } = this.#options
-      invariant(turnsAtMs.length <= flapTurns, `${peer} has more turns than are counted`)
-      invariant(!quarantined || turnsAtMs.length > 0, `${peer} is in quarantine and never turned`)
+      invariant(flapsAtMs.length <= flapTurns, `${peer} has more turns than are counted`)
+      invariant(!quarantined || flapsAtMs.length > 0, `${peer} is in quarantine and never turned`)
     }
   }
 
-  #isForgiven({ turnsAtMs, quarantines, untilMs }: Flapper, nowMs: number): boolean {
+  #isStable({ flapsAtMs, quarantines, untilMs }: Flapper, nowMs: number): boolean {
     const { flapWindowMs, quarantineMaxMs } = this.#options
-    const lastMs = turnsAtMs.at(-1) ?? untilMs
+    const lastMs = flapsAtMs.at(-1) ?? untilMs
     return nowMs - lastMs >= flapWindowMs && (quarantines === 0 || nowMs - untilMs >= quarantineMaxMs)
   }
 }

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import type { MemberUpdate } from '../messages.ts'
 
-interface Rumour {
+interface QueuedUpdate {
   update: MemberUpdate
   sent: number
   once: boolean
@@ -10,19 +10,19 @@ interface Rumour {
 /** The minimum estimated size of an update; a batch with less space left is full. */
 const UPDATE_BYTES_MIN = 64
 /** A batch counts as full once this many updates did not fit. */
-const MISFITS_MAX = 8
+const SKIPPED_MAX = 8
 
 /**
  * Updates waiting to be piggybacked on pings and acks, like memberlist's `TransmitLimitedQueue`. Holds the newest one
  * per member, until it has been sent often enough to reach all peers with high probability (SWIM section 4.1).
  */
-export class MemberRumours {
-  readonly #rumours = new Map<PeerId, Rumour>()
+export class PiggybackQueue {
+  readonly #queued = new Map<PeerId, QueuedUpdate>()
   /** The same updates, in one FIFO per transmission count. The least transmitted go first. */
-  readonly #bySent: Map<PeerId, Rumour>[] = []
+  readonly #bySent: Map<PeerId, QueuedUpdate>[] = []
 
   get size(): number {
-    return this.#rumours.size
+    return this.#queued.size
   }
 
   /**
@@ -31,14 +31,14 @@ export class MemberRumours {
    */
   add(update: MemberUpdate, once = false): void {
     this.drop(update.peerId)
-    this.#keep({ update, sent: 0, once })
+    this.#enqueue({ update, sent: 0, once })
   }
 
   drop(peer: PeerId): void {
-    const rumour = this.#rumours.get(peer)
-    if (rumour === undefined) return
-    this.#rumours.delete(peer)
-    this.#bySent[rumour.sent]?.delete(peer)
+    const queued = this.#queued.get(peer)
+    if (queued === undefined) return
+    this.#queued.delete(peer)
+    this.#bySent[queued.sent]?.delete(peer)
   }
 
   /**
@@ -47,38 +47,38 @@ export class MemberRumours {
    */
   take(limitBytes: number, reservedBytes: number, transmissionsMax: number): MemberUpdate[] {
     const taken = this.#choose(limitBytes, reservedBytes)
-    for (const rumour of taken) {
-      this.drop(rumour.update.peerId)
-      rumour.sent++
-      if (!rumour.once && rumour.sent < transmissionsMax) this.#keep(rumour)
+    for (const queued of taken) {
+      this.drop(queued.update.peerId)
+      queued.sent++
+      if (!queued.once && queued.sent < transmissionsMax) this.#enqueue(queued)
     }
-    return taken.map(rumour => rumour.update)
+    return taken.map(queued => queued.update)
   }
 
-  #choose(limitBytes: number, reservedBytes: number): Rumour[] {
-    const chosen: Rumour[] = []
+  #choose(limitBytes: number, reservedBytes: number): QueuedUpdate[] {
+    const chosen: QueuedUpdate[] = []
     let bytes = reservedBytes
-    let misfits = 0
-    for (const rumours of this.#bySent) {
-      for (const rumour of rumours.values()) {
-        const size = estimatedBytes(rumour.update)
+    let skipped = 0
+    for (const queue of this.#bySent) {
+      for (const queued of queue.values()) {
+        const size = estimatedBytes(queued.update)
         const fits = bytes === 0 || bytes + size <= limitBytes
         if (fits) {
           bytes += size
-          chosen.push(rumour)
+          chosen.push(queued)
         }
-        if (!fits && ++misfits >= MISFITS_MAX) return chosen
+        if (!fits && ++skipped >= SKIPPED_MAX) return chosen
         if (bytes > limitBytes - UPDATE_BYTES_MIN) return chosen
       }
     }
     return chosen
   }
 
-  #keep(rumour: Rumour): void {
-    this.#rumours.set(rumour.update.peerId, rumour)
-    const { sent } = rumour
+  #enqueue(queued: QueuedUpdate): void {
+    this.#queued.set(queued.update.peerId, queued)
+    const { sent } = queued
     while (this.#bySent.length <= sent) this.#bySent.push(new Map())
-    this.#bySent[sent]!.set(rumour.update.peerId, rumour)
+    this.#bySent[sent]!.set(queued.update.peerId, queued)
   }
 }
 

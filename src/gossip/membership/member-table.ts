@@ -77,7 +77,7 @@ export class MemberTable {
   }
 
   /** How many members beside `except` are alive or suspect. */
-  liveBeside(except: PeerId): number {
+  liveCountExcept(except: PeerId): number {
     return this.liveCount - (this.isLive(except) ? 1 : 0)
   }
 
@@ -184,16 +184,16 @@ export class MemberTable {
    * into one message, and the members of which it has newer ones.
    */
   difference(slice: Slice, digest: readonly DigestEntry[], nowMs: number): Difference {
-    const told = new Map<PeerId, DigestEntry>(digest.map(entry => [entry[0], entry]))
+    const remote = new Map<PeerId, DigestEntry>(digest.map(entry => [entry[0], entry]))
     const newer: PeerId[] = []
     for (const entry of this.#entries.values()) {
       const { peerId } = entry
       if (peerId <= slice.after || (slice.upTo !== '' && peerId > slice.upTo)) continue
-      const theirs = told.get(peerId)
+      const theirs = remote.get(peerId)
       if (theirs === undefined || compareVersions(entry, versionOf(theirs)) > 0) newer.push(peerId)
     }
     const wanted: PeerId[] = []
-    for (const theirs of told.values()) {
+    for (const theirs of remote.values()) {
       const mine = this.#entries.get(theirs[0])
       if (mine === undefined || compareVersions(versionOf(theirs), mine) > 0) wanted.push(theirs[0])
     }

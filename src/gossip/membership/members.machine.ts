@@ -112,7 +112,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
 
   #enter(peer: PeerId, state: MemberRecord['state'], context: ApplyContext): MemberResult {
     const known = this.#members.get(peer)
-    if (known === undefined) return stranger(peer)
+    if (known === undefined) return notAMember(peer)
     if (known.state === state) return { ok: true, changed: false, member: known }
     if (state === 'up' && isOutForGood(known)) return barred(known)
     // A peer that was drained and is started again is meant to take part again.
@@ -128,7 +128,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
 
   #drain(peer: PeerId, order: { draining: boolean; mayDegrade: boolean; forGood: boolean }): MemberResult {
     const known = this.#members.get(peer)
-    if (known === undefined) return stranger(peer)
+    if (known === undefined) return notAMember(peer)
     const { mayDegrade = false, forGood = false, ...rest } = known
     const isSame = order.draining === known.draining && order.mayDegrade === mayDegrade
     if (isSame && order.forGood === forGood) return { ok: true, changed: false, member: known }
@@ -144,7 +144,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
 
   #change(peer: PeerId, change: Pick<MemberRecord, 'weight'>): MemberResult {
     const known = this.#members.get(peer)
-    if (known === undefined) return stranger(peer)
+    if (known === undefined) return notAMember(peer)
     const member = { ...known, ...change }
     const changed = member.weight !== known.weight
     if (changed) this.#members.set(peer, member)
@@ -162,7 +162,7 @@ function barred({ peerId, name }: MemberRecord): MemberResult {
   return refused(new ShoalError('NOT_ADMITTED', { peer: peerId, reason }, reason))
 }
 
-function stranger(peer: PeerId): MemberResult {
+function notAMember(peer: PeerId): MemberResult {
   const reason = 'it is no member of this mesh'
   return refused(new ShoalError('NOT_ADMITTED', { peer, reason }, `${peer}: ${reason}; it has to join first`))
 }

@@ -56,7 +56,7 @@ export class MembershipDriver implements AsyncDisposable {
   /** Throws CONFIG_INVALID if other peers would reject `init.info`. */
   constructor(init: MembershipDriverInit) {
     const { transport } = init
-    const info = tellable(init.info)
+    const info = validatedInfo(init.info)
     const options: MembershipOptions = { ...membershipDefaults, ...init.options }
     this.#transport = transport
     this.#self = transport.self
@@ -207,7 +207,7 @@ function withinLimits(addresses: readonly string[]): string[] {
 }
 
 /** An overlong name or label is a configuration error. */
-function tellable(info: MemberInfo): MemberInfo {
+function validatedInfo(info: MemberInfo): MemberInfo {
   const checked = memberInfo.safeParse({ ...info, addresses: withinLimits(info.addresses) })
   if (checked.success) return checked.data
   const issue = checked.error.issues[0]

@@ -1,9 +1,9 @@
 import { invariant, shuffled } from '../../base/index.ts'
 import type { PeerId, Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
-import { MemberExchange } from './member-exchange.ts'
+import { AntiEntropy } from './member-exchange.ts'
 import { LocalHealth } from './member-health.ts'
-import { MemberNews } from './member-news.ts'
+import { MemberBroadcasts } from './member-news.ts'
 import { MemberProbes } from './member-probes.ts'
 import type { Probe } from './member-probes.ts'
 import { MemberQuarantine } from './member-quarantine.ts'
@@ -53,17 +53,17 @@ export class Membership {
   readonly #self: MemberEntry
   readonly #table = new MemberTable()
   readonly #probes: MemberProbes
-  readonly #news: MemberNews
+  readonly #broadcasts: MemberBroadcasts
   readonly #health: LocalHealth
   readonly #quarantine: MemberQuarantine
-  readonly #exchange: MemberExchange
+  readonly #antiEntropy: AntiEntropy
   #lastTickMs: number
   #probeAtMs: number
   #sweepAtMs: number
   /** Failed probes are ignored until then: after a stall or an address change, acks may be unread or lost. */
-  #accuseNobodyUntilMs: number
+  #graceUntilMs: number
   /** When recent deaths last equalled or exceeded the live members, which suggests that this peer was isolated. */
-  #lonelyAtMs = -Infinity
+  #isolatedAtMs = -Infinity
   #effects: MembershipEffect[] = []
   #nowMs: number
 
@@ -82,14 +82,14 @@ export class Membership {
     }
     this.#table.add(this.#self)
     this.#probes = new MemberProbes(options, random)
-    this.#news = new MemberNews(options, nowMs)
+    this.#broadcasts = new MemberBroadcasts(options, nowMs)
     this.#health = new LocalHealth(options.healthFactorMax)
     this.#quarantine = new MemberQuarantine(options)
     this.#nowMs = nowMs
     this.#lastTickMs = nowMs
     // Jitter keeps peers that started together from probing in lockstep.
     this.#probeAtMs = nowMs + options.probeIntervalMs * random.next()
-    this.#exchange = new MemberExchange({
+    this.#antiEntropy = new AntiEntropy({
       options,
       random,
       table: this.#table,
@@ -98,7 +98,7 @@ export class Membership {
       send: (to, message) => this.#send(to, message),
     })
     this.#sweepAtMs = nowMs
-    this.#accuseNobodyUntilMs = nowMs
+    this.#graceUntilMs = nowMs
     this.#announceSelf()
   }
 
@@ -117,14 +117,14 @@ export class Membership {
         break
       case 'connection-opened':
         // A live member's table probably matches, so a hash is enough. Any other peer gets a full sync.
-        if (this.#table.isLive(event.peer)) this.#exchange.compare(event.peer)
-        else this.#exchange.sync(event.peer)
+        if (this.#table.isLive(event.peer)) this.#antiEntropy.compare(event.peer)
+        else this.#antiEntropy.sync(event.peer)
         break
       case 'connection-closed':
         this.#probe(event.peer)
         break
       case 'join-requested':
-        this.#exchange.join(event.peers, nowMs)
+        this.#antiEntropy.join(event.peers, nowMs)
         break
       case 'addresses-changed':
         this.#move(event.addresses)
@@ -162,7 +162,7 @@ export class Membership {
     const entry = this.#table.get(peer)
     if (entry?.state !== 'dead') return false
     if (entry.stopped === true) return this.#nowMs - entry.sinceMs >= this.#options.restartMs
-    const others = this.#table.liveBeside(this.#self.peerId)
+    const others = this.#table.liveCountExcept(this.#self.peerId)
     const own = entry.accusers.includes(this.#self.peerId)
     return enoughAccusers(own, entry.accusers.length - (own ? 1 : 0), others)
   }
@@ -180,8 +180,8 @@ export class Membership {
   // ---- Rules, each a method of its own so that tests can break one at a time
 
   /** Versions only increase, so peers converge in whatever order they receive updates. */
-  protected isNews(told: Version, known: Version): boolean {
-    return compareVersions(told, known) > 0
+  protected isNewer(reported: Version, known: Version): boolean {
+    return compareVersions(reported, known) > 0
   }
 
   /**
@@ -189,7 +189,7 @@ export class Membership {
    * earlier run whose clock was ahead.
    */
   protected mustRefute(update: MemberUpdate): boolean {
-    return this.isNews(update, this.#self)
+    return this.isNewer(update, this.#self)
   }
 
   /** An incarnation that overrides the update everywhere. */
@@ -198,12 +198,12 @@ export class Membership {
   }
 
   /** After a stall, a failed probe or a silent suspect proves nothing: the replies may be unread. */
-  protected mayJudge(): boolean {
-    return this.#nowMs >= this.#accuseNobodyUntilMs
+  protected mayAccuse(): boolean {
+    return this.#nowMs >= this.#graceUntilMs
   }
 
   /** How much of a late tick counts as a stall of this process. */
-  protected standStillMs(lateMs: number): number {
+  protected stalledMs(lateMs: number): number {
     return lateMs
   }
 
@@ -220,7 +220,7 @@ export class Membership {
   /**
    * Whether to treat a reported death as a suspicion: after a partition, the report may be the other side's stale view.
    */
-  protected mustDoubtDeath(via: Via): boolean {
+  protected mustVerifyDeath(via: Via): boolean {
     return via !== 'rumour'
   }
 
@@ -230,15 +230,15 @@ export class Membership {
   }
 
   /** Whether this peer contacts a dead member now; in a large mesh only a few do. */
-  protected maySeekDead(dead: number, living: number): boolean {
-    return this.#random.next() * living < dead * SEEKERS_PER_DEAD
+  protected maySeekDead(dead: number, live: number): boolean {
+    return this.#random.next() * live < dead * SEEKERS_PER_DEAD
   }
 
   /**
    * A member's return counts as a flap, unless this peer has itself been isolated since it declared the member dead.
    */
-  protected countsAsTurn(diedAtMs: number): boolean {
-    return this.#lonelyAtMs < diedAtMs
+  protected countsAsFlap(diedAtMs: number): boolean {
+    return this.#isolatedAtMs < diedAtMs
   }
 
   protected endedQuarantines(nowMs: number): PeerId[] {
@@ -251,12 +251,12 @@ export class Membership {
     const lateMs = now - this.#lastTickMs - options.tickMs
     this.#lastTickMs = now
     if (this.#self.state === 'left') return
-    if (this.standStillMs(lateMs) > options.stallMs) this.#standStill(lateMs)
+    if (this.stalledMs(lateMs) > options.stallMs) this.#onStall(lateMs)
     const { needHelp, failed, nacks } = this.#probes.due(now)
     for (const probe of needHelp) this.#askHelpers(probe)
     for (const probe of failed) this.#probeFailed(probe)
     for (const { asker, askerSequence } of nacks) this.#send(asker, { type: 'nack', sequence: askerSequence })
-    this.#judgeSuspects()
+    this.#checkSuspects()
     if (now >= this.#sweepAtMs) this.#sweep()
     if (now >= this.#probeAtMs) {
       this.#probeAtMs = now + options.probeIntervalMs * this.timeFactor()
@@ -266,25 +266,25 @@ export class Membership {
       )
       if (target !== undefined) this.#probe(target)
     }
-    const dead = this.#exchange.ticked(now, (count, living) => this.maySeekDead(count, living))
+    const dead = this.#antiEntropy.ticked(now, (count, live) => this.maySeekDead(count, live))
     if (dead !== undefined) this.#seekDead(dead)
-    this.#publish(this.#news.due(now))
+    this.#publish(this.#broadcasts.due(now))
   }
 
   /** Local stalls are the main source of false positives, so their duration does not count against other members. */
-  #standStill(lateMs: number): void {
+  #onStall(lateMs: number): void {
     this.#health.worsen()
     const factor = this.timeFactor()
     this.#probes.restart(this.#nowMs, factor)
-    this.#accuseNobodyFor(this.#options.probeTimeoutMs * factor)
+    this.#extendGrace(this.#options.probeTimeoutMs * factor)
     for (const entry of this.#table.entriesIn('suspect')) {
       entry.checkAtMs += lateMs
       entry.sinceMs = Math.min(this.#nowMs, entry.sinceMs + lateMs)
     }
   }
 
-  #accuseNobodyFor(ms: number): void {
-    this.#accuseNobodyUntilMs = Math.max(this.#accuseNobodyUntilMs, this.#nowMs + ms)
+  #extendGrace(ms: number): void {
+    this.#graceUntilMs = Math.max(this.#graceUntilMs, this.#nowMs + ms)
   }
 
   #probe(target: PeerId): void {
@@ -311,16 +311,16 @@ export class Membership {
     this.#health.worsen((probe.helpers?.length ?? 0) - probe.nacked.size)
     const entry = this.#table.get(probe.target)
     if (entry === undefined || entry.incarnation !== probe.incarnation || entry.state === 'left') return
-    if (!this.mayJudge() || entry.accusers.includes(this.#self.peerId)) return
+    if (!this.mayAccuse() || entry.accusers.includes(this.#self.peerId)) return
     if (entry.state === 'alive') this.#enter(entry, 'suspect')
-    const enoughSaid = entry.accusers.length > this.#options.confirmations
+    const isConfirmed = entry.accusers.length > this.#options.confirmations
     if (entry.accusers.length >= this.#options.accusersMax) entry.accusers.pop()
     entry.accusers.push(this.#self.peerId)
-    if (!enoughSaid) this.#tell(entry)
+    if (!isConfirmed) this.#announce(entry)
   }
 
-  #judgeSuspects(): void {
-    if (this.#table.entriesIn('suspect').size === 0 || !this.mayJudge()) return
+  #checkSuspects(): void {
+    if (this.#table.entriesIn('suspect').size === 0 || !this.mayAccuse()) return
     const members = this.#table.liveCount
     for (const entry of this.#table.entriesIn('suspect')) {
       const limitMs = suspicionTimeoutMs(members, Math.max(0, entry.accusers.length - 1), this.#options)
@@ -331,8 +331,8 @@ export class Membership {
       if (this.#nowMs - entry.sinceMs < limitMs) continue
       this.#enter(entry, 'dead')
       // All peers declare the suspect dead about now, each by itself: it is enough that its accusers publish it.
-      if (entry.accusers.includes(this.#self.peerId)) this.#tell(entry)
-      else this.#news.passOn(updateOf(entry))
+      if (entry.accusers.includes(this.#self.peerId)) this.#announce(entry)
+      else this.#broadcasts.relay(updateOf(entry))
     }
   }
 
@@ -364,7 +364,7 @@ export class Membership {
     if (this.#self.state === 'left') return
     switch (message.type) {
       case 'ping':
-        this.#hear(from, message.updates)
+        this.#mergePiggybacked(from, message.updates)
         this.#send(from, {
           type: 'ack',
           sequence: message.sequence,
@@ -372,7 +372,7 @@ export class Membership {
         })
         break
       case 'ack': {
-        this.#hear(from, message.updates)
+        this.#mergePiggybacked(from, message.updates)
         const { prompt, relay } = this.#probes.acked(message.sequence, from)
         if (prompt) this.#health.improve()
         if (relay === undefined) break
@@ -394,10 +394,10 @@ export class Membership {
         this.#probes.nacked(message.sequence, from)
         break
       case 'compare':
-        this.#exchange.compared(from, message.hash, this.#nowMs)
+        this.#antiEntropy.onCompare(from, message.hash, this.#nowMs)
         break
       case 'sync':
-        this.#exchange.synced(from, message, this.#nowMs)
+        this.#antiEntropy.onSync(from, message, this.#nowMs)
         break
       case 'news':
         this.#onNews(from, message)
@@ -409,44 +409,47 @@ export class Membership {
     const known = this.#table.size
     const bulk = message.more || message.updates.length * 2 > known
     for (const update of message.updates) this.#merge(update, bulk ? 'bulk' : 'exchange')
-    this.#exchange.informed(from, message, this.#table.size > known, this.#nowMs)
+    this.#antiEntropy.onNews(from, message, this.#table.size > known, this.#nowMs)
   }
 
   /** Merges piggybacked updates. A sender that is considered dead gets a sync, so that it can refute. */
-  #hear(from: PeerId, updates: readonly MemberUpdate[]): void {
+  #mergePiggybacked(from: PeerId, updates: readonly MemberUpdate[]): void {
     for (const update of updates) this.#merge(update, 'rumour')
-    this.#exchange.heard(from, this.#nowMs)
+    this.#antiEntropy.heard(from, this.#nowMs)
   }
 
   #merge(update: MemberUpdate, via: Via): void {
     if (update.peerId === this.#self.peerId) return this.#refute(update)
     const entry = this.#table.get(update.peerId)
-    if (entry === undefined) return this.#meet(update, via)
-    this.#news.heard(update)
+    if (entry === undefined) return this.#addMember(update, via)
+    this.#broadcasts.dropSubsumed(update)
     const isRumour = update.state === 'dead' && update.stopped !== true
-    const doubtful = isRumour && entry.state !== 'dead' && this.mustDoubtDeath(via)
-    const told = { incarnation: update.incarnation, state: doubtful ? 'suspect' : update.state } as const
-    const isNews = this.isNews(told, entry)
-    if (isNews) {
-      this.#believe(entry, told, update.info)
+    const unverified = isRumour && entry.state !== 'dead' && this.mustVerifyDeath(via)
+    const reported = {
+      incarnation: update.incarnation,
+      state: unverified ? 'suspect' : update.state,
+    } as const
+    const isNewer = this.isNewer(reported, entry)
+    if (isNewer) {
+      this.#applyVersion(entry, reported, update.info)
       if (update.stopped === true) entry.stopped = true
-    } else if (compareVersions(told, entry) < 0) return
-    if (this.#addAccusers(entry, update.accusers) || isNews) this.#news.passOn(updateOf(entry))
+    } else if (compareVersions(reported, entry) < 0) return
+    if (this.#addAccusers(entry, update.accusers) || isNewer) this.#broadcasts.relay(updateOf(entry))
   }
 
-  #believe(entry: MemberEntry, told: Version, info?: MemberInfo): void {
-    const reborn = told.incarnation > entry.incarnation
-    if (reborn) {
-      this.#table.raise(entry, told.incarnation)
+  #applyVersion(entry: MemberEntry, reported: Version, info?: MemberInfo): void {
+    const isNewIncarnation = reported.incarnation > entry.incarnation
+    if (isNewIncarnation) {
+      this.#table.raise(entry, reported.incarnation)
       entry.accusers = []
     }
-    if (info !== undefined) this.#learn(entry, info)
-    if (told.state !== entry.state) this.#enter(entry, told.state)
-    else if (reborn) {
+    if (info !== undefined) this.#updateInfo(entry, info)
+    if (reported.state !== entry.state) this.#enter(entry, reported.state)
+    else if (isNewIncarnation) {
       entry.sinceMs = this.#nowMs
       this.#changed('updated', entry)
     }
-    if (told.state === 'suspect') this.#confirm(entry)
+    if (reported.state === 'suspect') this.#confirm(entry)
   }
 
   /**
@@ -454,7 +457,7 @@ export class Membership {
    * refutes.
    */
   #confirm(suspect: MemberEntry): void {
-    if (this.#random.next() * this.#table.liveBeside(this.#self.peerId) < this.#options.confirmers)
+    if (this.#random.next() * this.#table.liveCountExcept(this.#self.peerId) < this.#options.confirmers)
       this.#probe(suspect.peerId)
   }
 
@@ -468,11 +471,11 @@ export class Membership {
     return this.#nowMs + shortestMs * (CHECK_FROM + this.#random.next() * (CHECK_TO - CHECK_FROM))
   }
 
-  #meet(update: MemberUpdate, via: Via): void {
+  #addMember(update: MemberUpdate, via: Via): void {
     const { peerId, incarnation, state, info, goneMs = 0 } = update
     const isGone = state === 'dead' || state === 'left'
     // Peers expire a member at slightly different times. Adding it again would make it circulate forever.
-    if (info === undefined || (isGone && this.mustForget(goneMs)) || !this.#makeRoom()) return
+    if (info === undefined || (isGone && this.mustForget(goneMs)) || !this.#ensureCapacity()) return
     const sinceMs = isGone ? this.#nowMs - goneMs : this.#nowMs
     const entry: MemberEntry = {
       peerId,
@@ -495,12 +498,12 @@ export class Membership {
     if (state !== 'alive') this.#changed(state, entry)
     // Most peers already have what anti-entropy finds, and a new member must not rebroadcast the whole table.
     const record = recordOf(entry, this.#nowMs)
-    if (via === 'rumour') this.#news.passOn(record)
-    else if (via === 'exchange') this.#news.mention(record)
+    if (via === 'rumour') this.#broadcasts.relay(record)
+    else if (via === 'exchange') this.#broadcasts.relayOnce(record)
   }
 
   /** Evicts the longest-gone member if the table is full. Returns false if all members are live. */
-  #makeRoom(): boolean {
+  #ensureCapacity(): boolean {
     if (this.#table.size < this.#options.membersMax) return true
     const longest = this.#table.longestGone()
     if (longest === undefined) return false
@@ -508,7 +511,7 @@ export class Membership {
     return true
   }
 
-  #learn(entry: MemberEntry, info: MemberInfo): void {
+  #updateInfo(entry: MemberEntry, info: MemberInfo): void {
     const known = entry.info.addresses
     entry.info = info
     if (info.addresses.every(address => known.includes(address))) return
@@ -534,20 +537,20 @@ export class Membership {
     if (state === 'suspect') entry.checkAtMs = this.#checkTime()
     if (state === 'alive' || state === 'left') entry.accusers = []
     if (state === 'left') this.#probes.forget(peerId)
-    if (state === 'dead') this.#noticeLoneliness()
+    if (state === 'dead') this.#detectIsolation()
     if (returns && (before === 'dead' || before === 'left')) this.#probes.enlist(peerId)
     this.#changed(state, entry)
-    if (!returns || before !== 'dead' || stopped || !this.countsAsTurn(sinceMs)) return
-    if (this.#quarantine.turned(peerId, this.#nowMs)) this.#changed('quarantined', entry)
+    if (!returns || before !== 'dead' || stopped || !this.countsAsFlap(sinceMs)) return
+    if (this.#quarantine.recordFlap(peerId, this.#nowMs)) this.#changed('quarantined', entry)
   }
 
-  #noticeLoneliness(): void {
+  #detectIsolation(): void {
     const { flapWindowMs } = this.#options
-    let lately = 0
+    let recentDeaths = 0
     for (const { sinceMs } of this.#table.entriesIn('dead')) {
-      if (this.#nowMs - sinceMs < flapWindowMs) lately++
+      if (this.#nowMs - sinceMs < flapWindowMs) recentDeaths++
     }
-    if (lately >= this.#table.liveCount) this.#lonelyAtMs = this.#nowMs
+    if (recentDeaths >= this.#table.liveCount) this.#isolatedAtMs = this.#nowMs
   }
 
   /** Overrides a wrong or stale update about this peer with a higher incarnation. */
@@ -564,7 +567,7 @@ export class Membership {
     if (this.#self.state === 'left') return
     // Probes fail for a local reason until the connections from the lost address are replaced.
     if (this.#self.info.addresses.some(address => !addresses.includes(address)))
-      this.#accuseNobodyFor(MOVE_GRACE * this.#options.suspicionMs)
+      this.#extendGrace(MOVE_GRACE * this.#options.suspicionMs)
     this.#self.info = { ...this.#self.info, addresses: [...addresses] }
     this.#table.raise(this.#self, this.#self.incarnation + 1)
     this.#announceSelf()
@@ -575,8 +578,8 @@ export class Membership {
     if (this.#self.state === 'left') return
     const others = shuffled(this.#random, this.#table.live(this.#self.peerId))
     this.#table.enter(this.#self, 'left', this.#nowMs)
-    this.#news.announce({ ...updateOf(this.#self), ...how })
-    this.#publish(this.#news.publishNow(this.#nowMs))
+    this.#broadcasts.announce({ ...updateOf(this.#self), ...how })
+    this.#publish(this.#broadcasts.publishNow(this.#nowMs))
     const updates = [{ ...recordOf(this.#self, this.#nowMs), ...how }]
     for (const peer of others.slice(0, this.#options.confirmers)) {
       this.#send(peer, { type: 'news', updates, wanted: [], more: false })
@@ -587,19 +590,19 @@ export class Membership {
     const entry = this.#table.get(peer)
     if (entry === undefined) return
     this.#table.delete(entry)
-    this.#news.forget(peer)
+    this.#broadcasts.forget(peer)
     this.#quarantine.forget(peer)
     this.#probes.forget(peer)
     this.#changed('forgotten', entry)
   }
 
   #announceSelf(): void {
-    this.#tell(this.#self)
+    this.#announce(this.#self)
   }
 
   /** Disseminates a locally originated update. */
-  #tell(entry: MemberEntry): void {
-    this.#news.announce(updateOf(entry))
+  #announce(entry: MemberEntry): void {
+    this.#broadcasts.announce(updateOf(entry))
   }
 
   #publish(batches: readonly MemberUpdate[][]): void {
@@ -612,7 +615,7 @@ export class Membership {
     const first = about !== undefined && about.state !== 'alive' ? [updateOf(about)] : []
     // The sender accuses this peer, so it missed that this peer has refuted that.
     if (accusedSelf) first.unshift(updateOf(this.#self))
-    return this.#news.ride(to, first, this.#table.size)
+    return this.#broadcasts.piggyback(to, first, this.#table.size)
   }
 
   #accusedBy(updates: readonly MemberUpdate[]): boolean {
@@ -642,7 +645,7 @@ export class Membership {
     )
     invariant(this.#quarantine.size < this.#table.size, 'only members turn, and never this peer itself')
     invariant(this.#table.hash() >= 0, 'the hash of the table fits the wire')
-    this.#news.assertInvariants(this.#table.size)
+    this.#broadcasts.assertInvariants(this.#table.size)
     this.#quarantine.assertInvariants()
     for (const { peerId, state, accusers, sinceMs } of this.#table.values()) {
       const accusable = state === 'suspect' || state === 'dead'

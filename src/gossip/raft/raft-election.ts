@@ -5,7 +5,7 @@ import { hasMajority } from './raft-quorum.ts'
 import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRole } from './raft-types.ts'
 
 /** Cap on a candidate's exponential backoff, in election timeouts. */
-const PATIENCE_MAX = 4
+const BACKOFF_FACTOR_MAX = 4
 
 /** The safety rules and leadership callbacks that `RaftMachine` provides. */
 export interface ElectionHost {
@@ -42,11 +42,11 @@ export class RaftElection {
   /** This peer's last candidacy and its votes, retained after it ends. */
   #candidacy: { term: number; atMs: number; votes: Map<PeerId, boolean>; won: boolean } | undefined
   /** Campaigns since a leader was last heard. Each doubles the timeout, to allow for voters with slow disks. */
-  #fruitless = 0
+  #failedCampaigns = 0
   /** Why role, term or leader changed last. */
   #reason = 'it started'
   /** The term or vote is not durable yet, so no message about it has been sent. */
-  #unspoken = false
+  #hardStatePending = false
   /** Set by the machine. */
   fitness: Fitness = 'fit'
 
@@ -132,32 +132,32 @@ export class RaftElection {
 
   /** A flush ended. Messages about a new term or vote leave only now, so the wait for their answers begins now. */
   flushed(): void {
-    if (!this.#unspoken || !this.#context.out.hardStateDurable) return
-    this.#unspoken = false
-    this.#wait()
+    if (!this.#hardStatePending || !this.#context.out.hardStateDurable) return
+    this.#hardStatePending = false
+    this.#resetTimer()
   }
 
   /** Becomes a follower of `leader`, which may be unknown. Never lowers the term. */
-  follow(term: number, leader: PeerId | undefined, reason: string): void {
+  becomeFollower(term: number, leader: PeerId | undefined, reason: string): void {
     this.#reason = reason
     const led = this.#role === 'leader'
     if (term > this.#term) this.#setTerm(term)
     this.#role = 'follower'
     this.#leader = leader
     this.#votes.clear()
-    this.#wait()
+    this.#resetTimer()
     if (led) this.#host.deposed()
   }
 
   /** Accepts the sender as leader: a term has at most one. */
   heardLeader(leader: PeerId): void {
-    if (this.#role !== 'follower') this.follow(this.#term, leader, `${leader} leads this term`)
+    if (this.#role !== 'follower') this.becomeFollower(this.#term, leader, `${leader} leads this term`)
     if (this.#leader !== leader) this.#reason = `${leader} says that it leads`
-    this.#fruitless = 0
+    this.#failedCampaigns = 0
     this.#leader = leader
     this.#heardLeaderMs = this.#context.nowMs
     this.#heardLeaderAwakeMs = this.#context.awakeMs
-    this.#wait()
+    this.#resetTimer()
   }
 
   hinted(leader: PeerId, term: number): void {
@@ -188,11 +188,11 @@ export class RaftElection {
 
   onVote(from: PeerId, { term, lastIndex, lastTerm, transfer }: MessageOf<'vote'>): void {
     if (term >= this.#term && transfer !== true && !this.#host.mayDisturbLeader()) return
-    if (term > this.#term) this.follow(term, undefined, `${from} asks for votes`)
+    if (term > this.#term) this.becomeFollower(term, undefined, `${from} asks for votes`)
     const granted = term === this.#term && this.#host.mayVoteFor(from, lastIndex, lastTerm)
     if (granted) {
       this.#setVote(from)
-      this.#wait()
+      this.#resetTimer()
     }
     this.#send(from, { type: 'vote-reply', term: this.#term, granted })
   }
@@ -208,12 +208,12 @@ export class RaftElection {
 
   /** A pre-candidate also counts late votes for its last candidacy, as long as the term is unchanged. */
   onVoteReply(from: PeerId, { granted }: MessageOf<'vote-reply'>): void {
-    const stands = this.#role === 'candidate' || this.#role === 'pre-candidate'
+    const isCampaigning = this.#role === 'candidate' || this.#role === 'pre-candidate'
     const candidacy = this.#candidacy
     // A candidacy wins only once: a leader that stepped down must not lead the same term again.
-    if (!stands || candidacy?.term !== this.#term || candidacy.won) return
+    if (!isCampaigning || candidacy?.term !== this.#term || candidacy.won) return
     candidacy.votes.set(from, granted)
-    if (this.#hasMajority(true, candidacy.votes)) this.#win()
+    if (this.#hasMajority(true, candidacy.votes)) this.#becomeLeader()
     else if (this.#role === 'candidate' && this.#hasMajority(false, candidacy.votes)) this.#lose()
   }
 
@@ -223,12 +223,12 @@ export class RaftElection {
   }
 
   #lose(): void {
-    this.follow(this.#term, undefined, 'a majority refused its vote')
+    this.becomeFollower(this.#term, undefined, 'a majority refused its vote')
   }
 
   #askPreVotes(): void {
     this.#reason = 'it heard no leader for an election timeout'
-    this.#stand('pre-candidate')
+    this.#becomeCandidate('pre-candidate')
     if (this.#hasMajority(true)) return this.#campaign(false)
     const { lastIndex, lastTerm } = this.#context.log
     this.#askVoters({ type: 'pre-vote', term: this.#term + 1, lastIndex, lastTerm })
@@ -238,31 +238,31 @@ export class RaftElection {
     if (transfer) this.#reason = 'the leader handed over'
     this.#setTerm(this.#term + 1)
     this.#setVote(this.#context.self)
-    this.#fruitless++
-    this.#stand('candidate')
+    this.#failedCampaigns++
+    this.#becomeCandidate('candidate')
     this.#candidacy = { term: this.#term, atMs: this.#context.nowMs, votes: new Map(this.#votes), won: false }
-    if (this.#hasMajority(true)) return this.#win()
+    if (this.#hasMajority(true)) return this.#becomeLeader()
     const { lastIndex, lastTerm } = this.#context.log
     const message: RaftMessage = { type: 'vote', term: this.#term, lastIndex, lastTerm }
     this.#askVoters(transfer ? { ...message, transfer } : message)
   }
 
-  #stand(role: 'pre-candidate' | 'candidate'): void {
+  #becomeCandidate(role: 'pre-candidate' | 'candidate'): void {
     this.#role = role
     this.#leader = undefined
     // The leader that gossip named is the one that is silent now.
     if (this.#hint?.term === this.#term) this.#hint = undefined
     this.#votes = new Map([[this.#context.self, true]])
-    this.#wait()
+    this.#resetTimer()
   }
 
-  #win(): void {
+  #becomeLeader(): void {
     // The reason stays: why this peer stood for election says more than that it won.
     this.#role = 'leader'
     this.#leader = this.#context.self
     this.#hint = undefined
     this.#votes.clear()
-    this.#fruitless = 0
+    this.#failedCampaigns = 0
     if (this.#candidacy !== undefined) this.#candidacy.won = true
     this.#host.won()
   }
@@ -282,20 +282,21 @@ export class RaftElection {
   #setTerm(term: number): void {
     this.#term = term
     this.#votedFor = undefined
-    this.#unspoken = true
+    this.#hardStatePending = true
     this.#context.out.draft.hardState = { term }
   }
 
   #setVote(candidate: PeerId): void {
     if (this.#votedFor === candidate) return
     this.#votedFor = candidate
-    this.#unspoken = true
+    this.#hardStatePending = true
     this.#context.out.draft.hardState = { term: this.#term, votedFor: candidate }
   }
 
   /** Restarts the election timer, randomized to avoid split votes (thesis §3.4). */
-  #wait(): void {
-    const factor = this.#role === 'candidate' ? Math.min(2 ** (this.#fruitless - 1), PATIENCE_MAX) : 1
+  #resetTimer(): void {
+    const factor =
+      this.#role === 'candidate' ? Math.min(2 ** (this.#failedCampaigns - 1), BACKOFF_FACTOR_MAX) : 1
     this.#electionAtMs = this.#context.awakeMs + factor * this.#timeoutMs()
   }
 

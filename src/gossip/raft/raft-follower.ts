@@ -4,7 +4,7 @@ import type { RaftApplied } from './raft-applied.ts'
 import type { RaftContext } from './raft-context.ts'
 import type { RaftElection } from './raft-election.ts'
 import { nextLife } from './raft-types.ts'
-import type { LifeTold, MessageOf, RaftEntry, RaftMessage, Snapshot } from './raft-types.ts'
+import type { LifeField, MessageOf, RaftEntry, RaftMessage, Snapshot } from './raft-types.ts'
 
 /** The safety rules of `RaftMachine` that apply to a follower. */
 export interface FollowerRules {
@@ -47,12 +47,12 @@ export class RaftFollower {
     if (log.termAt(prevIndex) !== prevTerm) {
       if (this.#acknowledged?.term === message.term && prevIndex <= this.#acknowledged.index)
         this.#beginLife()
-      const agreement = log.agreementBefore(prevIndex, prevTerm)
+      const agreement = log.findConflictByTerm(prevIndex, prevTerm)
       this.refuse(from, prevIndex, agreement)
       return
     }
     const fresh = entries.findIndex(entry => log.termAt(entry.index) !== entry.term)
-    if (fresh !== -1) this.#take(entries.slice(fresh))
+    if (fresh !== -1) this.#appendEntries(entries.slice(fresh))
     const match = prevIndex + entries.length
     log.commitTo(Math.min(message.commit, match))
     this.#acknowledge(from, match)
@@ -69,9 +69,9 @@ export class RaftFollower {
       term: this.#election.term,
       round,
       ...(this.#election.fitness === 'fit' ? {} : { unfit: true }),
-      ...this.#lifeTold(),
+      ...this.#lifeField(),
     }
-    const urgent = out.mayPassDisk(awakeMs, options.writeStallMs)
+    const urgent = out.mayBypassDisk(awakeMs, options.writeStallMs)
     out.late({ type: 'send', to: from, message, ...(urgent && { urgent }) })
   }
 
@@ -103,7 +103,7 @@ export class RaftFollower {
       rejected,
       hintIndex: hint.index,
       hintTerm: hint.term,
-      ...this.#lifeTold(),
+      ...this.#lifeField(),
     })
   }
 
@@ -140,17 +140,17 @@ export class RaftFollower {
   }
 
   #acknowledge(to: PeerId, match: number): void {
-    this.#send(to, { type: 'append-reply', term: this.#election.term, ok: true, match, ...this.#lifeTold() })
+    this.#send(to, { type: 'append-reply', term: this.#election.term, ok: true, match, ...this.#lifeField() })
   }
 
   /** The field is omitted if the log was never lost. */
-  #lifeTold(): LifeTold {
+  #lifeField(): LifeField {
     const { life } = this.#context
     return life === undefined ? {} : { life }
   }
 
   /** Appends the leader's entries, truncating a conflicting suffix. */
-  #take(entries: RaftEntry[]): void {
+  #appendEntries(entries: RaftEntry[]): void {
     const { log, out, time, nowMs } = this.#context
     const from = entries[0]!.index
     if (from <= log.lastIndex) {

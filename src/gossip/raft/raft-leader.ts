@@ -7,7 +7,7 @@ import { RaftProposals } from './raft-proposals.ts'
 import { hasMajority, majorityValue, votersDifference } from './raft-quorum.ts'
 import type { Read } from './raft-reads.ts'
 import { RaftReads } from './raft-reads.ts'
-import type { FedPeer, LifeTold, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
+import type { PeerProgress, LifeField, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 
 /** The safety rules of `RaftMachine` that apply to a leader. */
 export interface LeaderRules {
@@ -51,7 +51,7 @@ export class RaftLeader {
   /** Appends the term's no-op entry. Committing it commits all earlier entries (thesis §6.4). */
   begin(): void {
     const { log } = this.#context
-    this.#feedPeers()
+    this.#trackPeers()
     this.#proposals.append({
       kind: 'no-op',
       term: this.term,
@@ -98,7 +98,7 @@ export class RaftLeader {
     return !log.configPending && !log.voters.includes(self)
   }
 
-  fed(): FedPeer[] {
+  progress(): PeerProgress[] {
     const { log, awakeMs } = this.#context
     const voters = new Set(log.voters)
     return [...this.#progress].map(([peer, progress]) => ({
@@ -130,7 +130,7 @@ export class RaftLeader {
   /** Sends one round of heartbeats to the voters, and less often to the learners. */
   #sendHeartbeats(): void {
     const { nowMs, awakeMs, options, log, out } = this.#context
-    const urgent = out.mayPassDisk(awakeMs, options.writeStallMs)
+    const urgent = out.mayBypassDisk(awakeMs, options.writeStallMs)
     const toLearners = nowMs >= this.#learnerHeartbeatAtMs
     this.#round++
     this.#heartbeatAtMs = nowMs + options.heartbeatMs
@@ -171,7 +171,7 @@ export class RaftLeader {
   /** @param learner if given, the voters are unchanged and the entry only settles this peer's lost log */
   proposeVoters(voters: PeerId[], learner: PeerId | undefined): void {
     const { log, out } = this.#context
-    const reason = this.#whyNotVoters(voters, learner)
+    const reason = this.#configChangeError(voters, learner)
     if (reason !== undefined) {
       out.late({ type: 'voters-refused', voters, reason })
       return
@@ -180,11 +180,11 @@ export class RaftLeader {
     const settles = this.#lifeSettledBy(voters, learner)
     const entry = { kind: 'config', term: this.term, index, timeMs: log.lastTimeMs, voters } as const
     this.#proposals.append(settles === undefined ? entry : { ...entry, settles })
-    this.#feedPeers()
+    this.#trackPeers()
     this.#sendAppends()
   }
 
-  #whyNotVoters(voters: readonly PeerId[], learner: PeerId | undefined): string | undefined {
+  #configChangeError(voters: readonly PeerId[], learner: PeerId | undefined): string | undefined {
     if (!this.#rules.mayChangeConfig())
       return 'the last change, or the first entry of this term, is not committed yet'
     if (voters.length === 0 || new Set(voters).size !== voters.length) return 'voters must be a non-empty set'
@@ -211,11 +211,11 @@ export class RaftLeader {
 
   peersChanged(peers: readonly PeerId[]): void {
     this.#peers = peers
-    this.#feedPeers()
+    this.#trackPeers()
   }
 
   /** Tracks progress for exactly the voters and the live peers, except the leader itself. */
-  #feedPeers(): void {
+  #trackPeers(): void {
     const { self, log, options } = this.#context
     const wanted = new Set([...log.voters, ...this.#peers])
     wanted.delete(self)
@@ -246,7 +246,7 @@ export class RaftLeader {
     const commit = log.commitIndex
     const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), 0)
     progress.sent(bytes, prevIndex + entries.length)
-    progress.commitTold = commit
+    progress.sentCommit = commit
     const prev = log.entryAt(prevIndex)
     const time = prev && { prevTimeMs: prev.timeMs }
     out.early({
@@ -274,18 +274,18 @@ export class RaftLeader {
     progress.heard(this.#context)
     if (!reply.ok) {
       const { rejected, hintIndex, hintTerm } = reply
-      const agreement = hintTerm > 0 ? log.agreementBefore(hintIndex, hintTerm).index : hintIndex
+      const agreement = hintTerm > 0 ? log.findConflictByTerm(hintIndex, hintTerm).index : hintIndex
       if (progress.backUp(rejected, agreement)) this.#sendAppend(from, true)
       return
     }
     if (reply.match > log.lastIndex || !progress.acknowledged(reply.match)) return
     const continues = progress.state === 'snapshot' && log.termAt(progress.match) !== undefined
     if (progress.state === 'probe' || continues) progress.becomeReplicate()
-    this.commitByCounting()
+    this.maybeCommit()
     if (this.removed) return
     while (this.#sendAppend(from, false));
     // Other voters' answers committed the peer's entries while this one was on its way.
-    if (progress.commitTold < log.commitIndex) this.#sendAppend(from, true)
+    if (progress.sentCommit < log.commitIndex) this.#sendAppend(from, true)
   }
 
   onHeartbeatReply(from: PeerId, reply: MessageOf<'heartbeat-reply'>): void {
@@ -305,15 +305,15 @@ export class RaftLeader {
    * False for a reply from an earlier `LogLife` of the peer, and for the first from a new one, which resets its
    * progress.
    */
-  #sameLife(from: PeerId, progress: RaftProgress, { life }: LifeTold): boolean {
+  #sameLife(from: PeerId, progress: RaftProgress, { life }: LifeField): boolean {
     const known = progress.life?.number ?? 0
-    const told = life?.number ?? 0
-    if (told < known) return false
-    if (told === known) {
+    const reported = life?.number ?? 0
+    if (reported < known) return false
+    if (reported === known) {
       progress.life = life
       return true
     }
-    progress.begin(life!, this.#context.log.lastIndex + 1)
+    progress.reset(life!, this.#context.log.lastIndex + 1)
     progress.heard(this.#context)
     this.#sendAppend(from, true)
     return false
@@ -333,17 +333,18 @@ export class RaftLeader {
   }
 
   /** Makes a voter campaign immediately (thesis §3.10). Only one with a complete log could win. */
-  handOver(to: PeerId): void {
+  transferLeadership(to: PeerId): void {
     const { log, out } = this.#context
-    const heir = this.#progress.get(to)
-    if (!log.voters.includes(to) || heir?.match !== log.lastIndex || heir.life?.forgot === true) return
+    const transferee = this.#progress.get(to)
+    if (!log.voters.includes(to) || transferee?.match !== log.lastIndex || transferee.life?.forgot === true)
+      return
     out.late({ type: 'send', to, message: { type: 'timeout-now', term: this.term } })
   }
 
   // ---- Committing
 
   /** Called whenever more of a log is durable, the leader's or another voter's. */
-  commitByCounting(): void {
+  maybeCommit(): void {
     const { log, out, self } = this.#context
     const index = majorityValue(log.voters, voter =>
       voter === self ? this.#rules.ownMatch() : this.#countedMatch(voter),

@@ -45,7 +45,7 @@ export class RaftLog {
         this.#baseIndex = first.index
         this.#baseTerm = first.term
         this.#entries = entries.slice(1)
-        for (const entry of this.#entries) if (entry.index > snapshot.index) this.#noteConfig(entry)
+        for (const entry of this.#entries) if (entry.index > snapshot.index) this.#trackConfig(entry)
         return
       }
     }
@@ -126,7 +126,7 @@ export class RaftLog {
     for (const entry of entries) {
       invariant(entry.index === this.lastIndex + 1, `entry ${entry.index} follows ${this.lastIndex}`)
       this.#entries.push(entry)
-      this.#noteConfig(entry)
+      this.#trackConfig(entry)
     }
   }
 
@@ -175,7 +175,7 @@ export class RaftLog {
    * The largest index ≤ `index` whose term is ≤ `term`: where a log with that entry may agree with this one.
    * Both sides use it, so a conflict of k terms costs k messages (etcd `findConflictByTerm`).
    */
-  agreementBefore(index: number, term: number): { index: number; term: number } {
+  findConflictByTerm(index: number, term: number): { index: number; term: number } {
     for (let at = Math.min(index, this.lastIndex); at >= this.#baseIndex; at--) {
       const own = this.termAt(at)!
       if (own <= term) return { index: at, term: own }
@@ -197,7 +197,7 @@ export class RaftLog {
     })
   }
 
-  #noteConfig(entry: RaftEntry): void {
+  #trackConfig(entry: RaftEntry): void {
     if (entry.kind === 'config') this.#configs.push({ index: entry.index, voters: entry.voters })
   }
 }

@@ -36,7 +36,7 @@ export class RaftOutbox {
    * Whether heartbeats and their replies may overtake pending `persist`s. They may once the term is durable, so that a
    * slow disk does not cost a leader its quorum. They may not while a write hangs, so that another peer takes over.
    */
-  mayPassDisk(nowMs: number, writeStallMs: number): boolean {
+  mayBypassDisk(nowMs: number, writeStallMs: number): boolean {
     return this.hardStateDurable && nowMs - (this.#flushes[0]?.sinceMs ?? nowMs) < writeStallMs
   }
 

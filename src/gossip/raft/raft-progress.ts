@@ -1,4 +1,4 @@
-import type { FeedState, LogLife } from './raft-types.ts'
+import type { ProgressState, LogLife } from './raft-types.ts'
 
 /**
  * What the leader knows of one peer's log (etcd `tracker.Progress`).
@@ -22,9 +22,9 @@ export class RaftProgress {
    */
   next: number
   /** Invariant: changes only in `#enter`, which clears the appends in flight. */
-  state: FeedState = 'probe'
+  state: ProgressState = 'probe'
   /** The commit index in the last append sent. Invariant: at most the leader's commit index; it may exceed `match`. */
-  commitTold = 0
+  sentCommit = 0
   /** When the peer last replied; initially, when tracking began. Invariant: never decreases. */
   heardMs: number
   /** The same instant on the `awakeMs` clock, which excludes the leader's stalls. Invariant: at most `heardMs`. */
@@ -79,12 +79,12 @@ export class RaftProgress {
   /** Records an acknowledgement. Returns true if it advances `match` or answers a probe. */
   acknowledged(match: number): boolean {
     const answersProbe = this.state === 'probe' && match === this.match
-    const news = match > this.match
+    const advances = match > this.match
     this.answered = true
-    if (news) this.match = match
+    if (advances) this.match = match
     this.next = Math.max(this.next, match + 1)
     while (this.#inflight.length > 0 && this.#inflight[0]!.lastIndex <= match) this.#inflight.shift()
-    return news || answersProbe
+    return advances || answersProbe
   }
 
   /**
@@ -106,12 +106,12 @@ export class RaftProgress {
   }
 
   /** The peer has started a new `LogLife`, which invalidates all progress. */
-  begin(life: LogLife, next: number): void {
+  reset(life: LogLife, next: number): void {
     this.life = life
     this.match = 0
     this.answered = false
     this.snapshotIndex = 0
-    this.commitTold = 0
+    this.sentCommit = 0
     this.next = next
     this.#enter('probe')
   }
@@ -143,7 +143,7 @@ export class RaftProgress {
     this.becomeProbe()
   }
 
-  #enter(state: FeedState): void {
+  #enter(state: ProgressState): void {
     this.state = state
     this.#probeSent = false
     this.#inflight = []

@@ -42,7 +42,7 @@ export function genesisRaftState(voters: readonly PeerId[], timeMs: number): Raf
 }
 
 /** Part of a follower's replies, once it has lost a log. */
-export interface LifeTold {
+export interface LifeField {
   life?: LogLife | undefined
 }
 
@@ -92,17 +92,17 @@ export interface ElectionReport {
 }
 
 /** See `RaftProgress`. */
-export type FeedState = 'probe' | 'replicate' | 'snapshot'
+export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
 /** A read-only view of one peer's `RaftProgress`. */
-export interface FedPeer {
+export interface PeerProgress {
   peer: PeerId
   voter: boolean
   match: number
   silentMs: number
   /** The peer has answered in this term; until then `match` and `silentMs` are meaningless. */
   answered: boolean
-  state: FeedState
+  state: ProgressState
   /** The peer lost its log, and counts towards no quorum until a config entry settles that. */
   forgot: boolean
   /** The peer's last heartbeat reply asked not to be made leader: it is stopping or short of disk space. */

@@ -13,7 +13,7 @@ import { hasMajority } from './raft-quorum.ts'
 import type { Read } from './raft-reads.ts'
 import type {
   ElectionReport,
-  FedPeer,
+  PeerProgress,
   LogLife,
   MessageOf,
   Proposal,
@@ -69,7 +69,7 @@ export class RaftMachine {
   /** Time of the last tick; before the first one, of the start. */
   #ticked: { nowMs: number; awakeMs: number }
   /** Role, term, leader and readiness in the last `role-changed` effect, to suppress duplicates. */
-  #told: string
+  #reportedRole: string
 
   constructor(components: RaftComponents) {
     const { self, state, random, options, nowMs, wallMs } = components
@@ -106,7 +106,7 @@ export class RaftMachine {
       mayCommitUnseen: index => this.mayCommitUnseen(index),
       mayKeepLife: () => this.mayKeepLife(),
     })
-    this.#told = this.#roleKey()
+    this.#reportedRole = this.#roleKey()
   }
 
   // ---- Accessors
@@ -197,8 +197,8 @@ export class RaftMachine {
   }
 
   /** Each peer's replication progress; empty unless this peer leads. */
-  progress(): FedPeer[] {
-    return this.#leading?.fed() ?? []
+  progress(): PeerProgress[] {
+    return this.#leading?.progress() ?? []
   }
 
   // ---- Rules
@@ -282,7 +282,7 @@ export class RaftMachine {
   // ---- Step
 
   step(event: RaftEvent, nowMs: number): RaftEffect[] {
-    this.#tell(nowMs)
+    this.#setTime(nowMs)
     switch (event.type) {
       case 'ticked':
         this.#ticked = { nowMs, awakeMs: this.awakeMs }
@@ -303,7 +303,7 @@ export class RaftMachine {
       case 'persisted':
         this.#out.flushed(event.seq)
         this.#election.flushed()
-        this.#leading?.commitByCounting()
+        this.#leading?.maybeCommit()
         break
       case 'peers-changed':
         this.#peers = [...event.peers]
@@ -323,11 +323,11 @@ export class RaftMachine {
         this.#election.fitness = event.fitness
         break
       case 'transfer-requested':
-        this.#leading?.handOver(event.to)
+        this.#leading?.transferLeadership(event.to)
         break
     }
     if (this.#leading?.removed === true)
-      this.#election.follow(this.term, undefined, 'it is no voter any more')
+      this.#election.becomeFollower(this.term, undefined, 'it is no voter any more')
     return this.#takeEffects()
   }
 
@@ -343,7 +343,7 @@ export class RaftMachine {
     invariant(this.#leading === undefined || this.#leading.term === this.term, 'who leads, leads this term')
   }
 
-  #tell(nowMs: number): void {
+  #setTime(nowMs: number): void {
     const { tickMs, stallMs } = this.options
     this.#context.nowMs = nowMs
     this.#context.awakeMs = this.#ticked.awakeMs + Math.min(nowMs - this.#ticked.nowMs, tickMs + stallMs)
@@ -373,7 +373,7 @@ export class RaftMachine {
   #onTicked(): void {
     if (this.#leading === undefined) this.#election.ticked()
     else if (this.#leading.hearsMajority) this.#leading.ticked()
-    else this.#election.follow(this.term, undefined, 'no majority of the voters answers any more')
+    else this.#election.becomeFollower(this.term, undefined, 'no majority of the voters answers any more')
   }
 
   #onProposed(proposals: readonly Proposal[], wallMs: number): void {
@@ -451,7 +451,8 @@ export class RaftMachine {
       this.#following.refuse(from)
       return
     }
-    if (message.term > this.term) this.#election.follow(message.term, undefined, `${from} leads a later term`)
+    if (message.term > this.term)
+      this.#election.becomeFollower(message.term, undefined, `${from} leads a later term`)
     if (this.#leading !== undefined) return
     this.#election.heardLeader(from)
     switch (message.type) {
@@ -476,7 +477,7 @@ export class RaftMachine {
     // A granted pre-vote carries the future term, which no peer has entered yet.
     const promise = message.type === 'pre-vote-reply' && message.granted
     if (message.term > this.term && !promise)
-      this.#election.follow(message.term, undefined, `${from} knows a later term`)
+      this.#election.becomeFollower(message.term, undefined, `${from} knows a later term`)
     switch (message.type) {
       case 'pre-vote-reply':
         this.#election.onPreVoteReply(from, message)
@@ -506,7 +507,7 @@ export class RaftMachine {
     const effects = this.#out.take(this.log.lastIndex, this.#applied.takeCommitted(), this.awakeMs)
     const snapshotIndex = this.#applied.takeSnapshotDue()
     if (snapshotIndex !== undefined) effects.push({ type: 'take-snapshot', index: snapshotIndex })
-    this.#tellRole(effects)
+    this.#reportRole(effects)
     return effects
   }
 
@@ -514,10 +515,10 @@ export class RaftMachine {
     return `${this.role} ${this.term} ${this.leader ?? ''} ${this.ready}`
   }
 
-  #tellRole(effects: RaftEffect[]): void {
+  #reportRole(effects: RaftEffect[]): void {
     const key = this.#roleKey()
-    if (key === this.#told) return
-    this.#told = key
+    if (key === this.#reportedRole) return
+    this.#reportedRole = key
     const { role, term, leader, ready } = this
     effects.push({ type: 'role-changed', role, term, leader, ready, reason: this.#election.reason })
   }

@@ -2,7 +2,7 @@ import type { PeerId } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import { hasMajority } from './raft-quorum.ts'
-import type { FedPeer } from './raft-types.ts'
+import type { PeerProgress } from './raft-types.ts'
 
 /** A live peer of the mesh, and where it runs: voters are spread over zones, then over hosts. */
 export interface LivePeer {
@@ -24,7 +24,7 @@ export interface VotersView {
   voters: readonly PeerId[]
   lastIndex: number
   /** The replication progress of every other peer. */
-  fed: readonly { peer: PeerId; match: number; silentMs: number; answered: boolean; forgot?: boolean }[]
+  progress: readonly { peer: PeerId; match: number; silentMs: number; answered: boolean; forgot?: boolean }[]
   live: readonly LivePeer[]
 }
 
@@ -68,7 +68,7 @@ export class VotersMachine {
   /** Voters that lost their log, and whether each has caught up since. */
   #forgot = new Map<PeerId, { caughtUp: boolean }>()
   /** Learners that lost their log. One is promoted only if the change can commit without it. */
-  #forgetfulLearners = new Set<PeerId>()
+  #lostLogLearners = new Set<PeerId>()
 
   constructor(options: VotersOptions) {
     this.#options = options
@@ -79,7 +79,7 @@ export class VotersMachine {
       this.#fitSinceMs.clear()
       this.#goneSinceMs.clear()
       this.#forgot.clear()
-      this.#forgetfulLearners.clear()
+      this.#lostLogLearners.clear()
       return []
     }
     const { view } = event
@@ -100,23 +100,23 @@ export class VotersMachine {
     const { voters, lastIndex, self } = view
     const { trailingMax, silentMs, replaceAfterMs } = this.#options
     const live = new Map(view.live.map(peer => [peer.peerId, peer]))
-    const fed = new Map(view.fed.map(peer => [peer.peer, peer]))
+    const progress = new Map(view.progress.map(peer => [peer.peer, peer]))
     const fit = new Map<PeerId, number>()
     const forgot = new Map<PeerId, { caughtUp: boolean }>()
-    const forgetfulLearners = new Set<PeerId>()
-    for (const { peer, match, silentMs: silent, answered, forgot: lost } of view.fed) {
+    const lostLogLearners = new Set<PeerId>()
+    for (const { peer, match, silentMs: silent, answered, forgot: lost } of view.progress) {
       // A peer listed as live may have died long ago, and promoting it could cost the quorum.
       const keepsUp = answered && live.has(peer) && silent <= silentMs && match >= lastIndex - trailingMax
       if (voters.includes(peer)) {
         if (lost === true) forgot.set(peer, { caughtUp: keepsUp })
       } else if (keepsUp && live.get(peer)?.draining !== true && live.get(peer)?.quarantined !== true) {
         fit.set(peer, this.#fitSinceMs.get(peer) ?? nowMs)
-        if (lost === true) forgetfulLearners.add(peer)
+        if (lost === true) lostLogLearners.add(peer)
       }
     }
     const gone = new Map<PeerId, number>()
     for (const voter of voters) {
-      const silent = fed.get(voter)?.silentMs ?? 0
+      const silent = progress.get(voter)?.silentMs ?? 0
       if (voter === self || (live.has(voter) && silent < replaceAfterMs)) continue
       // A voter that answers pings but not the log is gone as far as the log is concerned.
       gone.set(voter, Math.min(this.#goneSinceMs.get(voter) ?? nowMs, nowMs - (live.has(voter) ? silent : 0)))
@@ -124,22 +124,21 @@ export class VotersMachine {
     this.#fitSinceMs = fit
     this.#goneSinceMs = gone
     this.#forgot = forgot
-    this.#forgetfulLearners = forgetfulLearners
+    this.#lostLogLearners = lostLogLearners
   }
 
   /** A majority of the new set must be available, or the change would never commit and would block all others. */
   #isViable(voters: readonly PeerId[]): boolean {
     return hasMajority(
       voters,
-      voter =>
-        !this.#goneSinceMs.has(voter) && !this.#forgot.has(voter) && !this.#forgetfulLearners.has(voter),
+      voter => !this.#goneSinceMs.has(voter) && !this.#forgot.has(voter) && !this.#lostLogLearners.has(voter),
     )
   }
 
   #decide(view: VotersView, nowMs: number): ProposeVoters | undefined {
     const { voters, live, self } = view
-    const places = new Places(live)
-    const ready = this.#readyLearners(view, places, nowMs)
+    const topology = new Topology(live)
+    const ready = this.#readyLearners(view, topology, nowMs)
     const best = ready[0]
     const target = votersTarget(stayingPeers(live))
     const draining = live.find(({ peerId, draining }) => draining === true && voters.includes(peerId))?.peerId
@@ -157,14 +156,14 @@ export class VotersMachine {
       if (voters.length >= 4 && voters.length > target && this.#goneSinceMs.size === 0) {
         // The surplus voter is the leader itself; the next leader removes it.
         if (draining === self) return undefined
-        const surplus = this.#mostDispensable(view, places)
+        const surplus = this.#mostDispensable(view, topology)
         return surplus && without(surplus, `${surplus} is one more than the ${target} that are wanted`)
       }
       return best && propose([...voters, best], `${best} completes an odd number of voters`)
     }
-    const forgetful = [...this.#forgot].find(([, { caughtUp }]) => caughtUp || best !== undefined)?.[0]
-    if (forgetful !== undefined && voters.length > 1)
-      return without(forgetful, `${forgetful} lost its log, and cannot vote before that is settled`)
+    const lostLogVoter = [...this.#forgot].find(([, { caughtUp }]) => caughtUp || best !== undefined)?.[0]
+    if (lostLogVoter !== undefined && voters.length > 1)
+      return without(lostLogVoter, `${lostLogVoter} lost its log, and cannot vote before that is settled`)
     if (best === undefined) return undefined
     const dead = this.#deadVoter(nowMs)
     if (dead !== undefined && voters.length > 1)
@@ -173,7 +172,7 @@ export class VotersMachine {
     if (voters.length < target && ready.length >= 2 && this.#goneSinceMs.size === 0)
       return propose([...voters, best], `${live.length} live peers want ${target} voters`)
     if (voters.length >= 3 && voters.length === target && this.#goneSinceMs.size === 0) {
-      const crowded = places.betterWith(voters, best, self)
+      const crowded = topology.betterWith(voters, best, self)
       if (crowded !== undefined) return propose([...voters, best], `${best} is elsewhere than ${crowded}`)
     }
     return undefined
@@ -181,7 +180,7 @@ export class VotersMachine {
 
   /** A learner that lost its log and is not needed as a voter would otherwise stay unsettled for ever. */
   #settleLearner({ voters }: VotersView, nowMs: number): ProposeVoters[] {
-    const settles = [...this.#forgetfulLearners].find(
+    const settles = [...this.#lostLogLearners].find(
       peer => nowMs - (this.#fitSinceMs.get(peer) ?? nowMs) >= this.#options.stableMs,
     )
     if (settles === undefined) return []
@@ -197,22 +196,22 @@ export class VotersMachine {
   }
 
   /** The best voter to remove: one that lost its log, or else the one whose removal leaves the widest spread. */
-  #mostDispensable({ voters, self }: VotersView, places: Places): PeerId | undefined {
+  #mostDispensable({ voters, self }: VotersView, topology: Topology): PeerId | undefined {
     const others = voters.filter(voter => voter !== self)
-    const forgetful = others.find(voter => this.#forgot.has(voter))
-    if (forgetful !== undefined) return forgetful
+    const lostLogVoter = others.find(voter => this.#forgot.has(voter))
+    if (lostLogVoter !== undefined) return lostLogVoter
     const spreadWithout = (voter: PeerId): number =>
-      places.spread(voters.filter(candidate => candidate !== voter))
+      topology.spread(voters.filter(candidate => candidate !== voter))
     return others.sort((a, b) => spreadWithout(b) - spreadWithout(a) || (a < b ? -1 : 1))[0]
   }
 
   /** Best first: never lost its log, then least crowded zone and host, then highest match index, then id. */
-  #readyLearners({ voters, fed }: VotersView, places: Places, nowMs: number): PeerId[] {
-    const matches = new Map(fed.map(({ peer, match }) => [peer, match]))
+  #readyLearners({ voters, progress }: VotersView, topology: Topology, nowMs: number): PeerId[] {
+    const matches = new Map(progress.map(({ peer, match }) => [peer, match]))
     const matchOf = (peer: PeerId): number => matches.get(peer) ?? 0
-    const spreadWith = (peer: PeerId): number => places.spread([...voters, peer])
-    const crowd = (peer: PeerId): number => places.crowd(voters, peer)
-    const lost = (peer: PeerId): number => Number(this.#forgetfulLearners.has(peer))
+    const spreadWith = (peer: PeerId): number => topology.spread([...voters, peer])
+    const sameHostCount = (peer: PeerId): number => topology.sameHostCount(voters, peer)
+    const lost = (peer: PeerId): number => Number(this.#lostLogLearners.has(peer))
     return [...this.#fitSinceMs]
       .filter(([, since]) => nowMs - since >= this.#options.stableMs)
       .map(([peer]) => peer)
@@ -220,7 +219,7 @@ export class VotersMachine {
         (a, b) =>
           lost(a) - lost(b) ||
           spreadWith(b) - spreadWith(a) ||
-          crowd(a) - crowd(b) ||
+          sameHostCount(a) - sameHostCount(b) ||
           matchOf(b) - matchOf(a) ||
           (a < b ? -1 : 1),
       )
@@ -228,10 +227,10 @@ export class VotersMachine {
 }
 
 /** Exceeds any number of voters, so that one more zone outweighs any number of hosts. */
-const ZONE_WORTH = 1_000
+const ZONE_WEIGHT = 1_000
 
 /** The zones and hosts of the live peers. Other peers are ignored. */
-class Places {
+class Topology {
   readonly #live: ReadonlyMap<PeerId, LivePeer>
 
   constructor(live: readonly LivePeer[]) {
@@ -243,11 +242,11 @@ class Places {
     const known = peers.flatMap(peer => this.#live.get(peer) ?? [])
     const zones = new Set(known.map(({ zone = '' }) => zone))
     const hosts = new Set(known.map(({ zone = '', host }) => `${zone} ${host}`))
-    return zones.size * ZONE_WORTH + hosts.size
+    return zones.size * ZONE_WEIGHT + hosts.size
   }
 
   /** How many of `peers` share a host with `peer`. */
-  crowd(peers: readonly PeerId[], peer: PeerId): number {
+  sameHostCount(peers: readonly PeerId[], peer: PeerId): number {
     const host = this.#live.get(peer)?.host
     return peers.filter(other => this.#live.get(other)?.host === host).length
   }
@@ -266,15 +265,15 @@ function propose(voters: PeerId[], reason: string): ProposeVoters {
 }
 
 /** The target of a leadership transfer: the most recently heard voter that is caught up, staying and has disk space. */
-export function heirOf(
-  fed: readonly FedPeer[],
+export function transfereeOf(
+  progress: readonly PeerProgress[],
   live: readonly LivePeer[],
   lastIndex: number,
 ): PeerId | undefined {
   const staying = new Set(
     live.flatMap(peer => (peer.draining === true || peer.quarantined === true ? [] : [peer.peerId])),
   )
-  return fed
+  return progress
     .filter(peer => peer.voter && peer.match === lastIndex && !peer.forgot && !peer.unfit)
     .filter(peer => staying.has(peer.peer))
     .sort((a, b) => a.silentMs - b.silentMs)[0]?.peer

@@ -163,7 +163,7 @@ export class SimMesh {
     if (leader === undefined) return
     const machine = this.log.machine(leader)
     const { term } = machine
-    const match = machine.progress().find(fed => fed.peer === peer)?.match ?? 0
+    const match = machine.progress().find(progress => progress.peer === peer)?.match ?? 0
     if (match <= disk.lastIndex) return
     const before = disk.read().life?.number
     const held = this.#heldBeforeRestore.get(peer)
@@ -253,10 +253,10 @@ export class SimMesh {
       this.log
         .machine(leader)
         .progress()
-        .filter(fed => fed.forgot),
+        .filter(progress => progress.forgot),
     )
     const sound = (voter: PeerId): boolean => {
-      if (doubted.some(fed => fed.peer === voter)) return false
+      if (doubted.some(progress => progress.peer === voter)) return false
       const disk = this.disks.get(voter)
       if (voter === peer || disk === undefined || disk.forgot) return false
       return disk.lastIndex >= (this.#heldBeforeRestore.get(voter) ?? 0)

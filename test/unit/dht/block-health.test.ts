@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { describe, expect, it } from 'vitest'
 import type { BlockId } from '../../../src/base/index.ts'
 import { HedgePolicy } from '../../../src/dht/transfer/hedge-policy.ts'
-import { ReplicaMender } from '../../../src/dht/health/replica-mender.ts'
+import { ReplicaRepairer } from '../../../src/dht/health/replica-mender.ts'
 import { Scrubber } from '../../../src/dht/health/scrubber.ts'
 import { SlotAudit } from '../../../src/dht/health/slot-audit.ts'
 import type { DamagedReplica } from '../../../src/dht/health/replica-mender.ts'
@@ -34,8 +34,8 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
   },
   'the scrub looks, but mends nothing': {
     parts: {
-      Mender: class extends ReplicaMender {
-        override async check(): ReturnType<ReplicaMender['check']> {
+      Repairer: class extends ReplicaRepairer {
+        override async check(): ReturnType<ReplicaRepairer['check']> {
           return Promise.resolve({ found: 'good', now: 'good' })
         }
       },
@@ -54,7 +54,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
   },
   'what is missing is seen, but not reported': {
     parts: {
-      Mender: class extends ReplicaMender {
+      Repairer: class extends ReplicaRepairer {
         override async reportMissing(): Promise<void> {
           return Promise.resolve()
         }
@@ -68,13 +68,13 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
   },
   'a bad copy is put aside, whether there is another or not': {
     parts: {
-      Mender: class extends ReplicaMender {
+      Repairer: class extends ReplicaRepairer {
         readonly #store: HealthStore
-        constructor(...args: ConstructorParameters<typeof ReplicaMender>) {
+        constructor(...args: ConstructorParameters<typeof ReplicaRepairer>) {
           super(...args)
           this.#store = args[0].store
         }
-        protected override async putAside(
+        protected override async quarantine(
           blockId: BlockId,
           _found: DamagedReplica['state'],
         ): Promise<boolean> {
@@ -96,7 +96,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     foundBy: 'no more than one read in twenty asks a second holder',
   },
 }
-type HealthStore = ConstructorParameters<typeof ReplicaMender>[0]['store']
+type HealthStore = ConstructorParameters<typeof ReplicaRepairer>[0]['store']
 
 const scenarios: [string, Scenario][] = Object.entries(HEALTH_SCENARIOS)
 

@@ -8,7 +8,7 @@ import { blockIdOf, DiskBlockStore, readBlockFile, type StoreFs } from '../../..
 import { WRITE_THROUGH } from '../../../src/dht/store/store-fs.ts'
 import { CHUNK_BYTES } from '../../../src/dht/store/block-file.ts'
 import type { DiskBlockStoreOptions } from '../../../src/dht/store/disk-block-store.ts'
-import { fansOf } from '../../../src/dht/store/block-paths.ts'
+import { shardsOf } from '../../../src/dht/store/block-paths.ts'
 import { FaultyFs } from '../../support/faulty-fs.ts'
 
 const fileId = asFileId('0123456789abcdef'.repeat(2))
@@ -323,8 +323,8 @@ describe('disk block store', () => {
       await using store = await open()
       await store.write(blockId, chunked(sample(100), 10))
     }
-    const left = join(fansOf(directory)[7]!, 'probe.3')
-    await fs.mkdir(fansOf(directory)[7]!, { recursive: true })
+    const left = join(shardsOf(directory)[7]!, 'probe.3')
+    await fs.mkdir(shardsOf(directory)[7]!, { recursive: true })
     await fs.writeFile(left, 'x')
     await using store = await open()
     expect(store.list()).toEqual([blockId])

@@ -14,7 +14,7 @@ test('counts of too few, missing and short blocks are those of looking at every 
       const holders = shuffled(random, PEERS).slice(0, below(random, 5))
       return { holders, replication: 1 + below(random, 5) }
     })
-    for (const { holders, replication } of blocks) groups.show(groups.take(holders), 0, replication, 1)
+    for (const { holders, replication } of blocks) groups.count(groups.acquire(holders), 0, replication, 1)
     const live: ReadonlySet<PeerId> = new Set(shuffled(random, PEERS).slice(0, 1 + below(random, 6)))
     const expected = { underReplicated: 0, missing: 0, lastCopies: 0, short: 0 }
     for (const { holders, replication } of blocks) {
@@ -32,7 +32,7 @@ test('counts of too few, missing and short blocks are those of looking at every 
 
 test('a block on both of two living peers is short of a third copy, and no more than that', () => {
   const groups = new HolderGroups()
-  groups.show(groups.take(PEERS.slice(0, 3)), 0, 3, 1)
+  groups.count(groups.acquire(PEERS.slice(0, 3)), 0, 3, 1)
   expect(groups.counts(new Set(PEERS.slice(0, 2)))).toEqual({
     underReplicated: 0,
     missing: 0,

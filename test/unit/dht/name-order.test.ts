@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { NameOrder } from '../../../src/dht/namespace/tree/name-order.ts'
+import { SortedNameCache } from '../../../src/dht/namespace/tree/name-order.ts'
 import { newDirectory } from '../../../src/dht/namespace/tree/nodes.ts'
 import type { DirectoryNode, TreeNode } from '../../../src/dht/namespace/tree/nodes.ts'
 
@@ -26,7 +26,7 @@ const numbered = (count: number): string[] =>
 describe('the order of names', () => {
   it('of 100,000 entries is made once for all pages of a listing', () => {
     const directory = directoryOf(numbered(100_000))
-    const order = new NameOrder()
+    const order = new SortedNameCache()
     const listed: string[] = []
     for (let last: string | undefined; ;) {
       const page = order.page(directory, last, 1_000)
@@ -55,7 +55,7 @@ describe('the order of names', () => {
         fc.array(change, { maxLength: 60 }),
         (count, changes) => {
           const directory = directoryOf(numbered(count))
-          const order = new NameOrder()
+          const order = new SortedNameCache()
           for (const { add, name, startAfter, limit } of changes) {
             if (add && !directory.entries.has(name)) {
               directory.entries.set(name, newDirectory(name, 0))
@@ -75,7 +75,7 @@ describe('the order of names', () => {
 
   it('is not kept for a directory that changes without end and is not listed', () => {
     const directory = directoryOf(numbered(2_000))
-    const order = new NameOrder()
+    const order = new SortedNameCache()
     order.page(directory, undefined, 10)
     for (let at = 0; at < 1_500; at++) {
       directory.entries.set(`g${at}`, newDirectory(`g${at}`, 0))

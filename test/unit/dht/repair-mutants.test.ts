@@ -20,12 +20,12 @@ const MUTANTS: Record<string, Machine> = {
     }
   },
   'drops copies while too few owners have them': class extends Repair {
-    protected override mayForget(): boolean {
+    protected override mayDropExcess(): boolean {
       return true
     }
   },
   'drops copies as soon as one owner has them': class extends Repair {
-    protected override mayForget(held: number): boolean {
+    protected override mayDropExcess(held: number): boolean {
       return held >= 1
     }
   },
@@ -50,7 +50,7 @@ const MUTANTS: Record<string, Machine> = {
     }
   },
   'sets all slots in motion at once': class extends Repair {
-    protected override roomToMove(): number {
+    protected override moveCapacity(): number {
       return Infinity
     }
   },

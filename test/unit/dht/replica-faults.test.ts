@@ -47,7 +47,7 @@ describe('a replica that is bad', () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     await mesh.flip('bob', blockId, 70_000)
-    expect(await service.health.mender.check(blockId)).toEqual({ found: 'corrupt', now: 'good' })
+    expect(await service.health.repairer.check(blockId)).toEqual({ found: 'corrupt', now: 'good' })
     expect((await bytesOf(store.read(blockId))).equals(BYTES)).toBe(true)
     expect(await service.health.status()).toMatchObject({
       corruptFound: 1,
@@ -64,7 +64,7 @@ describe('a replica that is bad', () => {
     const [bad, ...others] = holders.map(holder => mesh.peer(holder))
     for (const other of others) mesh.network.block(bad!.name, other.name)
     await mesh.flip(bad!.name, blockId, 0)
-    expect(await bad!.service.health.mender.check(blockId)).toEqual({ found: 'corrupt', now: 'reported' })
+    expect(await bad!.service.health.repairer.check(blockId)).toEqual({ found: 'corrupt', now: 'reported' })
     expect(mesh.namespace.blockOf(blockId)!.holders).not.toContain(bad!.id)
     expect(bad!.store.has(blockId)).toBe(false)
     expect(bad!.store.quarantined()).toEqual([blockId])
@@ -424,7 +424,7 @@ describe('the operator', () => {
     mesh.kill('cyd')
     mesh.kill('bob')
     await mesh.flip('ada', blockId, 0)
-    await mesh.peer('ada').service.health.mender.check(blockId)
+    await mesh.peer('ada').service.health.repairer.check(blockId)
     mesh.aheadMs += 10_000
     const [file] = await gather(client.fsck('/f', { blocks: true }))
     expect(file).toMatchObject({ path: '/f', partitions: 1, missing: 1, corrupt: 1, underReplicated: 0 })
@@ -487,8 +487,8 @@ describe('the scrub', () => {
       }) as DiskBlockStore
       const peer = mesh.peer('ada')
       const ports = { ...peer.ports, store: watched }
-      const mender = menderOf(REAL_PARTS, { ...peer, ports }, options)
-      await using scrub = new Scrubber(ports, options, mender, () => atMs)
+      const repairer = menderOf(REAL_PARTS, { ...peer, ports }, options)
+      await using scrub = new Scrubber(ports, options, repairer, () => atMs)
       await scrub.pass({ signal: stop.signal }).catch(() => undefined)
       expect(ids_.every(id => store.has(id))).toBe(true)
       return order
@@ -536,12 +536,12 @@ describe('the scrub', () => {
     const scrub = new Scrubber(
       peer.ports,
       FILE_DEFAULTS,
-      peer.service.health.mender,
+      peer.service.health.repairer,
       () => Date.now() - dayMs,
     )
     await truncate(peer.store.pathOf(block.blockId), 10)
     expect(await scrub.pass()).toBe(1)
-    expect(peer.service.health.mender.counts.corruptFound).toBe(1)
+    expect(peer.service.health.repairer.counts.corruptFound).toBe(1)
     await scrub[Symbol.asyncDispose]()
   })
 })

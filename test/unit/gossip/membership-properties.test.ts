@@ -4,7 +4,7 @@ import { asPeerId, pack, seededRandom } from '../../../src/base/index.ts'
 import { membershipDefaults } from '../../../src/gossip/config.ts'
 import { compareVersions } from '../../../src/gossip/membership/member-table.ts'
 import type { Member } from '../../../src/gossip/membership/member-table.ts'
-import { estimatedBytes, MemberRumours } from '../../../src/gossip/membership/member-rumours.ts'
+import { estimatedBytes, PiggybackQueue } from '../../../src/gossip/membership/member-rumours.ts'
 import { Membership } from '../../../src/gossip/membership/membership.machine.ts'
 import type { MembershipEvent } from '../../../src/gossip/membership/membership-types.ts'
 import { DIGEST_MAX, MEMBER_STATES, membershipMessageType } from '../../../src/gossip/messages.ts'
@@ -157,7 +157,7 @@ describe('the bounds of membership', () => {
   })
 
   it('a batch keeps to its size, and an update is told a bounded number of times', () => {
-    const rumours = new MemberRumours()
+    const rumours = new PiggybackQueue()
     for (const each of crowd(40)) rumours.add(each)
     const told = new Map<string, number>()
     for (let batch = 0; rumours.size > 0; batch++) {

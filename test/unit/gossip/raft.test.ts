@@ -409,10 +409,10 @@ describe('log in memory', () => {
     })
 
   test('the place of agreement is the last entry of a term that is not later', () => {
-    expect(log().agreementBefore(10, 5)).toEqual({ index: 7, term: 5 })
-    expect(log().agreementBefore(10, 3)).toEqual({ index: 3, term: 1 })
-    expect(log().agreementBefore(5, 9)).toEqual({ index: 5, term: 4 })
-    expect(log().agreementBefore(99, 9)).toEqual({ index: 10, term: 6 })
+    expect(log().findConflictByTerm(10, 5)).toEqual({ index: 7, term: 5 })
+    expect(log().findConflictByTerm(10, 3)).toEqual({ index: 3, term: 1 })
+    expect(log().findConflictByTerm(5, 9)).toEqual({ index: 5, term: 4 })
+    expect(log().findConflictByTerm(99, 9)).toEqual({ index: 10, term: 6 })
   })
 
   test('a truncation brings back the voters before it', () => {

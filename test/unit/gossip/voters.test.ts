@@ -31,13 +31,13 @@ class Leader {
   }
 
   view(): VotersView {
-    const fed = [...new Set([...this.voters, ...this.live])].filter(peer => peer !== 'a')
+    const progress = [...new Set([...this.voters, ...this.live])].filter(peer => peer !== 'a')
     return {
       self: asPeerId('a'),
       mayChange: this.mayChange,
       voters: this.voters,
       lastIndex: this.lastIndex,
-      fed: fed.map(peer => ({
+      progress: progress.map(peer => ({
         peer: asPeerId(peer),
         match: this.matches.get(peer) ?? this.lastIndex,
         silentMs: this.silent.get(peer) ?? 0,

@@ -1,12 +1,12 @@
 import { ShoalError } from '../../../base/index.ts'
 import type { BeginAppend, CommitFile, NamespaceAnswers } from '../namespace-commands.ts'
-import { badCommand, makeable, type CommandContext } from './command-context.ts'
-import { leased, leaseMsOf, needLease, needToken } from './leases.ts'
+import { badCommand, creatablePath, type CommandContext } from './command-context.ts'
+import { leasedWrite, leaseMsOf, checkLeaseLimit, checkToken } from './leases.ts'
 import type { FileNode } from '../tree/nodes.ts'
-import { needQuota } from '../tree/quotas.ts'
+import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { isADirectory, notFound } from '../tree/namespace-tree.ts'
-import { ownText } from '../tree/packed-text.ts'
+import { copyString } from '../tree/packed-text.ts'
 import type { BlockReport } from '../../namespace-types.ts'
 import { joinNames, TRASH_NAME } from '../../paths.ts'
 
@@ -14,7 +14,7 @@ import { joinNames, TRASH_NAME } from '../../paths.ts'
 
 /** The file at a path, if its content may change. */
 export function appendable({ state }: CommandContext, path: string): FileNode {
-  const names = makeable(path)
+  const names = creatablePath(path)
   const node = state.tree.find(names)
   if (node === undefined) throw notFound(joinNames(names))
   if (node.kind === 'directory') throw isADirectory(joinNames(names))
@@ -22,7 +22,7 @@ export function appendable({ state }: CommandContext, path: string): FileNode {
 }
 
 /** Throws WRITE_CONFLICT while the lease of an append to the file lasts. */
-export function needNoAppend({ state, timeMs }: CommandContext, node: FileNode): void {
+export function checkNoAppend({ state, timeMs }: CommandContext, node: FileNode): void {
   const expiresAtMs = state.writes.get(node.fileId)?.expiresAtMs
   if (expiresAtMs === undefined || expiresAtMs <= timeMs) return
   const path = state.tree.pathOf(node)
@@ -35,20 +35,20 @@ export function needNoAppend({ state, timeMs }: CommandContext, node: FileNode):
 
 export function beginAppend(context: CommandContext, command: BeginAppend): NamespaceAnswers['begin-append'] {
   const { state, timeMs } = context
-  needToken(command, command.token)
+  checkToken(command, command.token)
   const node = appendable(context, command.path)
   const { fileId, shape, sizeBytes } = node
   const open = state.writes.get(fileId)
   const mine = open?.token !== undefined && open.token === command.token
-  if (!mine) needNoAppend(context, node)
+  if (!mine) checkNoAppend(context, node)
   // The previous append's lease has expired.
   if (open !== undefined && !mine) state.dropWrite(open)
-  if (open === undefined) needLease(context)
+  if (open === undefined) checkLeaseLimit(context)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
   const blocks: OpenWrite['blocks'] = mine ? open.blocks : new Map()
   state.writes.set(fileId, {
     fileId,
-    path: ownText(state.tree.pathOf(node)),
+    path: copyString(state.tree.pathOf(node)),
     token: command.token,
     append: true,
     expiresAtMs,
@@ -82,7 +82,7 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
 export function commitAppend(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
   const { state, timeMs } = context
   const { fileId, blockCount, from } = command
-  const write = leased(context, fileId, command.lease)
+  const write = leasedWrite(context, fileId, command.lease)
   const node = appendedTo(context, write)
   const partitions = node.blocks.length
   if (from === undefined || from > partitions || from < Math.max(partitions - 1, 0)) {
@@ -96,7 +96,7 @@ export function commitAppend(context: CommandContext, command: CommitFile): Name
   if (from < partitions && (write.blocks.get(from)?.sizeBytes ?? 0) < lastBytes) {
     throw badCommand(command, 'an append does not shorten the last partition')
   }
-  needAppendQuota(context, write, [])
+  checkAppendQuota(context, write, [])
   const { sizeBytes, blocks } = state.append(write, node, from, timeMs)
   return { ok: true, sizeBytes, partitions: blocks.length }
 }
@@ -113,7 +113,7 @@ export function firstOfAppend(context: CommandContext, write: OpenWrite): number
 }
 
 /** Checks the quota for the write's blocks and `coming`, minus the file's blocks that they replace. */
-export function needAppendQuota(
+export function checkAppendQuota(
   context: CommandContext,
   write: OpenWrite,
   coming: readonly BlockReport[],
@@ -123,7 +123,7 @@ export function needAppendQuota(
   for (const [index, sizeBytes] of sizesOf(write, coming))
     bytes += sizeBytes - (node.blocks[index]?.sizeBytes ?? 0)
   if (node.parent !== undefined)
-    needQuota(context.state.tree, node.parent, { bytes: bytes * node.shape.replication })
+    checkQuota(context.state.tree, node.parent, { bytes: bytes * node.shape.replication })
 }
 
 /** The sizes of a write's blocks by index, once `coming` is recorded. */

@@ -12,15 +12,21 @@ import type {
 } from '../namespace-commands.ts'
 import {
   badCommand,
-  changeable,
+  mutablePath,
   HOLDERS_MAX,
-  makeable,
-  needReplication,
-  needRoom,
+  creatablePath,
+  checkReplication,
+  checkEntryLimit,
   type CommandContext,
 } from './command-context.ts'
-import { upwards, type Attributes, type DirectoryNode, type FileNode, type TreeNode } from '../tree/nodes.ts'
-import { needQuota } from '../tree/quotas.ts'
+import {
+  ancestors,
+  type Attributes,
+  type DirectoryNode,
+  type FileNode,
+  type TreeNode,
+} from '../tree/nodes.ts'
+import { checkQuota } from '../tree/quotas.ts'
 import { alreadyExists, isADirectory, notADirectory, notFound } from '../tree/namespace-tree.ts'
 import { joinNames } from '../../paths.ts'
 
@@ -29,22 +35,22 @@ const OWNER_PATTERN = /^[^\0-\x20:]{0,64}$/u
 
 export function mkdir(context: CommandContext, { path, parents = false }: Mkdir): NamespaceAnswers['mkdir'] {
   const { tree } = context.state
-  const names = makeable(path)
+  const names = creatablePath(path)
   const there = tree.find(names)
   if (there !== undefined) {
     if (there.kind === 'directory' && parents) return { ok: true, created: false }
     throw alreadyExists(joinNames(names))
   }
-  const { lowest, missing } = tree.reached(names)
+  const { lowest, missing } = tree.resolvePrefix(names)
   if (missing > 1 && !parents) throw notFound(joinNames(names.slice(0, -1)))
-  needRoom(context, missing)
-  needQuota(tree, lowest, { names: missing })
+  checkEntryLimit(context, missing)
+  checkQuota(tree, lowest, { names: missing })
   tree.makeDirectories(names, context.timeMs)
   return { ok: true, created: true }
 }
 
 export function setQuota({ state }: CommandContext, command: SetQuota): NamespaceAnswers['set-quota'] {
-  const node = state.tree.get(joinNames(changeable(command.path)))
+  const node = state.tree.get(joinNames(mutablePath(command.path)))
   if (node.kind === 'file') throw notADirectory(state.tree.pathOf(node))
   const limitOf = (wanted: number | null | undefined, before: number | undefined): number | undefined => {
     if (wanted === undefined) return before
@@ -64,8 +70,8 @@ export function setReplication(
 ): NamespaceAnswers['set-replication'] {
   const { state } = context
   const { replication, recursive = false } = command
-  needReplication(command, replication)
-  const node = state.tree.get(joinNames(changeable(command.path)))
+  checkReplication(command, replication)
+  const node = state.tree.get(joinNames(mutablePath(command.path)))
   if (node.kind === 'directory' && !recursive) throw isADirectory(state.tree.pathOf(node))
   const changed: FileNode[] = []
   for (const each of state.tree.walk(node)) {
@@ -77,8 +83,8 @@ export function setReplication(
     (sum, { sizeBytes, shape }) => sum + sizeBytes * (replication - shape.replication),
     0,
   )
-  if (from !== undefined) needQuota(state.tree, from, { bytes })
-  needInnerQuotas(context, changed, node, replication)
+  if (from !== undefined) checkQuota(state.tree, from, { bytes })
+  checkInnerQuotas(context, changed, node, replication)
   for (const file of changed) {
     state.changeFile(file, { shape: state.shapeOf({ ...file.shape, replication }) })
   }
@@ -86,7 +92,7 @@ export function setReplication(
 }
 
 /** Checks the quotas of the directories below `top`. */
-function needInnerQuotas(
+function checkInnerQuotas(
   { state: { tree } }: CommandContext,
   changed: readonly FileNode[],
   top: TreeNode,
@@ -94,14 +100,14 @@ function needInnerQuotas(
 ): void {
   const growth = new Map<DirectoryNode, number>()
   for (const { parent, sizeBytes, shape } of changed) {
-    for (const above of upwards(parent)) {
+    for (const above of ancestors(parent)) {
       if (above === top || top.kind === 'file') break
       if (above.quota === undefined) continue
       growth.set(above, (growth.get(above) ?? 0) + sizeBytes * (replication - shape.replication))
     }
   }
   for (const [directory, bytes] of growth)
-    needQuota(tree, directory, { bytes }, new Set(upwards(directory.parent)))
+    checkQuota(tree, directory, { bytes }, new Set(ancestors(directory.parent)))
 }
 
 export function setAttributes(
@@ -118,8 +124,8 @@ export function setAttributes(
       throw badCommand(command, 'an owner or group has up to 64 characters without spaces and colons')
     }
   }
-  needTime(command, modifiedMs)
-  const node = state.tree.get(joinNames(changeable(command.path)))
+  checkTime(command, modifiedMs)
+  const node = state.tree.get(joinNames(mutablePath(command.path)))
   const nodes = recursive ? [...state.tree.walk(node)] : [node]
   for (const each of nodes) {
     const attributes = state.attributesOf(merged(each.attributes, { mode, owner, group }))
@@ -131,21 +137,21 @@ export function setAttributes(
 export function touch(context: CommandContext, command: Touch): NamespaceAnswers['touch'] {
   const { state, timeMs } = context
   const { fileId, modifiedMs = timeMs, create = true } = command
-  needTime(command, command.modifiedMs)
-  const names = changeable(command.path)
+  checkTime(command, command.modifiedMs)
+  const names = mutablePath(command.path)
   const node = state.tree.find(names)
   if (node !== undefined) {
     changeNode(context, node, { attributes: node.attributes, modifiedMs })
     return { ok: true, created: false }
   }
   if (!create) throw notFound(joinNames(names))
-  makeable(command.path)
+  creatablePath(command.path)
   if (!FILE_ID_PATTERN.test(fileId)) throw badCommand(command, 'a file id has 32 hexadecimal digits')
   if (state.files.has(fileId) || state.writes.has(fileId))
     throw badCommand(command, `file id ${fileId} is in use`)
   const { parent, name } = state.tree.parentOf(names)
-  needRoom(context, 1)
-  needQuota(state.tree, parent, { names: 1 })
+  checkEntryLimit(context, 1)
+  checkQuota(state.tree, parent, { names: 1 })
   const shape = state.shapeOf({ format: 'lines', replication: REPLICATION, partitionBytes: undefined })
   const file = state.addFile(parent, { name, fileId, blocks: [], shape, timeMs })
   file.modifiedMs = modifiedMs
@@ -164,11 +170,11 @@ export function reportHolders(
     if (block === undefined) continue
     const { peers } = block.holders
     const all = [...new Set([...peers, ...add])]
-    const kept = all.filter(peer => !remove.includes(peer)).slice(0, HOLDERS_MAX)
+    const holders = all.filter(peer => !remove.includes(peer)).slice(0, HOLDERS_MAX)
     // Never drop the last holder: it may still have good bytes.
-    if (kept.length === 0) continue
-    if (kept.length === peers.length && kept.every((peer, at) => peer === peers[at])) continue
-    state.setHolders(block, kept)
+    if (holders.length === 0) continue
+    if (holders.length === peers.length && holders.every((peer, at) => peer === peers[at])) continue
+    state.setHolders(block, holders)
     changed++
   }
   return { ok: true, changed }
@@ -201,7 +207,7 @@ function merged(
   }
 }
 
-function needTime(command: NamespaceCommand, modifiedMs: number | undefined): void {
+function checkTime(command: NamespaceCommand, modifiedMs: number | undefined): void {
   if (modifiedMs === undefined || (Number.isSafeInteger(modifiedMs) && modifiedMs >= 0)) return
   throw badCommand(command, 'a time is a whole number of milliseconds since 1970')
 }

@@ -23,15 +23,15 @@ export function badCommand(command: NamespaceCommand, reason: string): ShoalErro
 }
 
 /** Splits a path that is to be modified. Throws READ_ONLY in a snapshot. */
-export function changeable(path: string): string[] {
+export function mutablePath(path: string): string[] {
   const names = pathNames(path)
   if (names.includes(SNAPSHOT_NAME)) throw readOnly(joinNames(names))
   return names
 }
 
 /** Splits a path that is to be created. Throws READ_ONLY in a snapshot, INVALID_PATH in the trash. */
-export function makeable(path: string): string[] {
-  const names = changeable(path)
+export function creatablePath(path: string): string[] {
+  const names = mutablePath(path)
   if (names[0] === TRASH_NAME) {
     throw invalidPath(joinNames(names), `/${TRASH_NAME} is the trash, which only rm fills`)
   }
@@ -39,7 +39,7 @@ export function makeable(path: string): string[] {
 }
 
 /** Throws BUSY if `count` more files and directories would exceed `entriesMax`. */
-export function needRoom({ state, limits }: CommandContext, count: number): void {
+export function checkEntryLimit({ state, limits }: CommandContext, count: number): void {
   const limit = limits.entriesMax
   if (state.files.size + state.tree.root.sums.directories + count <= limit) return
   throw new ShoalError(
@@ -50,7 +50,7 @@ export function needRoom({ state, limits }: CommandContext, count: number): void
 }
 
 /** Throws BAD_MESSAGE if the replication factor is out of range. */
-export function needReplication(command: NamespaceCommand, replication: number): void {
+export function checkReplication(command: NamespaceCommand, replication: number): void {
   if (Number.isInteger(replication) && replication >= 1 && replication <= HOLDERS_MAX) return
   throw badCommand(command, `replication is a whole number from 1 to ${HOLDERS_MAX}`)
 }

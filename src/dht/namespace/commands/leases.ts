@@ -24,7 +24,7 @@ export function abandonFile(
 }
 
 export function extendLease(context: CommandContext, command: ExtendLease): NamespaceAnswers['extend-lease'] {
-  const write = leased(context, command.fileId, command.lease)
+  const write = leasedWrite(context, command.fileId, command.lease)
   const leaseMs = leaseMsOf(context, { leaseMs: command.leaseMs, token: write.token })
   write.expiresAtMs = Math.max(write.expiresAtMs, context.timeMs + leaseMs)
   return { ok: true, expiresAtMs: write.expiresAtMs }
@@ -56,7 +56,7 @@ export function expireLeases({ state, timeMs }: CommandContext): NamespaceAnswer
 }
 
 /** Returns the open write. Throws LEASE_LOST if its lease has expired or been taken over. */
-export function leased(
+export function leasedWrite(
   { state, timeMs }: CommandContext,
   fileId: FileId,
   lease: number | undefined,
@@ -94,12 +94,12 @@ export function withToken(
   return state.writes.values().find(write => write.token === token && matches(write))
 }
 
-export function needToken(command: NamespaceCommand, token: string | undefined): void {
+export function checkToken(command: NamespaceCommand, token: string | undefined): void {
   if (token === undefined || TOKEN_PATTERN.test(token)) return
   throw badCommand(command, 'a token has 1 to 64 letters, digits, _ or -')
 }
 
-export function needLease({ state, limits }: CommandContext, count = 1): void {
+export function checkLeaseLimit({ state, limits }: CommandContext, count = 1): void {
   const limit = limits.leasesMax
   if (state.writes.size + count <= limit) return
   throw new ShoalError('BUSY', { what: 'open writes', limit }, `${limit} writes are open; try again later`)

@@ -1,13 +1,13 @@
 import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
-import { badCommand, makeable, needRoom, type CommandContext } from './command-context.ts'
+import { badCommand, creatablePath, checkEntryLimit, type CommandContext } from './command-context.ts'
 import type { MergeOutput, NamespaceAnswers } from '../namespace-commands.ts'
 import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
-import { sumsOf, upwards, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
-import { showMarker } from './outputs.ts'
-import { needQuota, type Growth } from '../tree/quotas.ts'
+import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
+import { addSuccessMarker } from './outputs.ts'
+import { checkQuota, type Growth } from '../tree/quotas.ts'
 import { rm } from './removals.ts'
-import { needNoSnapshots } from './snapshot-changes.ts'
+import { checkNoSnapshots } from './snapshot-changes.ts'
 
 /** Outputs whose files were staged: the parts of all tasks move into one tree, which may have files already. */
 
@@ -15,7 +15,7 @@ export function mergeOutput(context: CommandContext, command: MergeOutput): Name
   const { state, timeMs } = context
   const { tree } = state
   const { winner, merge, marker } = command
-  const staging = makeable(command.directory)
+  const staging = creatablePath(command.directory)
   const job = tree.find(staging.slice(0, -1))
   // The output may have been appended to or replaced since, so the job's own directory remembers the commit.
   if (job?.kind === 'directory' && job.winner === winner) return { ok: true }
@@ -24,18 +24,18 @@ export function mergeOutput(context: CommandContext, command: MergeOutput): Name
   if (job === tree.root) throw badCommand(command, 'parts lie in a directory of their job')
   if (from.entries.size !== command.parts)
     throw badCommand(command, `${command.directory} has ${from.entries.size} of ${command.parts} parts`)
-  const names = makeable(command.path)
+  const names = creatablePath(command.path)
   const path = joinNames(names)
   const there = tree.find(names)
   if (there !== undefined && merge.mode === 'ignore') return { ok: true }
   if (there !== undefined && merge.mode === 'errorIfExists') throw alreadyExists(path)
   const { lowest, missing } =
-    there === undefined ? tree.reached(names) : { lowest: there.parent ?? tree.root, missing: 1 }
-  if ([...upwards(lowest)].includes(job) || [...upwards(job)].some(above => above === there))
+    there === undefined ? tree.resolvePrefix(names) : { lowest: there.parent ?? tree.root, missing: 1 }
+  if ([...ancestors(lowest)].includes(job) || [...ancestors(job)].some(above => above === there))
     throw badCommand(command, `${path} and ${command.directory} lie inside each other`)
   if (state.files.has(marker) || state.writes.has(marker))
     throw badCommand(command, `file id ${marker} is in use`)
-  needNoSnapshots(context, from)
+  checkNoSnapshots(context, from)
 
   const old = merge.mode === 'append' ? there : undefined
   if (old?.kind === 'file') throw notADirectory(path)
@@ -55,15 +55,20 @@ export function mergeOutput(context: CommandContext, command: MergeOutput): Name
   const growth = growthOf(context, nodes, old, '')
   const hasMarker = old?.entries.has(SUCCESS_NAME) === true
   const made = (old === undefined ? missing : 0) + (hasMarker ? 0 : 1)
-  needRoom(context, made)
-  needQuota(tree, old ?? lowest, { names: growth.names + made, bytes: growth.bytes }, new Set(upwards(job)))
+  checkEntryLimit(context, made)
+  checkQuota(
+    tree,
+    old ?? lowest,
+    { names: growth.names + made, bytes: growth.bytes },
+    new Set(ancestors(job)),
+  )
 
   if (there !== undefined && old === undefined)
     rm(context, { type: 'rm', path, recursive: true, trash: true })
   const directory = tree.makeDirectories(names, timeMs)
   if (old === undefined) directory.winner = winner
   moveInto(context, nodes, directory)
-  if (!hasMarker) showMarker(context, marker, directory)
+  if (!hasMarker) addSuccessMarker(context, marker, directory)
   state.remove(from, timeMs)
   job.winner = winner
   return { ok: true }
@@ -106,7 +111,7 @@ function growthOf(
       return [...node.entries.values()]
     })
     const below = growthOf(context, inside, there, `${prefix}${name}/`)
-    if (there !== undefined) needQuota(context.state.tree, there, below, new Set([there.parent!]))
+    if (there !== undefined) checkQuota(context.state.tree, there, below, new Set([there.parent!]))
     growth.names += below.names + (there === undefined ? 1 : 0)
     growth.bytes += below.bytes
   }

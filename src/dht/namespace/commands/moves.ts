@@ -1,10 +1,10 @@
 import { ShoalError } from '../../../base/index.ts'
 import type { Mv, NamespaceAnswers, Rename } from '../namespace-commands.ts'
-import { changeable, makeable, type CommandContext } from './command-context.ts'
-import { upwards, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
-import { needMoveRoom } from '../tree/quotas.ts'
+import { mutablePath, creatablePath, type CommandContext } from './command-context.ts'
+import { ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
+import { checkMoveLimits } from '../tree/quotas.ts'
 import { pruneTrash, rm } from './removals.ts'
-import { needNoSnapshots } from './snapshot-changes.ts'
+import { checkNoSnapshots } from './snapshot-changes.ts'
 import { alreadyExists, isADirectory, notADirectory, notFound } from '../tree/namespace-tree.ts'
 import { invalidPath, joinNames, TRASH_NAME } from '../../paths.ts'
 
@@ -29,8 +29,8 @@ interface Source {
 }
 
 function sourceOf({ state }: CommandContext, command: Mv | Rename): Source {
-  const from = changeable(command.from)
-  const to = makeable(command.to)
+  const from = mutablePath(command.from)
+  const to = creatablePath(command.to)
   if (from.length === 0) throw invalidPath('/', 'the root cannot be moved')
   const node = state.tree.find(from)
   if (node === undefined) throw notFound(joinNames(from))
@@ -45,7 +45,7 @@ function move(
 ): NamespaceAnswers['mv'] {
   const { state, timeMs } = context
   const { tree } = state
-  for (const above of upwards(parent)) {
+  for (const above of ancestors(parent)) {
     if (above === node)
       throw invalidPath(joinNames(to), `it lies inside ${joinNames(from)}, which is to be moved`)
   }
@@ -53,10 +53,10 @@ function move(
   const occupant = parent.entries.get(name)
   if (occupant === node) return { ok: true, path }
   if (occupant !== undefined && !overwrite) throw alreadyExists(path)
-  if (occupant !== undefined) needReplaceable(node, occupant, path)
-  needNoSnapshots(context, node)
-  needTrashWhole(from)
-  needMoveRoom(tree, node, parent, name, [], occupant)
+  if (occupant !== undefined) checkReplaceable(node, occupant, path)
+  checkNoSnapshots(context, node)
+  checkNotTrashDirectory(from)
+  checkMoveLimits(tree, node, parent, name, [], occupant)
   // The last step that can be refused, and the first that changes anything.
   if (occupant !== undefined) rm(context, { type: 'rm', path, trash: true })
   state.move(node, parent, name, timeMs)
@@ -64,14 +64,14 @@ function move(
   return { ok: true, path }
 }
 
-function needReplaceable(node: TreeNode, occupant: TreeNode, path: string): void {
+function checkReplaceable(node: TreeNode, occupant: TreeNode, path: string): void {
   if (occupant.kind !== node.kind) throw occupant.kind === 'file' ? notADirectory(path) : isADirectory(path)
   if (occupant.kind === 'file' || occupant.entries.size === 0) return
   throw new ShoalError('DIRECTORY_NOT_EMPTY', { path }, `${path} is not empty, so it cannot be replaced`)
 }
 
 /** The trash directory and its per-removal directories cannot be moved. */
-function needTrashWhole(names: readonly string[]): void {
+function checkNotTrashDirectory(names: readonly string[]): void {
   if (names[0] !== TRASH_NAME || names.length > 2) return
   throw invalidPath(joinNames(names), `it is the trash; move what is in it, or undelete it`)
 }

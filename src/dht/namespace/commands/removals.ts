@@ -1,8 +1,8 @@
 import { ShoalError } from '../../../base/index.ts'
 import type { Expunge, NamespaceAnswers, Rm, Undelete } from '../namespace-commands.ts'
-import { changeable, makeable, type CommandContext } from './command-context.ts'
-import { needMoveRoom } from '../tree/quotas.ts'
-import { needNoSnapshots } from './snapshot-changes.ts'
+import { mutablePath, creatablePath, type CommandContext } from './command-context.ts'
+import { checkMoveLimits } from '../tree/quotas.ts'
+import { checkNoSnapshots } from './snapshot-changes.ts'
 import { sumsOf } from '../tree/nodes.ts'
 import { alreadyExists, notFound } from '../tree/namespace-tree.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes, TRASH_NAME } from '../../paths.ts'
@@ -10,7 +10,7 @@ import { trashNames } from '../tree/trash.ts'
 
 export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm'] {
   const { state, timeMs } = context
-  const names = changeable(command.path)
+  const names = mutablePath(command.path)
   const path = joinNames(names)
   if (names.length === 0) throw invalidPath('/', 'the root cannot be removed; remove what is in it')
   const node = state.tree.find(names)
@@ -19,7 +19,7 @@ export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm']
     const count = node.entries.size
     throw new ShoalError('DIRECTORY_NOT_EMPTY', { path }, `${path} has ${count} entries; remove recursively`)
   }
-  needNoSnapshots(context, node)
+  checkNoSnapshots(context, node)
   const { files, directories, sizeBytes } = sumsOf(node)
   if (command.trash === true && names[0] !== TRASH_NAME) {
     const deletedMs = state.trash.next(timeMs)
@@ -41,7 +41,7 @@ export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm']
 export function undelete(context: CommandContext, command: Undelete): NamespaceAnswers['undelete'] {
   const { state, timeMs } = context
   const { tree } = state
-  const names = changeable(command.path)
+  const names = mutablePath(command.path)
   const found = state.trash.find(tree, names, command.deletedMs)
   if (found === undefined) {
     throw new ShoalError(
@@ -50,12 +50,12 @@ export function undelete(context: CommandContext, command: Undelete): NamespaceA
       `${joinNames(names)} is not in the trash${command.deletedMs === undefined ? '' : ` as removed at ${command.deletedMs}`}`,
     )
   }
-  const to = makeable(command.to ?? command.path)
+  const to = creatablePath(command.to ?? command.path)
   const name = to.at(-1)
   if (name === undefined || tree.find(to) !== undefined) throw alreadyExists(joinNames(to))
   const above = to.slice(0, -1)
-  const { lowest, missing } = tree.reached(above)
-  needMoveRoom(tree, found.node, lowest, name, above.slice(above.length - missing))
+  const { lowest, missing } = tree.resolvePrefix(above)
+  checkMoveLimits(tree, found.node, lowest, name, above.slice(above.length - missing))
   const parent = tree.makeDirectories(above, timeMs)
   state.move(found.node, parent, name, timeMs)
   pruneTrash(context, found.deletedMs)

@@ -4,9 +4,9 @@ import { joinNames } from '../../paths.ts'
 import type { BlockReport } from '../../namespace-types.ts'
 import type { FencePuts, NamespaceAnswers, PutFile, PutFiles } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
-import { ownText } from '../tree/packed-text.ts'
-import { badCommand, makeable, needReplication, type CommandContext } from './command-context.ts'
-import { faultOf, placeFor } from './writes.ts'
+import { copyString } from '../tree/packed-text.ts'
+import { badCommand, creatablePath, checkReplication, type CommandContext } from './command-context.ts'
+import { blockReportError, checkTarget } from './writes.ts'
 
 /** Files written with a single log entry. A fence, instead of a lease, protects their blocks. */
 
@@ -15,14 +15,14 @@ export function putFile(context: CommandContext, command: PutFile): NamespaceAns
   const { fileId, overwrite, parents, format, replication, partitionBytes, block } = command
   if (!FILE_ID_PATTERN.test(fileId) || state.files.has(fileId) || state.writes.has(fileId))
     throw badCommand(command, `file id ${fileId} is malformed or in use`)
-  needReplication(command, replication)
-  const path = joinNames(makeable(command.path))
-  if (block !== undefined) needUnfenced(context, command, block)
+  checkReplication(command, replication)
+  const path = joinNames(creatablePath(command.path))
+  if (block !== undefined) checkUnfenced(context, command, block)
   const bytes = (block?.sizeBytes ?? 0) * replication
-  const { names, replaced } = placeFor(context, { path, overwrite, parents }, { bytes })
+  const { names, replaced } = checkTarget(context, { path, overwrite, parents }, { bytes })
 
   const write: OpenWrite = {
-    fileId: asFileId(ownText(fileId)),
+    fileId: asFileId(copyString(fileId)),
     path,
     token: undefined,
     append: false,
@@ -36,7 +36,7 @@ export function putFile(context: CommandContext, command: PutFile): NamespaceAns
   }
   if (replaced !== undefined) state.remove(replaced, timeMs)
   if (block !== undefined) state.addBlock(write, parseBlockId(block.blockId)!.writeId, block)
-  state.show(write, state.tree.makeDirectories(names.slice(0, -1), timeMs), names.at(-1)!, timeMs)
+  state.commitWrite(write, state.tree.makeDirectories(names.slice(0, -1), timeMs), names.at(-1)!, timeMs)
   return { ok: true }
 }
 
@@ -62,12 +62,12 @@ export function fencePuts(
   return { ok: true }
 }
 
-function needUnfenced(context: CommandContext, command: PutFile, block: BlockReport): void {
+function checkUnfenced(context: CommandContext, command: PutFile, block: BlockReport): void {
   const { path, fileId } = command
   const since = unleasedIndexOf(block.blockId)
   if (since === undefined || block.blockId !== unleasedBlockId(fileId, since) || block.index !== 0)
     throw badCommand(command, `${block.blockId} is not the unleased block of ${fileId}`)
-  const reason = faultOf(block, context.limits.blocksPerFileMax)
+  const reason = blockReportError(block, context.limits.blocksPerFileMax)
   if (reason !== undefined) throw badCommand(command, `${block.blockId}: ${reason}`)
   if (since <= context.state.putFence || since >= context.index)
     throw new ShoalError('LEASE_LOST', { path }, `the write of ${path} took too long; write it again`)

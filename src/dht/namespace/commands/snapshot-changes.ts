@@ -5,10 +5,10 @@ import type {
   NamespaceAnswers,
   RenameSnapshot,
 } from '../namespace-commands.ts'
-import { changeable, type CommandContext } from './command-context.ts'
-import { upwards, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
+import { mutablePath, type CommandContext } from './command-context.ts'
+import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
 import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
-import { ownText } from '../tree/packed-text.ts'
+import { copyString } from '../tree/packed-text.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { SNAPSHOT_NAME } from '../tree/snapshots.ts'
 
@@ -19,9 +19,9 @@ export function createSnapshot(
   const { state, limits, timeMs } = context
   const directory = directoryAt(context, command.path)
   const name = snapshotName(context, directory, command.name)
-  const outer = upwards(directory.parent).find(above => above.snapshots !== undefined)
+  const outer = ancestors(directory.parent).find(above => above.snapshots !== undefined)
   const inner = [...state.snapshots.roots()].find(
-    root => root !== directory && [...upwards(root)].includes(directory),
+    root => root !== directory && [...ancestors(root)].includes(directory),
   )
   for (const other of [outer, inner]) {
     if (other !== undefined)
@@ -33,7 +33,7 @@ export function createSnapshot(
   if ((directory.snapshots?.length ?? 0) >= limit || state.snapshots.size >= limits.snapshotsMax) {
     throw new ShoalError('BUSY', { what: 'snapshots', limit }, `there are ${limit} snapshots; delete some`)
   }
-  state.snapshots.create(directory, ownText(name), timeMs)
+  state.snapshots.create(directory, copyString(name), timeMs)
   return { ok: true, path: snapshotPath(context, directory, name) }
 }
 
@@ -44,7 +44,7 @@ export function renameSnapshot(
   const directory = directoryAt(context, command.path)
   const record = snapshotNamed(context, directory, command.name)
   const to = command.to === record.name ? record.name : snapshotName(context, directory, command.to)
-  record.name = ownText(to)
+  record.name = copyString(to)
   return { ok: true, path: snapshotPath(context, directory, to) }
 }
 
@@ -58,10 +58,10 @@ export function deleteSnapshot(
 }
 
 /** Throws HAS_SNAPSHOTS if the node or a descendant has snapshots, which would be moved or deleted with it. */
-export function needNoSnapshots(context: CommandContext, node: TreeNode): void {
+export function checkNoSnapshots(context: CommandContext, node: TreeNode): void {
   if (node.kind === 'file') return
   for (const root of context.state.snapshots.roots()) {
-    if (![...upwards(root)].includes(node)) continue
+    if (![...ancestors(root)].includes(node)) continue
     throw hasSnapshots(context, root, 'delete its snapshots before it is moved or removed')
   }
 }
@@ -77,7 +77,7 @@ function hasSnapshots({ state }: CommandContext, directory: DirectoryNode, reaso
 }
 
 function directoryAt({ state }: CommandContext, path: string): DirectoryNode {
-  const node = state.tree.get(joinNames(changeable(path)))
+  const node = state.tree.get(joinNames(mutablePath(path)))
   if (node.kind === 'file') throw notADirectory(state.tree.pathOf(node))
   return node
 }

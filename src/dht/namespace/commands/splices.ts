@@ -5,13 +5,13 @@ import type { Seam } from '../../namespace-types.ts'
 import { invalidPath } from '../../paths.ts'
 import type { Concat, NamespaceAnswers, Truncate } from '../namespace-commands.ts'
 import { idOf, seamsBefore, type FileNode } from '../tree/nodes.ts'
-import { ownText } from '../tree/packed-text.ts'
-import { needQuota } from '../tree/quotas.ts'
-import { appendable, needNoAppend } from './appends.ts'
+import { copyString } from '../tree/packed-text.ts'
+import { checkQuota } from '../tree/quotas.ts'
+import { appendable, checkNoAppend } from './appends.ts'
 import { badCommand, type CommandContext } from './command-context.ts'
-import { leased } from './leases.ts'
+import { leasedWrite } from './leases.ts'
 import { rm } from './removals.ts'
-import { faultOf } from './writes.ts'
+import { blockReportError } from './writes.ts'
 
 /** `concat` and `truncate`, which build a file from existing blocks. */
 
@@ -20,7 +20,7 @@ export function concat(context: CommandContext, command: Concat): NamespaceAnswe
   const target = appendable(context, command.path)
   const sources = sourcesOf(context, command, target)
   const all = [target, ...sources]
-  for (const node of all) needNoAppend(context, node)
+  for (const node of all) checkNoAppend(context, node)
   const blocks = all.flatMap(node => node.blocks)
   if (blocks.length > limits.blocksPerFileMax)
     throw invalidPath(command.path, `it would have more than ${limits.blocksPerFileMax} partitions`)
@@ -29,7 +29,7 @@ export function concat(context: CommandContext, command: Concat): NamespaceAnswe
     (sum, node) => sum + node.sizeBytes * (replication - node.shape.replication),
     0,
   )
-  needQuota(state.tree, target.parent!, { bytes })
+  checkQuota(state.tree, target.parent!, { bytes })
 
   for (const node of all) dropExpired(context, node)
   let { sizeBytes } = target
@@ -95,7 +95,7 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
   const { state, timeMs } = context
   const { path, sizeBytes, fileId, skipTrash } = command
   const node = appendable(context, path)
-  needNoAppend(context, node)
+  checkNoAppend(context, node)
   if (sizeBytes > node.sizeBytes) {
     const reason = `${path} has only ${node.sizeBytes} bytes, and truncate cannot make it ${sizeBytes} bytes long`
     throw new ShoalError('CONFIG_INVALID', { option: 'length', reason }, reason)
@@ -119,7 +119,7 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
     state.writes.delete(fileId)
   }
   // Create it before removing the old file, or their shared blocks would be freed.
-  const shorter = state.newFile({ name, fileId: asFileId(ownText(fileId)), blocks, shape, timeMs })
+  const shorter = state.newFile({ name, fileId: asFileId(copyString(fileId)), blocks, shape, timeMs })
   Object.assign(shorter, { attributes, seams: seamsBefore(node, blocks.length) })
   if (skipTrash) state.remove(node, timeMs)
   state.tree.link(parent!, shorter, timeMs)
@@ -131,10 +131,12 @@ function cutOf(context: CommandContext, command: Truncate, node: FileNode, index
   const { cut, fileId } = command
   if (cut?.of !== node.fileId || cut.block.index !== index || cut.block.sizeBytes !== sizeBytes)
     throw outdated(command.path)
-  const write = leased(context, fileId, cut.lease)
+  const write = leasedWrite(context, fileId, cut.lease)
   const name = parseBlockId(cut.block.blockId)
   const isNamed = name?.fileId === fileId && name.index === index && write.blocks.size === 0
-  const reason = isNamed ? faultOf(cut.block, context.limits.blocksPerFileMax) : 'it is of another write'
+  const reason = isNamed
+    ? blockReportError(cut.block, context.limits.blocksPerFileMax)
+    : 'it is of another write'
   if (reason !== undefined) throw badCommand(command, `${cut.block.blockId}: ${reason}`)
   return cut.block
 }

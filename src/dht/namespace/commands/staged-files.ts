@@ -2,8 +2,14 @@ import { asFileId, ShoalError, type FileId } from '../../../base/index.ts'
 import { FileNames, SAVED_FILES_MAX, savedTwice, tooManyFiles } from '../../../base/output-layout.ts'
 import { FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { joinNames, pathNames } from '../../paths.ts'
-import { badCommand, makeable, needReplication, needRoom, type CommandContext } from './command-context.ts'
-import { leaseMsOf, needLease } from './leases.ts'
+import {
+  badCommand,
+  creatablePath,
+  checkReplication,
+  checkEntryLimit,
+  type CommandContext,
+} from './command-context.ts'
+import { leaseMsOf, checkLeaseLimit } from './leases.ts'
 import {
   attemptDirectory,
   type BeginFiles,
@@ -13,10 +19,10 @@ import {
 } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { notADirectory } from '../tree/namespace-tree.ts'
-import { ownText } from '../tree/packed-text.ts'
-import { needQuota } from '../tree/quotas.ts'
-import { needNoSnapshots } from './snapshot-changes.ts'
-import { complete, faultOf } from './writes.ts'
+import { copyString } from '../tree/packed-text.ts'
+import { checkQuota } from '../tree/quotas.ts'
+import { checkNoSnapshots } from './snapshot-changes.ts'
+import { completeWrite, blockReportError } from './writes.ts'
 
 /**
  * Task output with custom file names. It is staged in batches in a per-attempt directory, which becomes a part of the
@@ -26,16 +32,16 @@ import { complete, faultOf } from './writes.ts'
 export function beginFiles(context: CommandContext, command: BeginFiles): NamespaceAnswers['begin-files'] {
   const { state, timeMs, index } = context
   const { fileIds, format, replication } = command
-  needReplication(command, replication)
-  const path = ownText(joinNames(makeable(command.path)))
-  needDistinct(command, fileIds)
+  checkReplication(command, replication)
+  const path = copyString(joinNames(creatablePath(command.path)))
+  checkDistinct(command, fileIds)
   const unfit = fileIds.find(id => !FILE_ID_PATTERN.test(id) || state.files.has(id) || state.writes.has(id))
   if (unfit !== undefined) throw badCommand(command, `file id ${unfit} is malformed or in use`)
-  needLease(context, fileIds.length)
+  checkLeaseLimit(context, fileIds.length)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
   const shape = state.shapeOf({ format, replication, partitionBytes: undefined })
   for (const id of fileIds) {
-    const fileId = asFileId(ownText(id))
+    const fileId = asFileId(copyString(id))
     const lease = {
       token: undefined,
       append: false,
@@ -53,19 +59,19 @@ export function stageFiles(context: CommandContext, command: StageFiles): Namesp
   const { state, timeMs } = context
   const { tree } = state
   const { files, before, part } = command
-  const parts = tree.get(joinNames(makeable(command.directory)))
+  const parts = tree.get(joinNames(creatablePath(command.directory)))
   if (parts.kind === 'file') throw notADirectory(command.directory)
   if (!/^[\w-]+$/.test(command.attempt) || (part !== undefined && !/^part-[\w.-]+$/.test(part)))
     throw badCommand(command, 'an attempt and a part have plain names')
-  const own = makeable(attemptDirectory(command.directory, command.attempt))
+  const own = creatablePath(attemptDirectory(command.directory, command.attempt))
   const attempt = tree.find(own)
   if (attempt?.kind === 'file') throw notADirectory(joinNames(own))
-  if (attempt !== undefined) needNoSnapshots(context, attempt)
+  if (attempt !== undefined) checkNoSnapshots(context, attempt)
   if ((attempt?.sums.files ?? 0) !== before) {
     const path = joinNames(own)
     throw new ShoalError('LEASE_LOST', { path }, `files of ${path} were removed while their task ran`)
   }
-  needDistinct(
+  checkDistinct(
     command,
     files.map(({ fileId }) => fileId),
   )
@@ -79,12 +85,12 @@ export function stageFiles(context: CommandContext, command: StageFiles): Namesp
   if (part !== undefined && parts.sums.files + before + files.length > SAVED_FILES_MAX) throw tooManyFiles()
   const taken = new FileNames()
   // An upper bound: a new directory is counted once for each file in it.
-  let names = tree.reached(own).missing
+  let names = tree.resolvePrefix(own).missing
   const places = files.map(({ name }) => {
     taken.add(name)
     const place = pathNames(`${joinNames(own)}/${name}`)
     if (tree.find(place) !== undefined) throw savedTwice(name)
-    names += Math.min(tree.reached(place).missing, place.length - own.length)
+    names += Math.min(tree.resolvePrefix(place).missing, place.length - own.length)
     return place
   })
   if (part !== undefined) pathNames(`${command.directory}/${part}`)
@@ -93,34 +99,34 @@ export function stageFiles(context: CommandContext, command: StageFiles): Namesp
       sum + (sizeBytes + (files[at]!.block?.sizeBytes ?? 0)) * shape.replication,
     0,
   )
-  needRoom(context, names)
-  needQuota(tree, tree.lowest(own), { names, bytes })
+  checkEntryLimit(context, names)
+  checkQuota(tree, tree.lowest(own), { names, bytes })
 
   const directory = tree.makeDirectories(own, timeMs)
   for (const [at, write] of writes.entries()) {
     const { block } = files[at]!
     const place = places[at]!
     if (block !== undefined) state.addBlock(write, parseBlockId(block.blockId)!.writeId, block)
-    state.show(write, tree.makeDirectories(place.slice(0, -1), timeMs), place.at(-1)!, timeMs)
+    state.commitWrite(write, tree.makeDirectories(place.slice(0, -1), timeMs), place.at(-1)!, timeMs)
   }
   if (part !== undefined) state.move(directory, parts, part, timeMs)
   return { ok: true }
 }
 
 function writeOf(context: CommandContext, command: StageFiles, file: StagedFile): OpenWrite {
-  const write = complete(context, command, file)
+  const write = completeWrite(context, command, file)
   const { block } = file
   if (block === undefined) return write
   const name = parseBlockId(block.blockId)
   const isOnly =
     name?.fileId === file.fileId && name.index === 0 && block.index === 0 && file.blockCount === 0
   const reason = isOnly
-    ? faultOf(block, context.limits.blocksPerFileMax)
+    ? blockReportError(block, context.limits.blocksPerFileMax)
     : `it is not the only block of ${file.fileId}`
   if (reason !== undefined) throw badCommand(command, `${block.blockId}: ${reason}`)
   return write
 }
 
-function needDistinct(command: BeginFiles | StageFiles, fileIds: readonly FileId[]): void {
+function checkDistinct(command: BeginFiles | StageFiles, fileIds: readonly FileId[]): void {
   if (new Set(fileIds).size < fileIds.length) throw badCommand(command, 'a file id is named twice')
 }

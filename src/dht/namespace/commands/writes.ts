@@ -1,7 +1,7 @@
 import { asFileId, type FileId } from '../../../base/index.ts'
 import { appendLeaseOf, FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { REPLICATION } from '../../config.ts'
-import { appendedTo, commitAppend, firstOfAppend, needAppendQuota, sizesOf } from './appends.ts'
+import { appendedTo, commitAppend, firstOfAppend, checkAppendQuota, sizesOf } from './appends.ts'
 import type {
   AddBlocks,
   BeginFile,
@@ -13,18 +13,18 @@ import type {
 import {
   badCommand,
   HOLDERS_MAX,
-  makeable,
-  needReplication,
-  needRoom,
+  creatablePath,
+  checkReplication,
+  checkEntryLimit,
   type CommandContext,
 } from './command-context.ts'
-import { leased, leaseMsOf, needLease, needToken, withToken } from './leases.ts'
+import { leasedWrite, leaseMsOf, checkLeaseLimit, checkToken, withToken } from './leases.ts'
 import type { FileNode } from '../tree/nodes.ts'
-import { needQuota } from '../tree/quotas.ts'
+import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { alreadyExists, isADirectory, notFound } from '../tree/namespace-tree.ts'
 import type { BlockReport } from '../../namespace-types.ts'
-import { ownText } from '../tree/packed-text.ts'
+import { copyString } from '../tree/packed-text.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 
 /** New files: opened, filled under a lease, and visible from their commit on. */
@@ -37,24 +37,24 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
   const parents = command.parents === true
   const replication = command.replication ?? REPLICATION
   if (!FILE_ID_PATTERN.test(command.fileId)) throw badCommand(command, 'a file id has 32 hexadecimal digits')
-  needReplication(command, replication)
-  needToken(command, command.token)
-  const path = joinNames(makeable(command.path))
+  checkReplication(command, replication)
+  checkToken(command, command.token)
+  const path = joinNames(creatablePath(command.path))
   const resumed = withToken(context, command.token, write => !write.append && write.path === path)
   const fileId = resumed?.fileId ?? command.fileId
   const open = state.writes.get(fileId)
   if (state.files.has(fileId) || (open !== undefined && open.path !== path)) {
     throw badCommand(command, `file id ${fileId} is in use`)
   }
-  placeFor(context, { path, overwrite, parents }, { bytes: 0 })
-  if (open === undefined) needLease(context)
+  checkTarget(context, { path, overwrite, parents }, { bytes: 0 })
+  if (open === undefined) checkLeaseLimit(context)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
   const { format = 'lines', partitionBytes } = command
   // Only a token takes over a write; a duplicate command keeps the same lease.
   const lease = open !== undefined && command.token === undefined ? open.lease : context.index
   state.writes.set(fileId, {
-    fileId: asFileId(ownText(fileId)),
-    path: ownText(path),
+    fileId: asFileId(copyString(fileId)),
+    path: copyString(path),
     token: command.token,
     append: false,
     expiresAtMs,
@@ -72,13 +72,13 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
 export function addBlocks(context: CommandContext, command: AddBlocks): NamespaceAnswers['add-blocks'] {
   const { write, record } = checkBlocks(context, command)
   // Fail early, rather than at the commit after the whole upload.
-  if (write.append) needAppendQuota(context, write, command.blocks)
+  if (write.append) checkAppendQuota(context, write, command.blocks)
   else {
     const bytes = command.blocks.reduce(
       (sum, { index, sizeBytes }) => sum + sizeBytes - (write.blocks.get(index)?.sizeBytes ?? 0),
       write.sizeBytes,
     )
-    needWriteQuota(context, write, bytes)
+    checkWriteQuota(context, write, bytes)
   }
   record()
   return { ok: true }
@@ -103,7 +103,7 @@ export function commitMergingAppend(
   const replacedBytes = node.blocks.slice(from).reduce((sum, block) => sum + block.sizeBytes, 0)
   const addedBytes = sizes.values().reduce((sum, bytes) => sum + bytes, -replacedBytes)
   if (addedBytes < 0) throw badCommand(command, 'an append does not shorten its file')
-  needQuota(state.tree, node.parent!, { bytes: addedBytes * node.shape.replication })
+  checkQuota(state.tree, node.parent!, { bytes: addedBytes * node.shape.replication })
   record()
   const { sizeBytes, blocks } = state.append(write, node, from, timeMs, seam)
   return { ok: true, sizeBytes, partitions: blocks.length }
@@ -117,14 +117,14 @@ function checkBlocks(
   const { state, limits } = context
   const limit = limits.blocksPerCommandMax
   if (command.blocks.length > limit) throw badCommand(command, `at most ${limit} blocks an entry`)
-  const write = leased(context, command.fileId, command.lease)
+  const write = leasedWrite(context, command.fileId, command.lease)
   const first = write.append ? firstOfAppend(context, write) : 0
   const writeIds = command.blocks.map(report => {
     const name = parseBlockId(report.blockId)
     if (name === undefined || name.fileId !== command.fileId || name.index !== report.index) {
       throw badCommand(command, `${report.blockId} is not block ${report.index} of ${command.fileId}`)
     }
-    const reason = faultOf(report, limits.blocksPerFileMax)
+    const reason = blockReportError(report, limits.blocksPerFileMax)
     if (reason !== undefined) throw badCommand(command, `${report.blockId}: ${reason}`)
     // Only an append that merges blocks names its lease in them.
     if (report.index < first && appendLeaseOf(name.writeId) !== write.lease)
@@ -147,11 +147,13 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
     return { ok: true, sizeBytes: visible.sizeBytes, partitions: visible.blocks.length }
   }
   if (open?.append === true) return commitAppend(context, command)
-  const write = complete(context, command, { fileId, blockCount, lease: command.lease })
-  const { names, replaced } = placeFor(context, write, { bytes: write.sizeBytes * write.shape.replication })
+  const write = completeWrite(context, command, { fileId, blockCount, lease: command.lease })
+  const { names, replaced } = checkTarget(context, write, {
+    bytes: write.sizeBytes * write.shape.replication,
+  })
   if (replaced !== undefined) state.remove(replaced, timeMs)
   const parent = state.tree.makeDirectories(names.slice(0, -1), timeMs)
-  const node = state.show(write, parent, names.at(-1)!, timeMs)
+  const node = state.commitWrite(write, parent, names.at(-1)!, timeMs)
   const answer: NamespaceAnswers['commit-file'] = {
     ok: true,
     sizeBytes: node.sizeBytes,
@@ -162,7 +164,7 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
 }
 
 /** Checks that a file may be created at the path, and returns the file that it would replace. */
-export function placeFor(
+export function checkTarget(
   context: CommandContext,
   write: Pick<OpenWrite, 'path' | 'overwrite' | 'parents'>,
   { bytes }: { bytes: number },
@@ -174,28 +176,28 @@ export function placeFor(
   if (there?.kind === 'directory') throw isADirectory(write.path)
   if (there !== undefined && !write.overwrite) throw alreadyExists(write.path)
   const above = names.slice(0, -1)
-  const { lowest, missing } = tree.reached(above)
+  const { lowest, missing } = tree.resolvePrefix(above)
   if (missing > 0 && !write.parents) throw notFound(joinNames(above))
-  needRoom(context, missing + 1)
+  checkEntryLimit(context, missing + 1)
   const freed = there === undefined ? 0 : there.sizeBytes * there.shape.replication
-  needQuota(tree, lowest, { names: there === undefined ? missing + 1 : 0, bytes: bytes - freed })
+  checkQuota(tree, lowest, { names: there === undefined ? missing + 1 : 0, bytes: bytes - freed })
   return { names, replaced: there }
 }
 
 /** Checks the quota for the bytes so far. The path is validated at the commit. */
-function needWriteQuota({ state: { tree } }: CommandContext, write: OpenWrite, bytes: number): void {
+function checkWriteQuota({ state: { tree } }: CommandContext, write: OpenWrite, bytes: number): void {
   const names = pathNames(write.path)
   const there = tree.tryFind(names)
   const freed = there?.kind === 'file' ? there.sizeBytes * there.shape.replication : 0
-  needQuota(tree, tree.lowest(names.slice(0, -1)), { bytes: bytes * write.shape.replication - freed })
+  checkQuota(tree, tree.lowest(names.slice(0, -1)), { bytes: bytes * write.shape.replication - freed })
 }
 
-export function complete(
+export function completeWrite(
   context: CommandContext,
   command: NamespaceCommand,
   { fileId, blockCount, lease }: { fileId: FileId; blockCount: number; lease?: number | undefined },
 ): OpenWrite {
-  const write = leased(context, fileId, lease)
+  const write = leasedWrite(context, fileId, lease)
   if (write.append) throw badCommand(command, `${fileId} is an append`)
   // Indices are distinct, so the right count with the highest in range means that all are there.
   const all = write.blocks.size === blockCount && write.blocks.keys().every(index => index < blockCount)
@@ -203,7 +205,7 @@ export function complete(
   return write
 }
 
-export function faultOf(
+export function blockReportError(
   { index, sizeBytes, sha256, holders }: BlockReport,
   blocksMax: number,
 ): string | undefined {

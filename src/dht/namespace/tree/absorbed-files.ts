@@ -1,21 +1,21 @@
 import type { FileId } from '../../../base/index.ts'
-import { ABSORBED_FILES_MAX, TRASH_AGE_MS } from '../../config.ts'
+import { CONCAT_REDIRECTS_MAX, TRASH_AGE_MS } from '../../config.ts'
 
-export type AbsorbedRow = [fileId: FileId, sizeBytes: number, into: FileId, offset: number, timeMs: number]
+export type RedirectRow = [fileId: FileId, sizeBytes: number, into: FileId, offset: number, timeMs: number]
 
 /**
  * Redirects the file ids of `concat` sources into their target, for jobs and reads that still use those ids. An entry
  * is retained for as long as a removed file stays in the trash.
  */
-export class AbsorbedFiles {
+export class ConcatRedirects {
   /** Oldest first. */
-  readonly #rows = new Map<FileId, AbsorbedRow>()
+  readonly #rows = new Map<FileId, RedirectRow>()
 
-  add(row: AbsorbedRow): void {
+  add(row: RedirectRow): void {
     this.#rows.set(row[0], row)
     const nowMs = row[4]
     for (const [fileId, , , , timeMs] of this.#rows.values()) {
-      if (this.#rows.size <= ABSORBED_FILES_MAX && nowMs - timeMs <= TRASH_AGE_MS) return
+      if (this.#rows.size <= CONCAT_REDIRECTS_MAX && nowMs - timeMs <= TRASH_AGE_MS) return
       this.#rows.delete(fileId)
     }
   }
@@ -28,7 +28,7 @@ export class AbsorbedFiles {
     return offset < sizeBytes ? { fileId: into, offset: start + offset } : undefined
   }
 
-  rows(): AbsorbedRow[] {
+  rows(): RedirectRow[] {
     return [...this.#rows.values()]
   }
 

@@ -20,7 +20,7 @@ export class BlockIndex {
 
   /** Acquires the holder group for a block that is about to be added. */
   groupOf(holders: readonly PeerId[]): HolderGroup {
-    return this.#groups.take(holders)
+    return this.#groups.acquire(holders)
   }
 
   add(block: BlockRecord): void {
@@ -39,17 +39,17 @@ export class BlockIndex {
   }
 
   /** Adds a committed block to the counts for its replication factor, or removes it. */
-  show(block: BlockRecord, replication: number, sign: 1 | -1): void {
-    this.#groups.show(block.holders, this.slotOf(block), replication, sign)
+  count(block: BlockRecord, replication: number, sign: 1 | -1): void {
+    this.#groups.count(block.holders, this.slotOf(block), replication, sign)
   }
 
   /** @param replication undefined for a block of an open write, which is not counted */
   setHolders(block: BlockRecord, holders: readonly PeerId[], replication: number | undefined): void {
-    if (replication !== undefined) this.show(block, replication, -1)
+    if (replication !== undefined) this.count(block, replication, -1)
     const before = block.holders
-    block.holders = this.#groups.take(holders)
+    block.holders = this.#groups.acquire(holders)
     this.#groups.release(before)
-    if (replication !== undefined) this.show(block, replication, 1)
+    if (replication !== undefined) this.count(block, replication, 1)
   }
 
   inSlot(slot: number): Iterable<BlockRecord> {
@@ -65,8 +65,8 @@ export class BlockIndex {
   }
 
   /** Candidates for under-replication, worst first. May include blocks of open writes, or with a lower factor. */
-  *lacking(live: ReadonlySet<PeerId>): Generator<{ block: BlockRecord; holders: number }> {
-    for (const { group, holders } of this.#groups.lacking(live)) {
+  *underReplicated(live: ReadonlySet<PeerId>): Generator<{ block: BlockRecord; holders: number }> {
+    for (const { group, holders } of this.#groups.underReplicated(live)) {
       for (const slot of group.slots.keys()) {
         for (const block of this.inSlot(slot)) if (block.holders === group) yield { block, holders }
       }

@@ -72,7 +72,7 @@ export class FileTable {
   }
 
   /** All blocks of a new version must be in the index. */
-  enter(node: FileNode): void {
+  add(node: FileNode): void {
     this.#recount(node.blocks, () => {
       node.other = this.#files.get(node.fileId)
       this.#files.set(node.fileId, node)
@@ -81,7 +81,7 @@ export class FileTable {
     })
   }
 
-  leave(node: FileNode): void {
+  remove(node: FileNode): void {
     this.#recount(node.blocks, () => {
       let before: FileNode | undefined
       for (const each of this.versions(node.fileId)) {
@@ -147,9 +147,9 @@ export class FileTable {
     for (const [at, block] of distinct.entries()) {
       const [before, after] = [wanted[at], this.replicationOf(block)]
       if (before === after) continue
-      if (before !== undefined) this.#blocks.show(block, before, -1)
+      if (before !== undefined) this.#blocks.count(block, before, -1)
       if (after === undefined) this.#blocks.delete(block)
-      else this.#blocks.show(block, after, 1)
+      else this.#blocks.count(block, after, 1)
     }
   }
 

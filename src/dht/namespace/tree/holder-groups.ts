@@ -1,6 +1,6 @@
 import { asPeerId, invariant, type PeerId } from '../../../base/index.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
-import { ownText } from './packed-text.ts'
+import { copyString } from './packed-text.ts'
 
 /** The blocks with the same holders. There are about as many groups as slots, whatever the number of blocks. */
 export interface HolderGroup {
@@ -21,12 +21,12 @@ export class HolderGroups {
   readonly #peers = new Map<PeerId, PeerId>()
 
   /** Returns the group of these peers, and increments its reference count. */
-  take(peers: readonly PeerId[]): HolderGroup {
+  acquire(peers: readonly PeerId[]): HolderGroup {
     const key = peers.join(' ')
     let group = this.#groups.get(key)
     if (group === undefined) {
-      const own = peers.map(peer => this.#own(peer))
-      group = { key: ownText(key), peers: own, uses: 0, shown: new Map(), slots: new Map() }
+      const own = peers.map(peer => this.#intern(peer))
+      group = { key: copyString(key), peers: own, uses: 0, shown: new Map(), slots: new Map() }
       this.#groups.set(group.key, group)
     }
     group.uses++
@@ -38,7 +38,7 @@ export class HolderGroups {
     if (group.uses === 0) this.#groups.delete(group.key)
   }
 
-  show(group: HolderGroup, slot: number, replication: number, sign: 1 | -1): void {
+  count(group: HolderGroup, slot: number, replication: number, sign: 1 | -1): void {
     tally(group.shown, replication, sign)
     tally(group.slots, slot, sign)
   }
@@ -46,7 +46,7 @@ export class HolderGroups {
   counts(live: ReadonlySet<PeerId>): ReplicaCounts {
     const counts: ReplicaCounts = { underReplicated: 0, missing: 0, lastCopies: 0, short: 0 }
     for (const group of this.#groups.values()) {
-      const holders = livingOf(group, live)
+      const holders = liveCountOf(group, live)
       for (const [replication, blocks] of group.shown) {
         if (holders >= replication) continue
         if (holders === 0) counts.missing += blocks
@@ -59,10 +59,10 @@ export class HolderGroups {
   }
 
   /** Groups with too few live holders for some of their blocks, worst first. */
-  lacking(live: ReadonlySet<PeerId>): { group: HolderGroup; holders: number }[] {
+  underReplicated(live: ReadonlySet<PeerId>): { group: HolderGroup; holders: number }[] {
     const found: { group: HolderGroup; holders: number }[] = []
     for (const group of this.#groups.values()) {
-      const holders = livingOf(group, live)
+      const holders = liveCountOf(group, live)
       const lacks = group.shown.keys().some(replication => holders < Math.min(replication, live.size))
       if (lacks) found.push({ group, holders })
     }
@@ -87,14 +87,14 @@ export class HolderGroups {
     }
   }
 
-  #own(peer: PeerId): PeerId {
+  #intern(peer: PeerId): PeerId {
     let own = this.#peers.get(peer)
-    if (own === undefined) this.#peers.set((own = asPeerId(ownText(peer))), own)
+    if (own === undefined) this.#peers.set((own = asPeerId(copyString(peer))), own)
     return own
   }
 }
 
-function livingOf({ peers }: HolderGroup, live: ReadonlySet<PeerId>): number {
+function liveCountOf({ peers }: HolderGroup, live: ReadonlySet<PeerId>): number {
   return peers.reduce((count, peer) => count + (live.has(peer) ? 1 : 0), 0)
 }
 

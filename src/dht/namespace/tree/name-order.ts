@@ -1,9 +1,9 @@
 import type { DirectoryNode } from './nodes.ts'
 
 /** Smaller directories take a page or two to list, so sorting is cheaper than caching. */
-const KEPT_FROM = 1_000
+const CACHED_ENTRIES_MIN = 1_000
 /** Directories cached, with LRU eviction. The cache costs 8 bytes per name. */
-const KEPT_MAX = 8
+const CACHED_DIRECTORIES_MAX = 8
 /** A directory is evicted after this many changes without a listing. */
 const CHANGES_MAX = 1_000
 
@@ -14,13 +14,13 @@ interface Order {
 }
 
 /** Caches the sorted names of large directories, so that each page of a listing need not sort them again. */
-export class NameOrder {
+export class SortedNameCache {
   readonly #orders = new Map<DirectoryNode, Order>()
 
   /** Up to `limit` names after `startAfter`, in order. */
   page(directory: DirectoryNode, startAfter: string | undefined, limit: number): string[] {
     const { entries } = directory
-    if (entries.size < KEPT_FROM) {
+    if (entries.size < CACHED_ENTRIES_MIN) {
       this.#orders.delete(directory)
       return pageOf(entries.keys(), startAfter, limit)
     }
@@ -29,10 +29,10 @@ export class NameOrder {
     this.#orders.delete(directory)
     this.#orders.set(directory, { names, changes: 0 })
     for (const [oldest] of this.#orders) {
-      if (this.#orders.size <= KEPT_MAX) break
+      if (this.#orders.size <= CACHED_DIRECTORIES_MAX) break
       this.#orders.delete(oldest)
     }
-    const from = startAfter === undefined ? 0 : placeOf(names, startAfter)
+    const from = startAfter === undefined ? 0 : lowerBound(names, startAfter)
     const isThere = names[from] === startAfter
     const start = startAfter !== undefined && isThere ? from + 1 : from
     return names.slice(start, start + limit)
@@ -40,12 +40,12 @@ export class NameOrder {
 
   added(directory: DirectoryNode, name: string): void {
     const names = this.#changed(directory)
-    names?.splice(placeOf(names, name), 0, name)
+    names?.splice(lowerBound(names, name), 0, name)
   }
 
   removed(directory: DirectoryNode, name: string): void {
     const names = this.#changed(directory)
-    names?.splice(placeOf(names, name), 1)
+    names?.splice(lowerBound(names, name), 1)
   }
 
   #changed(directory: DirectoryNode): string[] | undefined {
@@ -64,7 +64,7 @@ export function pageOf(names: Iterable<string>, startAfter: string | undefined, 
 }
 
 /** Binary search for the name's position or insertion point. */
-function placeOf(names: readonly string[], name: string): number {
+function lowerBound(names: readonly string[], name: string): number {
   let [low, high] = [0, names.length]
   while (low < high) {
     const middle = (low + high) >>> 1

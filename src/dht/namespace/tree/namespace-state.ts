@@ -1,5 +1,5 @@
 import { invariant, type BlockId, type FileId, type PeerId } from '../../../base/index.ts'
-import { AbsorbedFiles } from './absorbed-files.ts'
+import { ConcatRedirects } from './absorbed-files.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
 import { FileTable } from './file-table.ts'
@@ -7,7 +7,7 @@ import {
   addSums,
   seamsBefore,
   sumsOf,
-  upwards,
+  ancestors,
   type Attributes,
   type BlockRecord,
   type DirectoryNode,
@@ -18,7 +18,7 @@ import {
 } from './nodes.ts'
 import { NamespaceTree } from './namespace-tree.ts'
 import type { BlockReport, Seam } from '../../namespace-types.ts'
-import { ownText, packHex } from './packed-text.ts'
+import { copyString, packHex } from './packed-text.ts'
 import { Snapshots } from './snapshots.ts'
 import { Trash } from './trash.ts'
 
@@ -66,7 +66,7 @@ interface NewFile {
 export class NamespaceState {
   readonly snapshots = new Snapshots()
   readonly trash = new Trash()
-  readonly absorbed = new AbsorbedFiles()
+  readonly absorbed = new ConcatRedirects()
   readonly writes = new Map<FileId, OpenWrite>()
   readonly blocks: BlockIndex
   readonly files: FileTable
@@ -95,7 +95,7 @@ export class NamespaceState {
     const record: BlockRecord = {
       fileId: write.fileId,
       index: report.index,
-      writeId: ownText(writeId),
+      writeId: copyString(writeId),
       sizeBytes: report.sizeBytes,
       hash: packHex(report.sha256),
       holders: this.blocks.groupOf(report.holders),
@@ -112,7 +112,7 @@ export class NamespaceState {
   }
 
   /** The write becomes a visible file; its blocks must be 0 … n − 1. */
-  show(write: OpenWrite, parent: DirectoryNode, name: string, timeMs: number): FileNode {
+  commitWrite(write: OpenWrite, parent: DirectoryNode, name: string, timeMs: number): FileNode {
     const { fileId, shape } = write
     const blocks = Array.from({ length: write.blocks.size }, (_, index) => write.blocks.get(index)!)
     this.writes.delete(fileId)
@@ -129,7 +129,7 @@ export class NamespaceState {
   newFile({ name, fileId, blocks, shape, timeMs }: NewFile): FileNode {
     const node: FileNode = {
       kind: 'file',
-      name: ownText(name),
+      name: copyString(name),
       parent: undefined,
       fileId,
       blocks,
@@ -140,7 +140,7 @@ export class NamespaceState {
       attributes: undefined,
       other: undefined,
     }
-    this.files.enter(node)
+    this.files.add(node)
     return node
   }
 
@@ -160,17 +160,17 @@ export class NamespaceState {
     const { parent } = node
     invariant(parent !== undefined, 'only a visible file is changed')
     const before = sumsOf(node)
-    const kept = this.snapshots.record(parent, node.name, node)
+    const inSnapshot = this.snapshots.record(parent, node.name, node)
     let changed = node
-    if (kept) {
+    if (inSnapshot) {
       changed = { ...node, ...change, other: undefined }
       this.tree.replace(node, changed)
-      this.files.enter(changed)
+      this.files.add(changed)
     } else {
       this.files.change(node, change)
     }
     const after = sumsOf(changed)
-    for (const above of upwards(parent)) {
+    for (const above of ancestors(parent)) {
       addSums(above.sums, before, -1)
       addSums(above.sums, after)
     }
@@ -178,9 +178,9 @@ export class NamespaceState {
   }
 
   /** Log time has jumped to `timeMs`. Excludes `jumpMs` of that from the age of leases and trash entries. */
-  leapt(timeMs: number, leapMs: number): void {
-    for (const write of this.writes.values()) write.expiresAtMs += leapMs
-    this.trash.leapt(timeMs, leapMs)
+  onTimeJump(timeMs: number, jumpMs: number): void {
+    for (const write of this.writes.values()) write.expiresAtMs += jumpMs
+    this.trash.onTimeJump(timeMs, jumpMs)
   }
 
   /** Removes a subtree; blocks left unreferenced become garbage. */
@@ -188,8 +188,8 @@ export class NamespaceState {
     const { files, directories, sizeBytes } = sumsOf(node)
     // Children first, because the covering snapshots are found through parent links.
     for (const each of [...this.tree.walk(node)].reverse()) {
-      const kept = this.tree.unlink(each, timeMs)
-      if (each.kind === 'file' && !kept) this.files.leave(each)
+      const inSnapshot = this.tree.unlink(each, timeMs)
+      if (each.kind === 'file' && !inSnapshot) this.files.remove(each)
     }
     return { files, directories, sizeBytes }
   }
@@ -197,16 +197,16 @@ export class NamespaceState {
   /** Moves a node. The target name must be unused. */
   move(node: TreeNode, parent: DirectoryNode, name: string, timeMs: number): void {
     if (node.kind === 'directory') this.snapshots.pin(node)
-    const kept = this.tree.unlink(node, timeMs)
+    const inSnapshot = this.tree.unlink(node, timeMs)
     // Copy on write: the snapshot retains the original under its old name.
-    const moved: TreeNode = node.kind === 'file' && kept ? { ...node, other: undefined } : node
-    moved.name = ownText(name)
+    const moved: TreeNode = node.kind === 'file' && inSnapshot ? { ...node, other: undefined } : node
+    moved.name = copyString(name)
     this.tree.link(parent, moved, timeMs)
-    if (moved.kind === 'file' && moved !== node) this.files.enter(moved)
+    if (moved.kind === 'file' && moved !== node) this.files.add(moved)
   }
 
   deleteSnapshot(directory: DirectoryNode, record: { seq: number; name: string; createdMs: number }): void {
-    for (const file of this.snapshots.delete(directory, record)) this.files.leave(file)
+    for (const file of this.snapshots.delete(directory, record)) this.files.remove(file)
   }
 
   block(blockId: BlockId): BlockRecord | undefined {
@@ -220,7 +220,7 @@ export class NamespaceState {
   setHolders(block: BlockRecord, holders: readonly PeerId[]): void {
     const bytes = (holders.length - block.holders.peers.length) * block.sizeBytes
     for (const { parent } of this.files.usersOf(block))
-      for (const above of upwards(parent)) above.sums.storedBytes += bytes
+      for (const above of ancestors(parent)) above.sums.storedBytes += bytes
     this.blocks.setHolders(block, holders, this.files.replicationOf(block))
   }
 

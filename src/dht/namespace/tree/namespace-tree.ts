@@ -1,6 +1,6 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
-import { addSums, newDirectory, sumsOf, upwards, type DirectoryNode, type TreeNode } from './nodes.ts'
-import { NameOrder } from './name-order.ts'
+import { addSums, newDirectory, sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
+import { SortedNameCache } from './name-order.ts'
 import { invalidPath, joinNames, pathNames, utf8Bytes } from '../../paths.ts'
 import type { Snapshots } from './snapshots.ts'
 
@@ -11,7 +11,7 @@ const SUMMED_AT_ONCE = 1_000
 export class NamespaceTree {
   readonly root: DirectoryNode = newDirectory('', 0)
   readonly #snapshots: Snapshots
-  readonly #order = new NameOrder()
+  readonly #order = new SortedNameCache()
 
   constructor(snapshots: Snapshots) {
     this.#snapshots = snapshots
@@ -74,7 +74,7 @@ export class NamespaceTree {
   }
 
   /** The deepest existing directory along the path, and how many are missing below it. May throw NOT_A_DIRECTORY. */
-  reached(names: readonly string[]): { lowest: DirectoryNode; missing: number } {
+  resolvePrefix(names: readonly string[]): { lowest: DirectoryNode; missing: number } {
     let lowest: DirectoryNode = this.root
     for (const [depth, name] of names.entries()) {
       const next = lowest.entries.get(name)
@@ -127,14 +127,14 @@ export class NamespaceTree {
   unlink(node: TreeNode, timeMs: number): boolean {
     const { parent, name } = node
     invariant(parent !== undefined, 'only a node in a directory is unlinked')
-    const kept = this.#snapshots.record(parent, name, node)
+    const inSnapshot = this.#snapshots.record(parent, name, node)
     parent.entries.delete(name)
     this.#order.removed(parent, name)
     parent.modifiedMs = timeMs
     node.parent = undefined
     const sums = sumsOf(node)
-    for (const above of upwards(parent)) addSums(above.sums, sums, -1)
-    return kept
+    for (const above of ancestors(parent)) addSums(above.sums, sums, -1)
+    return inSnapshot
   }
 
   /** Links a restored node. Subdirectories are totalled later, by `sumUp`. */

@@ -142,8 +142,8 @@ export function isNative({ fileId, blocks }: FileNode, position: number): boolea
 
 /** The seams between a file's first `count` blocks. */
 export function seamsBefore({ seams }: FileNode, count: number): Map<number, Seam> | undefined {
-  const kept = [...(seams ?? [])].filter(([position]) => position < count)
-  return kept.length === 0 ? undefined : new Map(kept)
+  const earlier = [...(seams ?? [])].filter(([position]) => position < count)
+  return earlier.length === 0 ? undefined : new Map(earlier)
 }
 
 /** A node's contribution to its ancestors' totals. */
@@ -172,6 +172,6 @@ export function addSums(to: Sums, added: Readonly<Sums>, sign: 1 | -1 = 1): void
 }
 
 /** The directory and its ancestors. */
-export function* upwards(from: DirectoryNode | undefined): Generator<DirectoryNode> {
+export function* ancestors(from: DirectoryNode | undefined): Generator<DirectoryNode> {
   for (let at = from; at !== undefined; at = at.parent) yield at
 }

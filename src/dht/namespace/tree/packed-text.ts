@@ -1,5 +1,5 @@
 /** Copies a string. One from a decoded message may be a V8 sliced string, which would retain the whole message. */
-export function ownText(text: string): string {
+export function copyString(text: string): string {
   return Buffer.from(text).toString()
 }
 

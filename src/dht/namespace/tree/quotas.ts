@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/index.ts'
-import { sumsOf, upwards, type DirectoryNode, type TreeNode } from './nodes.ts'
+import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
 import type { NamespaceTree } from './namespace-tree.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
 
@@ -15,13 +15,13 @@ export interface Growth {
  * Throws QUOTA_EXCEEDED if the growth exceeds a quota of `from` or an ancestor, stopping before any in `except`. A
  * change that adds nothing is allowed even in a directory that is already over its quota.
  */
-export function needQuota(
+export function checkQuota(
   tree: NamespaceTree,
   from: DirectoryNode,
   { names = 0, bytes = 0 }: Growth,
   except?: ReadonlySet<DirectoryNode>,
 ): void {
-  for (const directory of upwards(from)) {
+  for (const directory of ancestors(from)) {
     if (except?.has(directory) === true) return
     const { quota, sums } = directory
     if (quota === undefined) continue
@@ -36,7 +36,7 @@ export function needQuota(
 }
 
 /** Checks the quotas and path lengths for moving a node. */
-export function needMoveRoom(
+export function checkMoveLimits(
   tree: NamespaceTree,
   node: TreeNode,
   parent: DirectoryNode,
@@ -52,10 +52,10 @@ export function needMoveRoom(
   const names = missing.length + added.files + added.directories - (freed === undefined ? 0 : 1)
   const bytes = added.wantedBytes - (freed?.wantedBytes ?? 0)
   // Common ancestors gain only the newly created directories.
-  const shared = new Set(upwards(node.parent))
-  needQuota(tree, parent, { names, bytes }, shared)
-  const common = [...upwards(parent)].find(above => shared.has(above))
-  if (missing.length > 0 && common !== undefined) needQuota(tree, common, { names: missing.length })
+  const shared = new Set(ancestors(node.parent))
+  checkQuota(tree, parent, { names, bytes }, shared)
+  const common = [...ancestors(parent)].find(above => shared.has(above))
+  if (missing.length > 0 && common !== undefined) checkQuota(tree, common, { names: missing.length })
 }
 
 /** Files and directories in a directory, itself included. */

@@ -1,7 +1,7 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
 import { TRASH_NAME } from '../../paths.ts'
 import {
-  upwards,
+  ancestors,
   type Attributes,
   type DirectoryNode,
   type DirectoryVersion,
@@ -60,7 +60,7 @@ export class Snapshots {
   covering(directory: DirectoryNode): number[] {
     if (this.#roots.size === 0) return []
     const seqs = new Set<number>()
-    for (const above of upwards(directory)) {
+    for (const above of ancestors(directory)) {
       for (const { seq } of above.snapshots ?? []) seqs.add(seq)
       for (const seq of above.pins ?? []) if (this.#roots.has(seq)) seqs.add(seq)
       if (isTrash(above.parent, above.name)) break

@@ -4,17 +4,17 @@ import type { TreeNode } from './nodes.ts'
 import type { NamespaceTree } from './namespace-tree.ts'
 
 /** A jump in log time that does not count towards ages: when it ended, and its length. */
-type Leap = [atMs: number, leapMs: number]
+type TimeJump = [atMs: number, jumpMs: number]
 
 /** Beyond this the oldest jumps are merged, which can only delay expiry. */
-const LEAPS_MAX = 64
+const JUMPS_MAX = 64
 
 /** Each removal has its own directory in the trash, named after its log time, plus a millisecond on a collision. */
 export class Trash {
   /** The original path of each removal, oldest first. */
   readonly #removals = new Map<number, readonly string[]>()
   /** The jumps since the oldest removal, in order. */
-  #leaps: Leap[] = []
+  #jumps: TimeJump[] = []
   #lastMs = 0
 
   get lastMs(): number {
@@ -43,22 +43,22 @@ export class Trash {
   delete(deletedMs: number): void {
     this.#removals.delete(deletedMs)
     const oldestMs = this.oldestMs() ?? Infinity
-    this.#leaps = this.#leaps.filter(([atMs]) => atMs > oldestMs)
+    this.#jumps = this.#jumps.filter(([atMs]) => atMs > oldestMs)
   }
 
   /** Log time has jumped to `atMs`. Excludes `jumpMs` of that from the entries' age. */
-  leapt(atMs: number, leapMs: number): void {
+  onTimeJump(atMs: number, jumpMs: number): void {
     if (this.#removals.size === 0) return
-    this.#leaps.push([atMs, leapMs])
-    if (this.#leaps.length <= LEAPS_MAX) return
-    const [[, first], [secondAtMs, second], ...rest] = this.#leaps as [Leap, Leap, ...Leap[]]
-    this.#leaps = [[secondAtMs, first + second], ...rest]
+    this.#jumps.push([atMs, jumpMs])
+    if (this.#jumps.length <= JUMPS_MAX) return
+    const [[, first], [secondAtMs, second], ...rest] = this.#jumps as [TimeJump, TimeJump, ...TimeJump[]]
+    this.#jumps = [[secondAtMs, first + second], ...rest]
   }
 
   /** The age of a removal at this log time, excluding jumps. */
   ageMs(deletedMs: number, timeMs: number): number {
-    const leapt = this.#leaps.reduce((sum, [atMs, leapMs]) => (atMs > deletedMs ? sum + leapMs : sum), 0)
-    return timeMs - deletedMs - leapt
+    const onTimeJump = this.#jumps.reduce((sum, [atMs, jumpMs]) => (atMs > deletedMs ? sum + jumpMs : sum), 0)
+    return timeMs - deletedMs - onTimeJump
   }
 
   /** The original path of a removal. */
@@ -83,20 +83,20 @@ export class Trash {
     return undefined
   }
 
-  snapshot(): [lastMs: number, removals: [number, readonly string[]][], leaps: Leap[]] {
-    return [this.#lastMs, [...this.#removals], [...this.#leaps]]
+  snapshot(): [lastMs: number, removals: [number, readonly string[]][], leaps: TimeJump[]] {
+    return [this.#lastMs, [...this.#removals], [...this.#jumps]]
   }
 
-  restore([lastMs, removals, leaps]: ReturnType<Trash['snapshot']>): void {
+  restore([lastMs, removals, jumps]: ReturnType<Trash['snapshot']>): void {
     this.clear()
-    this.#leaps = [...leaps]
+    this.#jumps = [...jumps]
     for (const [deletedMs, names] of removals) this.#removals.set(deletedMs, names)
     this.#lastMs = lastMs
   }
 
   clear(): void {
     this.#removals.clear()
-    this.#leaps = []
+    this.#jumps = []
     this.#lastMs = 0
   }
 
@@ -105,7 +105,7 @@ export class Trash {
       invariant(tree.tryFind(trashNames(deletedMs, names)) !== undefined, `the removal ${deletedMs} is there`)
       invariant(deletedMs <= this.#lastMs, 'removals are in order')
     }
-    invariant(this.#leaps.length <= LEAPS_MAX, 'leaps are bounded')
+    invariant(this.#jumps.length <= JUMPS_MAX, 'time jumps are bounded')
     const folders = tree.tryFind([TRASH_NAME])
     const count = folders?.kind === 'directory' ? folders.entries.size : 0
     invariant(count === this.#removals.size, 'every folder of the trash is a removal')
