@@ -2,7 +2,7 @@ import type { BlockId, FileId, PeerId } from '../base/index.ts'
 import type { BlockReport } from './command-schemas.ts'
 import type { FileFormat, Seam } from './messages/message-fields.ts'
 import type { Usage, FileEntry } from './messages/namespace-messages.ts'
-import type { TrashEntry, QuotaStatus, SnapshotStatus } from './messages/operator-messages.ts'
+import type { TrashEntry, QuotaStatus, SnapshotStatus } from './messages/admin-messages.ts'
 import type { UnderReplicatedBlock } from './messages/block-messages.ts'
 
 export type { BlockReport, FileFormat, Seam }

@@ -1,6 +1,6 @@
 import { below, shuffled } from '../../src/base/index.ts'
-import { MemberCrowd } from './member-crowd.ts'
-import type { CrowdOptions } from './member-crowd.ts'
+import { MemberCrowd } from './membership/member-crowd.ts'
+import type { CrowdOptions } from './membership/member-crowd.ts'
 
 /** What crowds of membership machines do, in simulated time; the same figures for the same seed. */
 

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../src/base/index.ts'
-import { MemberProgram } from './member-program.ts'
-import type { MemberPayload, MemberProgramInit } from './member-program.ts'
-import { RaftProgram } from './raft-program.ts'
-import type { RaftPayload, RaftProgramInit } from './raft-program.ts'
+import { MemberProgram } from './membership/member-program.ts'
+import type { MemberPayload, MemberProgramInit } from './membership/member-program.ts'
+import { RaftProgram } from './raft/raft-program.ts'
+import type { RaftPayload, RaftProgramInit } from './raft/raft-program.ts'
 import type { Program, Surroundings } from './world.ts'
 
 export interface PeerProgramInit {

@@ -57,7 +57,7 @@ import {
 import type { FileFormat } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
-import { AdminClient } from './operator-client.ts'
+import { AdminClient } from './admin-client.ts'
 
 export { againIfReplaced }
 

@@ -14,7 +14,7 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { SessionSeq } from '../namespace/namespace-commands.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { AdminService } from './operator-service.ts'
+import { AdminService } from './admin-service.ts'
 import { handleRead } from './reads.ts'
 
 /** Serves the metadata operations on files and directories. */

@@ -12,7 +12,7 @@ import {
   type ReplicaVerdict,
 } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import { ReplicaRepairer, type PullReplica } from './replica-mender.ts'
+import { ReplicaRepairer, type PullReplica } from './replica-repairer.ts'
 import { Scrubber } from './scrubber.ts'
 import { SlotAudit } from './slot-audit.ts'
 

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { sleep, type AbortOptions, type BlockId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
-import type { ReplicaRepairer } from './replica-mender.ts'
+import type { ReplicaRepairer } from './replica-repairer.ts'
 
 export interface ScrubStatus {
   /** Since this peer started. */

@@ -3,7 +3,7 @@ import { sleep, withDeadline, type AbortOptions } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
-import type { ReplicaRepairer } from './replica-mender.ts'
+import type { ReplicaRepairer } from './replica-repairer.ts'
 import { digestOf, sameDigest, StoreDigest } from './store-digest.ts'
 import type { AuditResult } from '../messages/block-messages.ts'
 

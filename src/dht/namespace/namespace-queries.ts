@@ -1,7 +1,7 @@
 import type { BlockId, FileId, PeerId } from '../../base/index.ts'
 import { appendLeaseOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
 import { FILE_DEFAULTS } from '../config.ts'
-import { pageOf } from './tree/name-order.ts'
+import { pageOf } from './tree/sorted-name-cache.ts'
 import { entriesOf, lookUp } from './tree/lookup.ts'
 import {
   idOf,
@@ -23,13 +23,13 @@ import type {
   ReplicaCounts,
   SlotBlock,
 } from '../namespace-types.ts'
-import { unpackHex } from './tree/packed-text.ts'
+import { unpackHex } from './tree/compact-strings.ts'
 import { joinNames, normalisePath, pathNames } from '../paths.ts'
 import { slotOf } from '../slots/ring.ts'
 import { SNAPSHOT_NAME } from './tree/snapshots.ts'
 import { trashNames } from './tree/trash.ts'
 import type { Usage, FileEntry } from '../messages/namespace-messages.ts'
-import type { TrashEntry, QuotaStatus, SnapshotStatus } from '../messages/operator-messages.ts'
+import type { TrashEntry, QuotaStatus, SnapshotStatus } from '../messages/admin-messages.ts'
 import type { UnderReplicatedBlock } from '../messages/block-messages.ts'
 
 /** Read-only queries on the namespace. */

@@ -1,6 +1,6 @@
 import type { FileId, PeerId } from '../../base/index.ts'
 import type { FileFormat, Seam } from '../namespace-types.ts'
-import type { RedirectRow } from './tree/absorbed-files.ts'
+import type { RedirectRow } from './tree/concat-redirects.ts'
 import type { Trash } from './tree/trash.ts'
 
 /**

@@ -25,7 +25,7 @@ import {
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
 import type { NamespaceState } from './tree/namespace-state.ts'
-import { copyString } from './tree/packed-text.ts'
+import { copyString } from './tree/compact-strings.ts'
 
 /** Restores a namespace from the parts of a snapshot. It is consistent only after `finish` has completed. */
 export class NamespaceSnapshotReader {

@@ -11,7 +11,7 @@ import {
   type Transport,
 } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
-import { IdleTimeout } from './idle-limit.ts'
+import { IdleTimeout } from './idle-timeout.ts'
 import type { StoredBlock } from '../store/block-store.ts'
 import { copyDeadlineMs, type FileOptions } from '../config.ts'
 import { CopyThrottle } from './copy-throttle.ts'

@@ -2,7 +2,7 @@ import { below } from '../../base/index.ts'
 import type { PeerId, Random } from '../../base/index.ts'
 import { DIGEST_MAX, GONE_MS_MAX, MEMBER_STATES, UPDATES_BYTES, UPDATES_MAX } from '../messages.ts'
 import type { DigestEntry, MemberInfo, MemberState, MemberUpdate } from '../messages.ts'
-import { estimatedBytes } from './member-rumours.ts'
+import { estimatedBytes } from './piggyback-queue.ts'
 
 /** This peer's view of one member. */
 export interface Member extends MemberInfo {

@@ -1,4 +1,4 @@
-import { MUTANTS } from '../mutants.ts'
+import { MUTANTS } from '../raft/mutants.ts'
 import type { MeshMutant } from './mesh-peer.ts'
 
 export interface PlantedBug {

@@ -4,8 +4,8 @@ import type { PeerId } from '../../../src/base/index.ts'
 import { membershipDefaults } from '../../../src/gossip/config.ts'
 import { INTRODUCED } from '../../../src/gossip/membership/member-table.ts'
 import { Membership } from '../../../src/gossip/membership/membership.machine.ts'
-import { MemberChecker } from '../../sim/member-checker.ts'
-import { MemberProgram } from '../../sim/member-program.ts'
+import { MemberChecker } from '../../sim/membership/member-checker.ts'
+import { MemberProgram } from '../../sim/membership/member-program.ts'
 import { World } from '../../sim/world.ts'
 
 interface Change {

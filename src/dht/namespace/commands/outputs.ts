@@ -9,7 +9,7 @@ import { rm } from './removals.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
 import { completeWrite } from './writes.ts'
-import { copyString } from '../tree/packed-text.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 
 /** Job output commit: all parts become visible atomically, and only one attempt wins. */

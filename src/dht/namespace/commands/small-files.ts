@@ -4,7 +4,7 @@ import { joinNames } from '../../paths.ts'
 import type { BlockReport } from '../../namespace-types.ts'
 import type { FencePuts, NamespaceAnswers, PutFile, PutFiles } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
-import { copyString } from '../tree/packed-text.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { badCommand, creatablePath, checkReplication, type CommandContext } from './command-context.ts'
 import { blockReportError, checkTarget } from './writes.ts'
 

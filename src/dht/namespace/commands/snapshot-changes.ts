@@ -8,7 +8,7 @@ import type {
 import { mutablePath, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
 import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
-import { copyString } from '../tree/packed-text.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { SNAPSHOT_NAME } from '../tree/snapshots.ts'
 

@@ -19,7 +19,7 @@ import {
 } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { notADirectory } from '../tree/namespace-tree.ts'
-import { copyString } from '../tree/packed-text.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { completeWrite, blockReportError } from './writes.ts'

@@ -24,7 +24,7 @@ import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { alreadyExists, isADirectory, notFound } from '../tree/namespace-tree.ts'
 import type { BlockReport } from '../../namespace-types.ts'
-import { copyString } from '../tree/packed-text.ts'
+import { copyString } from '../tree/compact-strings.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 
 /** New files: opened, filled under a lease, and visible from their commit on. */

@@ -1,6 +1,6 @@
 import { asPeerId, invariant, type PeerId } from '../../../base/index.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
-import { copyString } from './packed-text.ts'
+import { copyString } from './compact-strings.ts'
 
 /** The blocks with the same holders. There are about as many groups as slots, whatever the number of blocks. */
 export interface HolderGroup {

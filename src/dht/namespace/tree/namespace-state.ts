@@ -1,5 +1,5 @@
 import { invariant, type BlockId, type FileId, type PeerId } from '../../../base/index.ts'
-import { ConcatRedirects } from './absorbed-files.ts'
+import { ConcatRedirects } from './concat-redirects.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
 import { FileTable } from './file-table.ts'
@@ -18,7 +18,7 @@ import {
 } from './nodes.ts'
 import { NamespaceTree } from './namespace-tree.ts'
 import type { BlockReport, Seam } from '../../namespace-types.ts'
-import { copyString, packHex } from './packed-text.ts'
+import { copyString, packHex } from './compact-strings.ts'
 import { Snapshots } from './snapshots.ts'
 import { Trash } from './trash.ts'
 

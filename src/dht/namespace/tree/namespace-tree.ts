@@ -1,6 +1,6 @@
 import { invariant, ShoalError } from '../../../base/index.ts'
 import { addSums, newDirectory, sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
-import { SortedNameCache } from './name-order.ts'
+import { SortedNameCache } from './sorted-name-cache.ts'
 import { invalidPath, joinNames, pathNames, utf8Bytes } from '../../paths.ts'
 import type { Snapshots } from './snapshots.ts'
 

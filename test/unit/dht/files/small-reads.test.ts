@@ -1,0 +1,108 @@
+import { rm } from 'node:fs/promises'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { bodyOf, ShoalError, type BlockId } from '../../../../src/base/index.ts'
+import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS } from '../../../../src/dht/index.ts'
+import { bytesOf, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { gather } from '../../../support/gather.ts'
+
+const PATHS = Array.from({ length: 12 }, (_, index) => `/f${index}`)
+const TEXTS = PATHS.map(path => `the text of ${path}\n`)
+const HOLDERS = ['ada', 'bob', 'cy']
+let mesh: DhtMesh
+
+beforeEach(async () => {
+  mesh = await DhtMesh.start(HOLDERS, { readHeadTimeoutMs: 500, readIdleMs: 500 })
+  await Promise.all(PATHS.map((path, index) => mesh.client('ada').put(path, TEXTS[index]!)))
+  // It holds nothing.
+  await mesh.join('dan')
+})
+
+afterEach(() => mesh[Symbol.asyncDispose]())
+
+async function textsAt(peer: string, paths = PATHS, options = {}): Promise<(string | undefined)[]> {
+  const read = FileClient.readSmall(mesh.client(peer), paths, options)
+  return (await gather(read)).map(file => file && Buffer.from(file.bytes).toString())
+}
+
+function blockOf(path: string): BlockId {
+  return mesh.namespace.blocksOf(path)[0]!.blockId
+}
+
+it('asks each holder once, and no other peer when the blocks are local', async () => {
+  const remote = vi.spyOn(mesh.peer('dan').transport, 'call')
+  const local = vi.spyOn(mesh.peer('ada').transport, 'call')
+  expect(await textsAt('dan')).toEqual(TEXTS)
+  expect(await textsAt('ada')).toEqual(TEXTS)
+  const asked = remote.mock.calls.map(([peer]) => peer)
+  expect(asked).toEqual([...new Set(asked)])
+  expect(local).not.toHaveBeenCalled()
+})
+
+it.each(['ada', 'dan'])('gives the first bytes of files through %s', async peer => {
+  expect(await textsAt(peer, PATHS, { end: 3 })).toEqual(PATHS.map(() => 'the'))
+})
+
+it('reads empty files and those of several blocks, and leaves other paths to get', async () => {
+  const client = mesh.client('ada')
+  await client.put('/empty', '')
+  await client.put('/parts', 'one\ntwo\nthree\n', { partitionBytes: 4 })
+  await client.put('/large', 'x'.repeat(SMALL_BLOCK_BYTES + 1))
+  const texts = await textsAt('dan', ['/', '/empty', '/gone', '/parts', 'no path', '/large', '/f0'])
+  expect(texts).toEqual([undefined, '', undefined, 'one\ntwo\nthree\n', undefined, undefined, TEXTS[0]])
+})
+
+it('goes on where a reply ends at its limit of files or bytes', async () => {
+  const full = 'x'.repeat(SMALL_BLOCK_BYTES)
+  await mesh.client('ada').put('/full', full)
+  const paths = Array.from({ length: SMALL_READS.files + 40 }, (_, at) =>
+    at < 20 ? '/full' : PATHS[at % 12]!,
+  )
+  expect(await textsAt('dan', paths)).toEqual(paths.map((_, at) => (at < 20 ? full : TEXTS[at % 12])))
+})
+
+it.each(['ada', 'dan'])('reads around corrupt and missing replicas through %s', async peer => {
+  for (const path of PATHS) {
+    await mesh.flip('ada', blockOf(path))
+    await rm(mesh.peer('bob').store.pathOf(blockOf(path)))
+  }
+  expect(await textsAt(peer)).toEqual(TEXTS)
+})
+
+it('has a corrupt replica repaired', async () => {
+  await mesh.flip('ada', blockOf('/f3'), 9)
+  expect(await textsAt('ada', PATHS, { end: 3 })).toEqual(PATHS.map(() => 'the'))
+  const { store } = mesh.peer('ada')
+  await eventually('ada has a good replica', () => store.verify(blockOf('/f3')).then(Boolean, () => false))
+})
+
+it('refuses bytes that change on their way', async () => {
+  const { transport } = mesh.peer('dan')
+  const call = transport.call.bind(transport)
+  vi.spyOn(transport, 'call').mockImplementation(async (peer, ...rest) => {
+    const { head, body } = await call(peer, ...rest)
+    return { head, body: peer === 'cy' ? body : bodyOf((await bytesOf(body)).fill(0x21)) }
+  })
+  expect(await textsAt('dan')).toEqual(TEXTS)
+})
+
+it('reads around a dead holder and one whose disk hangs', async () => {
+  mesh.kill('ada', { noticed: false })
+  mesh.peer('bob').store.stalled = true
+  // On a loaded machine the last holder may be late as well, which leaves the files to `get`.
+  await eventually('all are read', async () => (await textsAt('dan')).every((text, at) => text === TEXTS[at]))
+  await eventually('bob reads elsewhere', async () =>
+    (await textsAt('bob')).every((text, at) => text === TEXTS[at]),
+  )
+})
+
+it('leaves only the file without a good replica to get', async () => {
+  for (const holder of HOLDERS) await mesh.flip(holder, blockOf('/f1'))
+  expect(await textsAt('dan')).toEqual(TEXTS.map((text, index) => (index === 1 ? undefined : text)))
+})
+
+it('leaves all to get when every holder fails', async () => {
+  vi.spyOn(mesh.peer('dan').transport, 'call').mockRejectedValue(
+    new ShoalError('CONNECTION_LOST', { peer: 'ada' }),
+  )
+  expect(await textsAt('dan')).toEqual(PATHS.map(() => undefined))
+})
