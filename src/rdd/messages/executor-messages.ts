@@ -15,7 +15,7 @@ import {
 import { SUFFIX_MAX } from './operator-messages.ts'
 import { bundle, packageNeeds, runtimeEnv } from './plan-codec.ts'
 import { broadcastRef } from './shared-messages.ts'
-import { taskId } from '../plan/task-id.ts'
+import { taskId } from '../plan/schema/task-schema.ts'
 
 /** What the leader and executors say to one another. */
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { ErrorCode, WireError } from '../../base/errors.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { JOB_EVENTS } from '../config.ts'
-import { taskId } from '../plan/task-id.ts'
+import { taskId } from '../plan/schema/task-schema.ts'
 
 /** What several messages about jobs have in common. */
 

@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { pack, unpack } from '../../base/wire.ts'
 import { JOBS } from '../config.ts'
-import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
+import { fileRange, fragment, storedBlock, storedFile, tableVersion } from '../plan/schema/fragment-schema.ts'
 import { broadcastRef } from './shared-messages.ts'
 import type {
   Action,

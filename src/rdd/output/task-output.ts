@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
-import { taskId } from '../plan/task-id.ts'
+import { taskId } from '../plan/schema/task-schema.ts'
 
 /** What tasks print, on its way to whoever called the action, and to the leader. */
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DETACHED, JOBS } from '../../../src/rdd/config.ts'
-import { jobsCommand } from '../../../src/rdd/messages/jobs-command.ts'
+import { jobsCommand } from '../../../src/rdd/scheduler/jobs-command.ts'
 import {
   Jobs,
   type DetachJob,

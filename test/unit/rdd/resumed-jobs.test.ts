@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DETACHED, JOBS } from '../../../src/rdd/config.ts'
-import { jobsCommand } from '../../../src/rdd/messages/jobs-command.ts'
+import { jobsCommand } from '../../../src/rdd/scheduler/jobs-command.ts'
 import { Jobs, type JobsCommand } from '../../../src/rdd/scheduler/jobs.machine.ts'
 import { ShuffleGate, type TaskCommand } from '../../../src/rdd/scheduler/shuffle-gate.machine.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Cut, Fragment, FragmentOutput, InputSource, Scan, TableVersion } from '../plan/fragment.ts'
+import type { Cut, Fragment, FragmentOutput, InputSource, Scan, TableVersion } from '../fragment.ts'
 
 /** The parts of a plan that name stored files and SQL over them. */
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { TaskId } from './task.ts'
+import type { TaskId } from '../task.ts'
 
 const count = z.number().int().nonnegative()
 

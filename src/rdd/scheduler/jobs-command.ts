@@ -2,9 +2,9 @@ import { z } from 'zod'
 import type { ErrorCode } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
 import { jobQuery } from '../plan/query-trace.ts'
-import type { JobsCommand } from '../scheduler/jobs.machine.ts'
-import { count, REASON_MAX } from './message-fields.ts'
-import { detachedTerms, NAME_MAX } from './operator-messages.ts'
+import type { JobsCommand } from './jobs.machine.ts'
+import { count, REASON_MAX } from '../messages/message-fields.ts'
+import { detachedTerms, NAME_MAX } from '../messages/operator-messages.ts'
 
 /** What the replicated log is told of jobs. */
 
