@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
-import { count } from './message-fields.ts'
+import { count } from '../plan/schema/fields.ts'
 
 const sizes = { partitions: count, memoryBytes: count, diskBytes: count }
 

@@ -2,9 +2,11 @@ import { z } from 'zod'
 import type { ErrorCode } from '../../base/errors.ts'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
-import { count, nothing, requester } from './message-fields.ts'
-import { detachedTerms, NAME_MAX } from './operator-messages.ts'
-import { bundle, packageNeeds } from './plan-codec.ts'
+import { detachedTerms } from '../plan/schema/detached-schema.ts'
+import { count, NAME_MAX } from '../plan/schema/fields.ts'
+import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
+import { requester } from '../plan/schema/task-schema.ts'
+import { nothing } from './message-fields.ts'
 
 /** What programs say to the leader about detached jobs. */
 

@@ -2,20 +2,10 @@ import { z } from 'zod'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
-import {
-  bytes,
-  count,
-  endedOutcome,
-  keptChange,
-  nothing,
-  packedLocations,
-  requester,
-  stage,
-} from './message-fields.ts'
-import { SUFFIX_MAX } from './operator-messages.ts'
-import { bundle, packageNeeds, runtimeEnv } from './plan-codec.ts'
-import { broadcastRef } from './shared-messages.ts'
-import { taskId } from '../plan/schema/task-schema.ts'
+import { bytes, count, SUFFIX_MAX } from '../plan/schema/fields.ts'
+import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/plan-schema.ts'
+import { endedOutcome, packedLocations, requester, stage, taskId } from '../plan/schema/task-schema.ts'
+import { keptChange, nothing } from './message-fields.ts'
 
 /** What the leader and executors say to one another. */
 

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOB_EVENTS } from '../config.ts'
-import { count } from './message-fields.ts'
-import { NAME_MAX } from './operator-messages.ts'
+import { count, NAME_MAX } from '../plan/schema/fields.ts'
 
 /**
  * What a peer has in its event log of a job: as JSON lines, in order, in the body. Every peer that led while the job ran has

@@ -2,9 +2,10 @@ import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOB_EVENTS, JOBS } from '../config.ts'
 import { jobQuery, queryPlan } from '../plan/query-trace.ts'
-import { count, nothing, requester, resultOffer, wireError } from './message-fields.ts'
-import { NAME_MAX } from './operator-messages.ts'
-import { bundle, packageNeeds } from './plan-codec.ts'
+import { count, NAME_MAX } from '../plan/schema/fields.ts'
+import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
+import { requester, wireError } from '../plan/schema/task-schema.ts'
+import { nothing, resultOffer } from './message-fields.ts'
 
 /**
  * What requesters and the leader say to one another about jobs, through the peer that the requester is attached to

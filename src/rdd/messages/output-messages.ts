@@ -1,7 +1,8 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
-import { count, counts, nothing, resultOffer } from './message-fields.ts'
+import { count } from '../plan/schema/fields.ts'
+import { counts, nothing, resultOffer } from './message-fields.ts'
 
 /** How what tasks made gets to those who need it: other executors, and the requester. */
 

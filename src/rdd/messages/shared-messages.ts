@@ -1,18 +1,9 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
-import type { BroadcastRef } from '../shared/broadcast.ts'
-import { BROADCAST } from '../shared/shared-config.ts'
-import { bytes, count, nothing } from './message-fields.ts'
+import { bytes, count } from '../plan/schema/fields.ts'
+import { nothing } from './message-fields.ts'
 
 /** What requesters, leader and executors say to one another about broadcasts and accumulators. */
-
-export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
-  id: z.string(),
-  // One byte more than the value tells its encoding.
-  sizeBytes: count.max(BROADCAST.valueBytesMax + 1),
-  chunks: bytes,
-  pieceBytes: count.min(1).max(BROADCAST.pieceBytesMax).exactOptional(),
-})
 
 /** Copies of broadcasts up to a generation; `destroyed`: nobody may have it any more. */
 const drop = z.object({ id: z.string(), generation: count, destroyed: z.boolean() })

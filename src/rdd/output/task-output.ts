@@ -1,20 +1,19 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
+import { count } from '../plan/schema/fields.ts'
 import { taskId } from '../plan/schema/task-schema.ts'
 
 /** What tasks print, on its way to whoever called the action, and to the leader. */
-
-const count = z.number().int().nonnegative()
 
 export const OUTPUT_LEVELS = ['log', 'info', 'warn', 'error', 'debug', 'stdout', 'stderr'] as const
 /** The method of `console`, or the stream that was written to. */
 export type OutputLevel = (typeof OUTPUT_LEVELS)[number]
 
 /** One line, or how many were left out at that place. */
-export type PrintedLine = { level: OutputLevel; text: string } | { suppressed: number }
+export type PrintedLine = z.infer<typeof printedLine>
 
-export const printedLine: z.ZodType<PrintedLine> = z.union([
+export const printedLine = z.union([
   z.object({ level: z.enum(OUTPUT_LEVELS), text: z.string().max(TASK_OUTPUT.lineCharsMax * 2) }),
   z.object({ suppressed: count }),
 ])

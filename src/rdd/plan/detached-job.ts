@@ -1,38 +1,14 @@
+import type { z } from 'zod'
 import type { AbortOptions } from '../../base/deadline.ts'
 import { humanTime } from '../../base/units.ts'
-import type { OutputMerge } from '../../base/output-layout.ts'
 import type { Plan, PlanNode } from './plan.ts'
+import type { detachedTerms } from './schema/detached-schema.ts'
 
 /** Jobs that need no client: what is agreed about them, and what a program sees of them. */
 
-/** How the rows of the parts, in partition order, make the result that waits for whoever asks. */
-export type DetachedFold =
-  /** All of them, as an array. */
-  | 'rows'
-  /** The only one; EMPTY_RDD when there is none. */
-  | 'row'
-  /** Their sum. */
-  | 'sum'
-  /** There are none: what the job does is all there is to it. */
-  | 'none'
-
-export type DetachedOutput =
-  /**
-   * A mesh directory of part files, which appears whole at the end. After a failure the finished parts stay for `ttlMs`; clients
-   * of 0.2.0 give none, and their jobs cannot be resumed.
-   */
-  | { kind: 'files'; path: string; overwrite: boolean; ttlMs?: number; merge?: OutputMerge }
-  /** Kept in the mesh until it is taken or its time is over. */
-  | { kind: 'result'; fold: DetachedFold; ttlMs: number }
-
-/** Part of the job's record in the replicated state. */
-export interface DetachedTerms {
-  /** Part files to make, one for each partition of the plan's last node. */
-  partitions: number
-  /** Appended to the name of each, e.g. `.csv`. */
-  suffix: string
-  output: DetachedOutput
-}
+export type DetachedTerms = z.infer<typeof detachedTerms>
+export type DetachedOutput = DetachedTerms['output']
+export type DetachedFold = Extract<DetachedOutput, { kind: 'result' }>['fold']
 
 /** Where a detached job keeps its plan and its finished parts while it runs, and its result until that is taken. */
 export function detachedDirectory(jobId: string): string {

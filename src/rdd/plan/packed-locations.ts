@@ -1,22 +1,9 @@
+import type { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
-import type { NodeId } from './plan.ts'
+import type { packedLocations } from './schema/task-schema.ts'
 import type { ShuffleLocations } from './task.ts'
 
-/**
- * Where the map outputs of a shuffle are, as it travels with tasks: two bytes a map output instead of the holder's
- * name, so that 100,000 of them, the most that an RDD may have, fit into a message head.
- */
-export interface PackedLocations {
-  shuffle: string
-  node: NodeId
-  holders: string[]
-  at: Uint8Array
-  version: number
-  /** Names `holders` and `at` within the job. */
-  id?: string
-  /** The executor has acknowledged the locations with this id, so `holders` and `at` are empty. */
-  isKnown?: boolean
-}
+export type PackedLocations = z.infer<typeof packedLocations>
 
 export function packLocations({ shuffle, node, peers, version }: ShuffleLocations): PackedLocations {
   const places = new Map<string, number>()

@@ -1,25 +1,11 @@
+import type { z } from 'zod'
+import type * as schema from './schema/plan-schema.ts'
+
 /** How plans name objects in S3 and on web servers, and what tasks need to read them. */
 
-export interface S3Credentials {
-  accessKeyId: string
-  secretAccessKey: string
-  sessionToken?: string
-}
-
-export interface S3Access {
-  /** Absent for AWS itself. */
-  endpoint?: string
-  region: string
-  /** Absent: those of the process that sends the request. Only such a plan may be stored. */
-  credentials?: S3Credentials | 'anonymous'
-}
-
-/** Added to a plan that reads remote objects, each time it runs. */
-export interface RemoteAccess {
-  s3?: S3Access
-  /** The URLs that have a query or a password, by block id. */
-  urls: Record<string, string>
-}
+export type S3Credentials = z.infer<typeof schema.s3Keys>
+export type S3Access = z.infer<typeof schema.s3Access>
+export type RemoteAccess = NonNullable<z.infer<typeof schema.plan>['remote']>
 
 export const REMOTE_BLOCK = 'remote:'
 

@@ -1,5 +1,7 @@
+import type { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import type { OptionNames } from '../known-options.ts'
+import type * as schema from './schema/plan-schema.ts'
 
 /** What the tasks of a program need beside their closures. */
 export interface RuntimeEnvOptions {
@@ -20,30 +22,9 @@ export const RUNTIME_ENV_OPTIONS = {
   modules: true,
 } satisfies OptionNames<RuntimeEnvOptions>
 
-/** The packages and files of a program, as a manifest in the mesh. */
-export interface Bundle {
-  /** SHA-256 of the manifest, in hex. */
-  hash: string
-  path: string
-}
-
-/** The environment of a job's tasks. A worker serves one environment in its life. */
-export interface RuntimeEnv {
-  timeZone: string
-  variables?: Record<string, string>
-  /** In place of `variables` in the stored plan of a detached job. The key is in the job's record. */
-  encryptedVariables?: Uint8Array
-  bundle?: Bundle
-  /** The session, if its tasks leave state in workers: own modules, or the result of a `setup`. */
-  program?: string
-}
-
-/** The program's own modules that workers run before their tasks. */
-export interface ProgramModules {
-  /** Absolute paths of the data files that these modules or the closures read. They travel in the bundle. */
-  files: string[]
-  bytes: Uint8Array
-}
+export type RuntimeEnv = z.infer<typeof schema.runtimeEnv>
+export type Bundle = z.infer<typeof schema.bundle>
+export type ProgramModules = NonNullable<z.infer<typeof schema.plan>['modules']>
 
 /** Names and values together. They are sent with each batch of tasks. */
 const VARIABLES_BYTES_MAX = 128 * 1024

@@ -1,14 +1,9 @@
+import type { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
+import type * as schema from './schema/plan-schema.ts'
 
-/** How a kept partition is kept, as plain data: part of a plan. */
-export interface KeptLevel {
-  memory: boolean
-  disk: boolean
-  /** Peers that keep each partition. */
-  copies: number
-  /** There is nothing to compute it from (local checkpoint): it never makes room for another. */
-  pinned?: true
-}
+/** A storage level as plain data, for plans. */
+export type KeptLevel = z.infer<typeof schema.cacheLevel>
 
 /** The names of PySpark's levels; those of Spark that say `_SER` are what the plain ones are here: rows are kept in columns, encoded. */
 export type StorageLevelName =

@@ -1,23 +1,6 @@
-/** Files as plans name them. */
+import type { z } from 'zod'
+import type * as schema from './schema/fragment-schema.ts'
 
-export interface StoredBlock {
-  blockId: string
-  bytes: number
-  /** Where these bytes begin in a block that several files share. @default 0 */
-  offset?: number
-}
-
-/** One version of a file, as its blocks. */
-export interface StoredFile {
-  path: string
-  fileId: string
-  blocks: StoredBlock[]
-}
-
-/** Bytes [start, end) of a file of the node. */
-export interface FileRange {
-  /** Index in the node's files. */
-  file: number
-  start: number
-  end: number
-}
+export type StoredBlock = z.infer<typeof schema.storedBlock>
+export type StoredFile = z.infer<typeof schema.storedFile>
+export type FileRange = z.infer<typeof schema.fileRange>

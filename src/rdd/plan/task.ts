@@ -1,36 +1,14 @@
+import type { z } from 'zod'
 import type { WireError } from '../../base/errors.ts'
-import type { Resources } from '../../base/resources.ts'
 import type { NodeId } from './plan.ts'
+import type * as schema from './schema/task-schema.ts'
 import type { KeptLevel } from './storage-level.ts'
 
 /** Vocabulary between planner, scheduler, executor and worker. Job → stage → task → attempt. */
 
-/** A run of narrow operators that ends in a shuffle or in the action. The planner makes them from the plan alone. */
-export interface Stage {
-  /** Position in the job's stages; parents come first. */
-  id: number
-  /** The node whose partitions its tasks compute. */
-  root: NodeId
-  /** A shuffle node to write map outputs for, or the plan's action. */
-  sink: { kind: 'shuffle'; node: NodeId } | { kind: 'result' }
-  /** Partitions to compute, ascending. */
-  partitions: number[]
-  /** Stages whose map outputs this one reads. */
-  parents: number[]
-  /** Shuffle nodes that its tasks read. */
-  reads: NodeId[]
-  /** What each task needs of its peer: of each label, the most that one of its nodes asks for. Absent when there is none. */
-  resources?: Resources
-}
-
-/** One attempt at one task. Attempts are numbered by the leader that starts them, so its term is part of the name. */
-export interface TaskId {
-  stage: number
-  partition: number
-  /** Counts from 0 in each term. */
-  attempt: number
-  term: number
-}
+export type Stage = z.infer<typeof schema.stage>
+export type TaskId = z.infer<typeof schema.taskId>
+export type TaskMetrics = z.infer<typeof schema.metrics>
 
 export function attemptKey(id: TaskId): string {
   return `${id.stage}.${id.partition}.${id.term}.${id.attempt}`
@@ -59,38 +37,6 @@ export interface TaskInput {
   shuffles: ShuffleInput[]
   /** Holders of the blocks and cached partitions that this partition reads, best first: blockId or keptBlockId → peers. Many stored blocks are left out. */
   holders: Record<string, string[]>
-}
-
-export interface TaskMetrics {
-  recordsRead: number
-  bytesRead: number
-  /** Bytes fetched from other peers. */
-  bytesFetched: number
-  bytesWritten: number
-  durationMs: number
-  /** Partitions served from the cache. */
-  cacheHits: number
-  /** Bytes and rows written to disk for want of memory; what was written twice counts twice. */
-  spilledBytes: number
-  spilledRecords: number
-  /** The most that tables and buffers held at once, by estimate. */
-  peakBytes: number
-  /** Values of the largest group that was made: a partition far above the others has one heavy key, or many keys. */
-  largestGroup: number
-  /** Its key as text, shortened. */
-  largestKey?: string
-  /** Rows of the map output or the result. */
-  recordsWritten?: number
-  /** Of the thread, in ms. */
-  cpuMs?: number
-  /** Lines written with console.log and the like that were passed on, and those that were too many. */
-  outputLines?: number
-  outputSuppressed?: number
-  /** How long the attempt waited for a worker of its executor, and the number of that worker. */
-  waitedMs?: number
-  worker?: number
-  /** The other peer that sent it bytes of a file; the last one of several. */
-  readFrom?: string
 }
 
 /** Of a task that has done nothing yet. */

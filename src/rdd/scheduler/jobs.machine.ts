@@ -1,9 +1,11 @@
+import type { z } from 'zod'
 import { invariant, ShoalError, toWire, type ErrorCode, type WireError } from '../../base/errors.ts'
 import type { ApplyContext, SubMachine } from '../../base/submachine.ts'
 import { DETACHED, JOBS } from '../config.ts'
 import type { DetachedTerms } from '../plan/detached-job.ts'
 import type { JobQuery } from '../plan/query-trace.ts'
-import { judgeReads, type ShuffleReads, type ShuffleRecord } from './shuffle-record.ts'
+import type { jobsCommand } from './jobs-command.ts'
+import { judgeReads, type ShuffleRecord } from './shuffle-record.ts'
 
 /**
  * The replicated job table. Attached jobs are recorded only so that every peer can list them. For a detached job the
@@ -49,82 +51,12 @@ export interface JobRecord {
   shuffles?: ShuffleRecord
 }
 
-export type JobChange =
-  | {
-      type: 'job-start'
-      jobId: string
-      name: string
-      requester: string
-      relay: string
-      planHash: string
-      /** So long before the entry was proposed: short jobs are listed after their end. */
-      agoMs: number
-      callSite?: string
-      query?: JobQuery
-    }
-  | {
-      type: 'job-end'
-      /** Of a job, or of a query that has not run to its end. */
-      jobId: string
-      status: 'done' | 'failed' | 'cancelled'
-      reason?: string
-      code?: ErrorCode
-      /** As in `job-start`. @default 0 */
-      agoMs?: number
-      tasks?: number
-      retried?: number
-      /** The run that is done or has failed. A cancellation is for any run. @default 0 */
-      run?: number
-      hasMixedParts?: true
-    }
-  /** The result of a detached job was taken, or its time is over; of one whose time is not over without `taken`: nothing. */
-  | { type: 'result-gone'; jobId: string; taken: boolean }
-
-/** Gathered over a moment, so that many short jobs cost few entries. In order. */
-export interface GatheredChanges {
-  type: 'jobs'
-  changes: JobChange[]
-}
-
-/** Accepts a detached job, whose plan is stored by now. The same again changes nothing. */
-export interface DetachJob {
-  type: 'detach'
-  job: Pick<
-    JobRecord,
-    'jobId' | 'name' | 'callSite' | 'requester' | 'relay' | 'planHash' | 'variablesKey'
-  > & {
-    detached: DetachedTerms
-  }
-}
-
-/**
- * Notes that the mesh has run until now. Log time jumps over the time in which the mesh was down, which ends a term. So the first
- * of these in a term postpones the expiry of each waiting result by the time since the last one.
- */
-export interface AgeResults {
-  type: 'age-results'
-}
-
-/** Begins the next run of a failed save. It changes nothing when that has begun already. */
-export interface ResumeJob {
-  type: 'resume'
-  jobId: string
-  /** The run that failed. */
-  run: number
-  /** Forgets the parts and the shuffles that they fit. Late attempts of earlier runs cannot reach the new directory. */
-  startsOver: boolean
-}
-
-/** Asks whether tasks of a detached job may read these shuffles. They may if it succeeds and the job's run is still the same. */
-export interface ReadShuffles extends ShuffleReads {
-  type: 'read-shuffles'
-  jobId: string
-  run: number
-  /** Of the leader that asks. */
-  term: number
-}
-
-export type JobsCommand = GatheredChanges | DetachJob | AgeResults | ResumeJob | ReadShuffles
+export type JobsCommand = z.infer<typeof jobsCommand>
+type CommandOf<Type> = Extract<JobsCommand, { type: Type }>
+export type DetachJob = CommandOf<'detach'>
+export type ResumeJob = CommandOf<'resume'>
+export type GatheredChanges = CommandOf<'jobs'>
+export type JobChange = GatheredChanges['changes'][number]
 
 type Aged = Pick<ApplyContext, 'term' | 'timeMs'>
 
@@ -199,7 +131,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     return { ok: true }
   }
 
-  #readShuffles(command: ReadShuffles, { term }: ApplyContext): JobsResult {
+  #readShuffles(command: CommandOf<'read-shuffles'>, { term }: ApplyContext): JobsResult {
     const { jobId, run } = command
     const job = this.#jobs.get(jobId)
     if (job?.detached === undefined || job.status !== 'running' || (job.run ?? 0) !== run)

@@ -1,15 +1,12 @@
+import type { z } from 'zod'
 import type { WireError } from '../../base/errors.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { NodeId } from '../plan/plan.ts'
-import type { ShuffleLocations, Stage, TaskId, TaskMetrics } from '../plan/task.ts'
+import type { endedOutcome, requester } from '../plan/schema/task-schema.ts'
+import type { ShuffleLocations, Stage, TaskId } from '../plan/task.ts'
 
-/** The recipient of a job's results: a client behind a relay peer, or a peer that is its own relay. */
-export interface Requester {
-  client: string
-  relay: string
-  /** Incremented when the client attaches to another peer. Deliveries for older epochs are refused. */
-  epoch: number
-}
+export type Requester = z.infer<typeof requester>
+export type EndedOutcome = z.infer<typeof endedOutcome>
 
 /** The scheduler's view of a job. Derived from the plan, except for the locality hints and `accepted`. */
 export interface JobSpec {
@@ -46,23 +43,6 @@ export interface SealedOutput {
   checksum: number
   sizeBytes: number
 }
-
-export type EndedOutcome =
-  | { type: 'map-output'; shuffle: string; checksum: number; sizeBytes: number; metrics: TaskMetrics }
-  /** `accepted`: the requester has it already (small results travel at once). */
-  | {
-      type: 'result'
-      checksum: number
-      sizeBytes: number
-      rows: number
-      accepted: boolean
-      metrics: TaskMetrics
-    }
-  | { type: 'failed'; error: WireError; fetch?: { node: NodeId; map: number; peer: string } }
-  /** The worker thread died under the task. */
-  | { type: 'worker-died'; error: WireError }
-  /** It was called back before it began. */
-  | { type: 'returned' }
 
 /** The rate of transfers between an executor and another peer. */
 export interface LinkRate {

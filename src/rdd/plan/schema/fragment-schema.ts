@@ -1,113 +1,200 @@
 import { z } from 'zod'
-import type { Cut, Fragment, FragmentOutput, InputSource, Scan, TableVersion } from '../fragment.ts'
+import { bytes, count, text } from './fields.ts'
 
-/** The parts of a plan that name stored files and SQL over them. */
+/** The parts of a plan that describe stored files and SQL fragments. Public types are interfaces, for their documentation. */
 
-const count = z.number().int().nonnegative()
-const text = z.string()
+export interface Column {
+  name: string
+  /** As DuckDB names it: 'DECIMAL(15,2)'. */
+  type: string
+}
+
+/** How values of SQL become values of JavaScript. */
+export interface RowOptions {
+  /** Whole numbers of more than 32 bits: 'number' fails, naming the column, beyond 2^53. @default 'bigint' */
+  integers?: 'bigint' | 'number'
+  /** 'string' gives all digits. @default 'number', which fails, naming the column, where it would change a digit */
+  decimals?: 'number' | 'string'
+  /** Dates and timestamps: 'string' gives DuckDB's text, with all digits. @default 'date', to the millisecond */
+  dates?: 'date' | 'string'
+  /** Every value is DuckDB's text of it, or null. @default false */
+  asText?: boolean
+}
+
 const texts = z.array(text)
-const columns = z.array(z.object({ name: text, type: text }))
+const columns: z.ZodType<Column[]> = z.array(z.object({ name: text, type: text }))
 
+/** `offset` is where these bytes begin in a block that several files share; 0 if absent. */
 export const storedBlock = z.object({ blockId: text, bytes: count, offset: count.exactOptional() })
+/** One version of a file, as its blocks. */
 export const storedFile = z.object({ path: text, fileId: text, blocks: z.array(storedBlock) })
+/** Bytes [start, end) of a file. `file` is an index in the node's files. */
 export const fileRange = z.object({ file: count, start: count, end: count })
 
-const valueCheck = z.object({
+/** How tasks check the values of a column, or those nested in it. */
+export const valueCheck = z.object({
   column: text,
+  /** Steps into the column: '.name' for a field, '[]' for the elements of a list, '{}' for the values of a map. */
   path: texts,
+  /**
+   * - parsed: read as text, and converted to `type` if that changes nothing
+   * - empty: the sample had no value, so it stays text of `type`
+   * - double: a JSON number, of which the sample had none beyond 2^53
+   * - widened: stored as `type`, whose values the table's type may not hold
+   */
   kind: z.enum(['parsed', 'empty', 'double', 'widened']),
   type: text,
+  /** The strptime format of dates that are not ISO 8601. */
   format: text.exactOptional(),
+  /** The separators of numbers that are not written as in SQL. An empty string means none. */
   marks: z.object({ decimal: text, thousands: text }).exactOptional(),
+  /** The planner has warned that long fractions are rounded. */
   mayRound: z.boolean().exactOptional(),
 })
 
-export const tableVersion: z.ZodType<TableVersion> = z.object({
+/** The version of a Delta table that a plan reads. */
+export const tableVersion = z.object({
   path: text,
+  /** Distinguishes it from an earlier or later table at this path. */
   id: text,
   version: count,
+  /** The reader did not ask for a specific version. */
   isLatest: z.boolean(),
 })
 
-const scan: z.ZodType<Scan> = z.object({
+/** Reader settings for those files of a table that share their columns and dialect. */
+export const reading = z.object({
+  /** The columns of these files. */
+  names: texts,
+  /** Arguments of DuckDB's reader, as SQL. */
+  options: texts,
+  /** Further arguments for the first range of a file. */
+  headOptions: texts,
+  /** JSON: the keys were inferred from a sample. */
+  mayHaveMore: z.boolean().exactOptional(),
+  /** CSV. An empty string means none. */
+  quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
+  /** CSV: lines before the first record. */
+  headLines: count.exactOptional(),
+  checks: z.array(valueCheck).exactOptional(),
+  /** With ignore_errors: a value that cannot be parsed drops its CSV record, and is NULL in JSON. */
+  isLenient: z.boolean().exactOptional(),
+  /** CSV: whether to skip records that have only delimiters. @default they are rows of NULL, with a warning */
+  skipsEmptyRows: z.boolean().exactOptional(),
+  /** CSV: lines to skip at the end of each file. @default none, with a warning for a row of totals */
+  footerLines: count.exactOptional(),
+})
+
+/** Stored files as a table. */
+export const scan = z.object({
   format: z.enum(['parquet', 'csv', 'json']),
   encoding: text,
   files: z.array(
     storedFile.extend({
+      /** Index in `readings`. */
       reading: count,
+      /** The file's values of the scan's `constants`. */
       constants: z.array(text.nullable()),
-      footer: z.instanceof(Uint8Array).exactOptional(),
+      /** Parquet: saves tasks from reading the last block. They then forgo the Bloom filters stored there. */
+      footer: bytes.exactOptional(),
     }),
   ),
-  readings: z.array(
-    z.object({
-      names: texts,
-      options: texts,
-      headOptions: texts,
-      mayHaveMore: z.boolean().exactOptional(),
-      quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
-      headLines: count.exactOptional(),
-      checks: z.array(valueCheck).exactOptional(),
-      isLenient: z.boolean().exactOptional(),
-      skipsEmptyRows: z.boolean().exactOptional(),
-      footerLines: count.exactOptional(),
-    }),
-  ),
+  readings: z.array(reading),
+  /** Columns with one value per file: its path, or its partition folders. */
   constants: texts,
+  /** Only in plans of 0.2.0, which have no `checks`: integer columns that are read as DOUBLE to detect fractions. */
   guessedWhole: texts,
+  /** The paths in the query, so that a resumed job can list them again. Absent for workbooks, and in plans of 0.2.0. */
   paths: texts.exactOptional(),
+  /** Set for a Delta table. Its one reading has no names: tasks map the columns of each file to the table's. */
   table: tableVersion.exactOptional(),
 })
 
-const source: z.ZodType<InputSource> = z.discriminatedUnion('kind', [
+/** `where` is a SQL condition that selects this task's rows of the range. Other tasks read the rest. */
+export const scannedRange = fileRange.extend({ where: text.exactOptional() })
+
+export const source = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('files'),
     scan,
-    ranges: z.array(z.array(fileRange.extend({ where: text.exactOptional() }))),
+    /** A `ByPart`. For Parquet, a range stands for the row groups that begin in it. */
+    ranges: z.array(z.array(scannedRange)),
   }),
+  /** Partitions (a `ByPart`) of the parent with this index. They hold pieces of Parquet files; an empty one ends a file. */
   z.object({ kind: z.literal('exchange'), parent: count, buckets: z.array(z.array(count)) }),
 ])
 
-const cut: z.ZodType<Cut> = z.discriminatedUnion('by', [
+/** The partitioning of an exchange: which bucket a row goes to. */
+export const cut = z.discriminatedUnion('by', [
+  /** All rows go to bucket 0. */
   z.object({ by: z.literal('nothing') }),
+  /** Each task has its own bucket, so rows keep their order. */
   z.object({ by: z.literal('part') }),
+  /**
+   * By the expression `hash` modulo `buckets`. A task with fewer than `rowsMin` rows writes them to one extra bucket, which
+   * all readers filter: thousands of tiny files would cost more.
+   */
   z.object({ by: z.literal('hash'), hash: text, buckets: count.min(1), rowsMin: count }),
+  /** By how many of the ascending hexadecimal `bounds` are at most `key`, a BLOB expression. */
   z.object({ by: z.literal('range'), key: text, bounds: z.array(text.regex(/^[\dA-F]*$/)) }),
 ])
 
-const output: z.ZodType<FragmentOutput> = z.discriminatedUnion('kind', [
+const rowOptions: z.ZodType<RowOptions> = z.object({
+  integers: z.enum(['bigint', 'number']).exactOptional(),
+  decimals: z.enum(['number', 'string']).exactOptional(),
+  dates: z.enum(['date', 'string']).exactOptional(),
+  asText: z.boolean().exactOptional(),
+})
+
+export const output = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('rows'),
-    options: z.object({
-      integers: z.enum(['bigint', 'number']).exactOptional(),
-      decimals: z.enum(['number', 'string']).exactOptional(),
-      dates: z.enum(['date', 'string']).exactOptional(),
-      asText: z.boolean().exactOptional(),
-    }),
+    options: rowOptions,
   }),
+  /** Pairs [bucket, piece of a file], followed by [sizesBucket, ExchangeSizes]. */
   z.object({
     kind: z.literal('exchange'),
     cut,
     sizesBucket: count,
+    /** Adds `bucketRows` to the sizes. Absent in plans of 0.2.0, which must give the same bytes in every release. */
     countsBuckets: z.literal(true).exactOptional(),
   }),
+  /** The bytes of one file, written with these options of COPY. */
   z.object({
     kind: z.literal('file'),
     options: texts,
+    /** The query ends with these columns as text. Each distinct value gets a file, preceded by a `FolderStart`. */
     partitionBy: texts.exactOptional(),
+    /** Every file gets a `FolderStart` with statistics, and no file is empty. */
     statistics: z.boolean().exactOptional(),
   }),
+  /** The columns of a query whose schema depends on its data. */
   z.object({ kind: z.literal('columns') }),
 ])
 
-export const fragment: z.ZodType<Fragment> = z.object({
+export const fragment = z.object({
   sql: text,
+  /** `where` is a `ByPart` of SQL conditions that the rows of each part meet. */
   inputs: z.array(z.object({ name: text, columns, source, where: texts.exactOptional() })),
+  /** The output columns, by position. */
   columns,
+  /** The estimated bytes that one task fetches from exchanges. */
   fetchedBytes: count,
+  /** The estimated in-memory size of the inputs of all tasks. @default small */
   weightBytes: count.exactOptional(),
+  /** Hash expressions by which a task that runs out of memory may slice its inputs, and run the query once per slice. */
   splitBy: z.array(z.object({ input: text, hash: text })).exactOptional(),
+  /** A locality hint: where each task transfers the fewest bytes. */
   peers: texts.exactOptional(),
   output,
-  settings: z.object({ values: z.instanceof(Uint8Array), timeZone: text, version: text, nonce: text }),
+  /** Shared by all fragments of a query. */
+  settings: z.object({
+    /** The query's parameters as pairs [name, value], in the row codec. */
+    values: bytes,
+    timeZone: text,
+    /** The planner's DuckDB version. Another one may hash and compute differently. */
+    version: text,
+    /** Keeps the query from reusing the exchanges of an equal one. */
+    nonce: text,
+  }),
 })

@@ -1,0 +1,17 @@
+import { z } from 'zod'
+
+/**
+ * The schemas in this folder define plans, tasks and job records, and document their fields. The types are inferred from them
+ * through `import type`, so code that only uses the types does not load zod.
+ */
+
+export const count = z.number().int().nonnegative()
+export const text = z.string()
+export const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array)
+
+/** Bounds names and ids in the job table, which every peer stores. */
+export const NAME_MAX = 256
+/** Bounds the failure reason in the job table. */
+export const REASON_MAX = 2_000
+/** Bounds the suffix of part files. */
+export const SUFFIX_MAX = 64

@@ -1,0 +1,330 @@
+import { z } from 'zod'
+import { resourcesSchema } from '../../../base/resources-schema.ts'
+import type { ClosureLinks } from '../../../closure/index.ts'
+import { JOBS } from '../../config.ts'
+import type { BroadcastRef } from '../../shared/broadcast.ts'
+import { BROADCAST } from '../../shared/shared-config.ts'
+import { bytes, count, text } from './fields.ts'
+import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fragment-schema.ts'
+
+/** The format of plans. Fields are encoded in schema order, so reordering them changes the hashes of plans. */
+
+/** Builtins around functions around …: ours nest two deep. */
+const FUNCTION_DEPTH_MAX = 8
+
+const links: z.ZodType<ClosureLinks> = z.object({
+  objects: z.array(z.tuple([count, count])),
+  variables: z.array(z.tuple([count, count, count])),
+})
+
+export const closureRef = z.object({
+  kind: z.literal('closure'),
+  /** Index in `Plan.closures`. */
+  id: count,
+  /** State shared with other functions, by plan-wide keys. Absent if there is none, and in plans of version 1. */
+  links: links.exactOptional(),
+})
+
+/**
+ * A captured function of the user, or a built-in one by its name in `builtins.ts`. A builtin is created by calling its factory
+ * with the functions that it wraps, then its plain arguments: `factory(...fns, ...args)`. A recursive type cannot be inferred.
+ */
+export type FunctionRef =
+  | z.infer<typeof closureRef>
+  | { kind: 'builtin'; name: string; fns?: readonly FunctionRef[]; args?: readonly unknown[] }
+
+const functionRef = nestedFunctionRef(FUNCTION_DEPTH_MAX)
+
+function nestedFunctionRef(depth: number): z.ZodType<FunctionRef> {
+  const inner = depth === 0 ? z.never() : nestedFunctionRef(depth - 1)
+  return z.discriminatedUnion('kind', [
+    closureRef,
+    z.object({
+      kind: z.literal('builtin'),
+      name: text,
+      fns: z.array(inner).exactOptional(),
+      args: z.array(z.unknown()).exactOptional(),
+    }),
+  ])
+}
+
+/** One narrow operator. The engine fuses adjacent ones into one loop. */
+export const step = z.discriminatedUnion('op', [
+  z.object({ op: z.literal('map'), fn: functionRef }),
+  z.object({ op: z.literal('filter'), fn: functionRef }),
+  /** `fn` returns any iterable; arrays take a fast path. */
+  z.object({ op: z.literal('flatMap'), fn: functionRef }),
+  /** `fn(iterator, partitionIndex)` returns any iterable. */
+  z.object({ op: z.literal('mapPartitions'), fn: functionRef }),
+  /**
+   * For asynchronous work, such as service calls and external commands. `fn(batches, partitionIndex, signal)` maps an async
+   * iterable of arrays to another. The signal aborts when no more output is needed.
+   */
+  z.object({ op: z.literal('stream'), fn: functionRef }),
+  /** A stable sort of the whole partition by `by(element)`, in the default order (ordering.ts). */
+  z.object({ op: z.literal('sort'), by: functionRef, ascending: z.boolean() }),
+])
+
+/** Maps keys to partitions. A shuffle is skipped if its input has an equal partitioner. */
+export const partitioner = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('hash'), partitions: count }),
+  /** `bounds`: at most partitions − 1 ascending keys, in the row codec. */
+  z.object({ kind: z.literal('range'), partitions: count, bounds: bytes, ascending: z.boolean() }),
+  /** A negative result is taken as the non-negative remainder. */
+  z.object({ kind: z.literal('custom'), partitions: count, fn: functionRef }),
+])
+
+/** How a shuffle combines the values of a key. */
+export const combine = z.discriminatedUnion('kind', [
+  /** Pairs pass unchanged, in map-partition order. */
+  z.object({ kind: z.literal('none') }),
+  /** value × value → value, combined on the map side too. */
+  z.object({ kind: z.literal('reduce'), fn: functionRef }),
+  /** create(value) → C, mergeValue(C, value) → C, mergeCombiners(C, C) → C. */
+  z.object({
+    kind: z.literal('aggregate'),
+    create: functionRef,
+    mergeValue: functionRef,
+    mergeCombiners: functionRef,
+    mapSide: z.boolean(),
+  }),
+  /** All values of a key in one array, in map-partition order; never combined on the map side. */
+  z.object({ kind: z.literal('group') }),
+])
+
+/** A byte range of one block. A line belongs to the split in which it begins. */
+const splitOfFile = z.object({
+  fileId: text,
+  /** For error messages. Absent in plans that 0.1 stored. */
+  path: text.exactOptional(),
+  /** Index of the block in its file. */
+  block: count,
+  blockId: text,
+  /** The range [start, end) within the block. */
+  start: count,
+  end: count,
+  /** The length of the block, or of the file if several share the block. */
+  blockBytes: count,
+  /** Where the file begins in a shared block. All other positions are relative to it. */
+  offset: count.exactOptional(),
+  /** All blocks of an unsplittable (compressed or UTF-16) file. The range then spans all of them. */
+  packed: z.array(storedBlock).exactOptional(),
+  /** For sampling: only lines that begin in these ascending ranges [start, end) are read. */
+  places: z.array(z.object({ start: count, end: count })).exactOptional(),
+})
+
+/** Compiled, because a plan has one for each small file. */
+const moreSplits = z.compile(z.array(splitOfFile))
+
+/** `more` lists subsequent small splits that the same task reads. */
+export const split = splitOfFile.extend({ more: moreSplits.exactOptional() })
+
+/** Of a kept partition: DISK_ONLY_3 has the most. */
+const COPIES_MAX = 3
+
+export const cacheLevel = z.object({
+  memory: z.boolean(),
+  disk: z.boolean(),
+  /** The number of peers that cache each partition. */
+  copies: count.min(1).max(COPIES_MAX),
+  /** Never evicted, because it cannot be recomputed (local checkpoint). */
+  pinned: z.literal(true).exactOptional(),
+})
+
+const base = {
+  /** For a source: the paths that `path` joins with commas, if one of them contains a comma. */
+  paths: z.array(text).exactOptional(),
+  /** Fixed in the plan, and independent of which peers are alive. */
+  partitions: count,
+  /** SHA-256 (32 hex digits) of the operator, its closures, its parents and, after a user function, the RDD's identity. */
+  fingerprint: text,
+  /** The known partitioning of the node's pairs. */
+  partitioner: partitioner.exactOptional(),
+  /** Whether executors cache the partitions that they compute. */
+  cached: z.boolean(),
+  /** @default in memory, one copy */
+  level: cacheLevel.exactOptional(),
+  /** The operator's public name, for explain and errors: "reduceByKey". */
+  label: text,
+  /** The call site: "job.ts:12". */
+  at: text.exactOptional(),
+  /** From `setName`, for explain and progress. */
+  name: text.exactOptional(),
+}
+
+const tolerance = z
+  .object({ maxErrors: count.exactOptional(), ignoresCorruptFiles: z.literal(true).exactOptional() })
+  .exactOptional()
+
+export const node = z.discriminatedUnion('op', [
+  z.object({
+    ...base,
+    op: z.literal('parallelize'),
+    /** Encoded rows, or the block ranges that hold them (slices.ts). */
+    slices: z.array(bytes.or(z.array(storedBlock))),
+    /** By peer, the partitions that earlier jobs sent to it. */
+    holders: z.record(text, z.array(count)).exactOptional(),
+  }),
+  /** Slice i holds start + k·step for k in [floor(i·n/p), floor((i+1)·n/p)), n = count. */
+  z.object({ ...base, op: z.literal('range'), start: z.int(), step: z.int(), count }),
+  z.object({
+    ...base,
+    op: z.literal('textFile'),
+    path: text,
+    splits: z.array(split),
+    encoding: text.exactOptional(),
+    strict: z.boolean().exactOptional(),
+    tolerance,
+    /** Parses each line as JSON. Invalid lines are dropped, unless `isStrict`. */
+    json: z
+      .object({
+        decimals: z.enum(['number', 'string']).exactOptional(),
+        folderColumns: z.boolean().exactOptional(),
+        isStrict: z.boolean().exactOptional(),
+      })
+      .exactOptional(),
+  }),
+  /** Partition p calls `read(FileInput, signal)` for each range of parts[p], which yields arrays of rows asynchronously. */
+  z.object({
+    ...base,
+    op: z.literal('files'),
+    path: text,
+    files: z.array(storedFile),
+    parts: z.array(z.array(fileRange)),
+    read: functionRef,
+    /** Set if the files are a snapshot of a Delta table. */
+    table: tableVersion.exactOptional(),
+    tolerance,
+  }),
+  z.object({
+    ...base,
+    op: z.literal('steps'),
+    parent: count,
+    steps: z.array(step),
+    /** What each task that computes this node needs of its peer. */
+    resources: resourcesSchema.exactOptional(),
+  }),
+  /** Concatenates the parents' partitions. */
+  z.object({ ...base, op: z.literal('union'), parents: z.array(count) }),
+  /** The only wide dependency: repartitions the pairs of `parent`, and yields [key, combined] rows. */
+  z.object({ ...base, op: z.literal('shuffle'), parent: count, by: partitioner, combine }),
+  /** Narrow: the parents have equal partitioners. Yields [key, [values of parent 0, values of parent 1, …]]. */
+  z.object({ ...base, op: z.literal('cogroup'), parents: z.array(count).min(1) }),
+  /** Partition p of m concatenates [floor(p·n/m), floor((p+1)·n/m)) of the parent's n partitions. */
+  z.object({ ...base, op: z.literal('coalesce'), parent: count }),
+  /** The parents have equal partition counts. `fn(iterators of the parents, partitionIndex)` returns any iterable. */
+  z.object({ ...base, op: z.literal('zip'), parents: z.array(count).min(1), fn: functionRef }),
+  /** All pairs [left, right]. Partition i·m + j combines left partition i with j of the m right ones. */
+  z.object({ ...base, op: z.literal('cartesian'), parents: z.array(count).length(2) }),
+  /** Partition p is partition kept[p] of the parent; ascending. */
+  z.object({ ...base, op: z.literal('prune'), parent: count, kept: z.array(count) }),
+  /** A local checkpoint: partitions cached under this fingerprint, without lineage. Always `cached`. */
+  z.object({ ...base, op: z.literal('kept') }),
+  /** SQL over stored files and over partitions of the parents. */
+  z.object({ ...base, op: z.literal('fragment'), parents: z.array(count), fragment }),
+])
+
+/** What each partition of the last node returns to the requester, in the row codec. */
+export const action = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('collect') }),
+  /** One row: the number of elements. */
+  z.object({ kind: z.literal('count') }),
+  /** No row for an empty partition, else one. */
+  z.object({ kind: z.literal('reduce'), fn: functionRef }),
+  /** One row. `zero` is one encoded row, decoded again for each partition. */
+  z.object({ kind: z.literal('fold'), zero: bytes, fn: functionRef }),
+  /** The first rows; the loop stops there. */
+  z.object({ kind: z.literal('take'), count }),
+  /** No row. */
+  z.object({ kind: z.literal('forEach'), fn: functionRef }),
+  /** One row: the result of `fn(iterator, partitionIndex)`. */
+  z.object({ kind: z.literal('partition'), fn: functionRef }),
+  /** Writes String(element) + '\n' in UTF-8 to a part file of the directory `path`. One row: {file, bytes}. */
+  z.object({ kind: z.literal('saveText'), path: text, replication: count.exactOptional() }),
+  /** The same for elements that are already bytes. */
+  z.object({
+    kind: z.literal('saveBytes'),
+    path: text,
+    format: z.enum(['lines', 'csv', 'binary']),
+    replication: count.exactOptional(),
+    /** The elements are `FilePiece`s that name their files, and `path` is a staging directory. */
+    isNamed: z.boolean().exactOptional(),
+  }),
+])
+
+/** Also in messages: what the executors of a job are asked for. */
+export const packageNeeds = z
+  .array(z.object({ name: text, version: text.exactOptional(), root: text.exactOptional() }))
+  .max(JOBS.packagesMax)
+
+/** The manifest of a program's packages and files: its SHA-256, and its path in the mesh. */
+export const bundle = z.object({ hash: text.regex(/^[0-9a-f]{64}$/), path: text })
+
+/** The environment of a job's tasks. A worker serves only one environment in its lifetime. */
+export const runtimeEnv = z.object({
+  timeZone: text,
+  variables: z.record(text, text).exactOptional(),
+  /** Replaces `variables` in the stored plan of a detached job. The key is in the job's record. */
+  encryptedVariables: bytes.exactOptional(),
+  bundle: bundle.exactOptional(),
+  /** The session, if its tasks leave state in workers: own modules, or the result of a `setup`. */
+  program: text.exactOptional(),
+})
+
+export const s3Keys = z.object({
+  accessKeyId: text,
+  secretAccessKey: text,
+  sessionToken: text.exactOptional(),
+})
+export const s3Access = z.object({
+  /** Absent for AWS itself. */
+  endpoint: text.exactOptional(),
+  region: text,
+  /** If absent, each process uses its own. Only such a plan may be stored. */
+  credentials: s3Keys.or(z.literal('anonymous')).exactOptional(),
+})
+
+export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
+  id: z.string(),
+  // One byte more than the value tells its encoding.
+  sizeBytes: count.max(BROADCAST.valueBytesMax + 1),
+  chunks: bytes,
+  pieceBytes: count.min(1).max(BROADCAST.pieceBytesMax).exactOptional(),
+})
+
+export const plan = z.object({
+  /** 1: from releases up to 0.2.0. 2: since 0.3.0; its closures are deserialized together. */
+  version: z.literal([1, 2]),
+  nodes: z.array(node).min(1),
+  /** Serialized closures, referenced by index. */
+  closures: z.array(bytes),
+  /** Registered classes, in dependency order. */
+  classes: z
+    .array(z.object({ id: text, closure: bytes }))
+    .max(JOBS.classesMax)
+    .exactOptional(),
+  /** Packages that the closures import. Executors check them before the first task. Absent if there are none. */
+  packages: packageNeeds.exactOptional(),
+  /** The program's own modules that workers run first. `files`: absolute paths of the data files to put in the bundle. */
+  modules: z.object({ files: z.array(text), bytes }).exactOptional(),
+  /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
+  runtimeEnv: runtimeEnv.exactOptional(),
+  /**
+   * Added on each run of a plan that reads from S3 or the web. It contains secrets unless the job is detached. `urls` has
+   * those with a query or a password, by block id.
+   */
+  remote: z.object({ s3: s3Access.exactOptional(), urls: z.record(text, text) }).exactOptional(),
+  action,
+  /** Partitions of the last node to compute, ascending; all if absent. */
+  only: z.array(count).exactOptional(),
+  /** @default no limit */
+  taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
+  /** False disables speculative attempts. */
+  speculation: z.boolean().exactOptional(),
+  /** Broadcasts that the closures refer to. They belong to the requester's session. */
+  broadcasts: z.array(broadcastRef).exactOptional(),
+  /** Embedded broadcast values. Present, though possibly empty, in every job that outlives its requester. */
+  values: z.array(z.object({ id: text, bytes })).exactOptional(),
+  /** Ids of the accumulators that the closures add to. The requester holds their totals. */
+  accumulators: z.array(text).exactOptional(),
+})
