@@ -1,11 +1,11 @@
 import type { CheckResult, Violation } from './linearizability.ts'
 import type { Operation } from './operation.ts'
 
-/** Of the operations before the one that does not fit, so many are shown. */
+/** The number of operations shown before a violation. */
 const PREFIX_SHOWN = 8
 const NS_PER_S = 1e9
 
-/** A verdict for people: one line, and for each violation what did not fit into any order. */
+/** Formats the verdict on one line, followed by the operations of each violation. */
 export function describeCheck(result: CheckResult): string {
   const { verdict, operations, parts, configurations, violations, undecided } = result
   const head = `${verdict}: ${operations} operations in ${parts} parts, ${configurations} combinations looked at`

@@ -4,24 +4,24 @@ import { z } from 'zod'
 import { ShoalError } from '../base/index.ts'
 import { operationSchema, type Operation, type Outcome } from './operation.ts'
 
-/** More are not kept: a checker could not do much with them in memory. */
+/** The checker could not handle more in memory. */
 export const HISTORY_OPERATIONS_MAX = 1_000_000
 
 export interface RecorderOptions {
-  /** Nanoseconds of a clock that never goes back. @default the process's own, from 0 at construction */
+  /** A monotonic clock. @default the process's, from 0 at construction */
   nowNs?: () => number
-  /** Also written there, a line for each operation as it ends; what is there already is replaced. */
+  /** A file to overwrite with one line per operation, written as each ends. */
   file?: string
 }
 
-/** An operation under way. End it exactly once; what is never ended is of unknown outcome. */
+/** An operation in flight. End it once; one that never ends has an unknown outcome. */
 export interface OpenOperation {
   end(output: NonNullable<Outcome>): void
   /** It may have happened, or may yet. */
   unknown(): void
 }
 
-/** Keeps what each process asked and was answered, and when: the input of a checker. */
+/** Records each client's calls and results with their times, as input for the checker. */
 export class HistoryRecorder implements Disposable {
   readonly #nowNs: () => number
   readonly #operations: Operation[] = []
@@ -49,12 +49,12 @@ export class HistoryRecorder implements Disposable {
     }
   }
 
-  /** All so far, in the order of their ends; those still under way last, as unknown. */
+  /** In order of completion. Operations in flight come last, with unknown outcomes. */
   operations(): Operation[] {
     return [...this.#operations, ...this.#open]
   }
 
-  /** What is under way counts as unknown, and may no longer end. */
+  /** Records the operations in flight as unknown, and ignores their later results. */
   [Symbol.dispose](): void {
     for (const operation of this.#open) this.#keep(operation, {})
     if (this.#file !== undefined) closeSync(this.#file)
@@ -65,7 +65,7 @@ export class HistoryRecorder implements Disposable {
     if (!this.#open.delete(operation)) return
     const whole = { ...operation, ...ended }
     this.#operations.push(whole)
-    // At once, so that a history survives whatever ends the process that writes it.
+    // Written synchronously, so that the history survives a crash of this process.
     if (this.#file !== undefined) writeSync(this.#file, lineOf(whole))
   }
 }
@@ -76,8 +76,8 @@ function lineOf({ process, op, key, input, output, call, return: returned }: Ope
 }
 
 /**
- * A history that was written as JSON lines.
- * @throws LOCAL_FILE when it cannot be read, BAD_MESSAGE with the line that is no operation, TOO_LARGE
+ * Reads a history from JSON lines.
+ * @throws LOCAL_FILE if it cannot be read, BAD_MESSAGE for an invalid line, TOO_LARGE
  */
 export async function readHistory(path: string): Promise<Operation[]> {
   await using file = await open(path).catch((error: unknown) => {

@@ -3,17 +3,17 @@ import type { Model } from './model.ts'
 import type { Operation } from './operation.ts'
 
 export interface CheckOptions {
-  /** Most combinations of "these have happened" and state that are looked at in one part of a history. @default 2_000_000 */
+  /** The most configurations (linearized operations and state) to visit per part of the history. @default 2_000_000 */
   configurationsMax?: number
 }
 
-/** Where no order could be found any more. */
+/** The point beyond which no linearization exists. */
 export interface Violation {
-  /** Of the part of the history: a key, or several. */
+  /** The key or keys of this part of the history. */
   part: string
-  /** The longest order that works; whatever comes next does not. */
+  /** The longest linearizable prefix. */
   prefix: Operation[]
-  /** Known operations that had to come next, one of them, and could not. */
+  /** The completed operations of which one had to come next, though none could. */
   stuck: Operation[]
   /** State after the prefix, as the model writes it. */
   state: string
@@ -24,7 +24,7 @@ export interface CheckResult {
   verdict: 'linearizable' | 'violated' | 'undecided'
   operations: number
   parts: number
-  /** Number of states that the search looked at, in all parts. */
+  /** Configurations visited in all parts. */
   configurations: number
   violations: Violation[]
   /** Parts in which the search was given up. */
@@ -70,7 +70,7 @@ interface Entry {
   isCall: boolean
   before: Entry | undefined
   after: Entry | undefined
-  /** Of a call whose return is known. */
+  /** A call's return entry, if it has one. */
   match: Entry | undefined
 }
 

@@ -1,8 +1,8 @@
 import type { Operation } from './operation.ts'
 
 /**
- * Says how an object should behave when operations happen one after the other. The checker looks for an order of a
- * history's operations in which such an object gives the same answers.
+ * The sequential specification of an object. The checker searches for an order of a history's operations in which the
+ * model gives the same results.
  */
 export interface Model<State> {
   readonly name: string
@@ -17,8 +17,8 @@ export interface Model<State> {
   /** Equal for equal states, different for different ones. */
   fingerprint(state: State): string
   /**
-   * Histories that can be checked one by one, because each stands for itself: all are linearizable if and only if the
-   * whole is, or (where that is said) at least whenever the whole is.
+   * Splits a history into independently checkable parts. All are linearizable if the whole is. The converse holds too,
+   * unless the model documents otherwise.
    */
   split(history: readonly Operation[]): Map<string, Operation[]>
 }

@@ -96,7 +96,7 @@ const ANSWERS: Record<NamespaceOperation, readonly ErrorCode[]> = {
   stat: ['NOT_FOUND'],
   list: ['NOT_FOUND'],
 }
-/** The peer is starting, stopping or too old, and did not look at the request. */
+/** The peer is starting, stopping or too old, and did not process the request. */
 const NOT_TAKEN: readonly ErrorCode[] = ['UNKNOWN_MESSAGE', 'TOO_OLD']
 const QUESTIONS: ReadonlySet<string> = new Set<NamespaceOperation>(['read', 'stat', 'list'])
 /** Errors after which the client attaches to another peer. */
@@ -129,7 +129,7 @@ export async function runNamespaceClient(options: NamespaceClientOptions): Promi
         await attachment.close().catch(() => {})
         attachment = undefined
       }
-      // Being told to stop is not a failure.
+      // An abort is not a failure.
       await sleep(below(random, pauseMs + 1), { signal }).catch(() => {})
     }
   } finally {

@@ -64,7 +64,7 @@ export class NamespaceLoad {
   }
 
   /**
-   * Lists the directory and reads every file in it, as a part of the history. Called when the mesh is well again.
+   * Lists the directory and reads every file in it, as part of the history. Call after the mesh has recovered.
    * @throws any error of these operations, as none may fail now
    */
   async audit(fs: WorkloadFiles): Promise<void> {

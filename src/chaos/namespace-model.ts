@@ -135,13 +135,13 @@ function concatenated(files: Files, target: string, sources: readonly string[]):
 }
 
 function observes(op: string, content: string | undefined, output: Operation['output']): boolean {
-  // A question without an answer says nothing.
+  // A read without a result constrains nothing.
   if (output === null || 'error' in output) return true
   if (content === undefined) return false
   return output.ok === (op === 'stat' ? Buffer.byteLength(content) : content)
 }
 
-/** After `split`: `input` has the paths it speaks about, and its answer only those of them that it saw. */
+/** After `split`, `input` has the paths of this part, and the output has those of them that were listed. */
 function lists(files: Files, { input, output }: Operation): boolean {
   if (output === null || !Array.isArray(input)) return true
   if ('error' in output) return output.error !== 'NOT_FOUND' || !input.some(path => files.has(textOf(path)))
@@ -154,7 +154,7 @@ function split(history: readonly Operation[]): Map<string, Operation[]> {
   for (const operation of history) {
     const { op, key, output } = operation
     if (op !== 'list') groups.add(key)
-    // Also files that nobody ever wrote: then the list is wrong.
+    // Includes files that were never written, so that such a listing is a violation.
     else for (const name of namesIn(output)) groups.add(pathOf(key, name))
     for (const other of otherPaths(operation)) groups.join(key, other)
   }
@@ -183,8 +183,8 @@ function moments(operation: Operation): Operation[] {
 }
 
 /**
- * Bytes that nobody ever read, of a write of unknown outcome, are like any others: made the same, so that the checker need
- * not try each such write in the place of each. After a truncate a read may show only the beginning of a write.
+ * Zeroes the never-read bytes of writes with unknown outcome. That makes such writes equal, so the checker need not try
+ * their permutations. After a truncate, a read may show only a prefix of a write.
  */
 function plain(part: readonly Operation[]): Operation[] {
   const seen = part
@@ -225,7 +225,7 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/'
 }
 
-/** Paths, and which belong together (union–find). */
+/** Union–find over paths. */
 class Groups {
   readonly #parent = new Map<string, string>()
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 
 const value = z.json()
 
-/** How an operation ended, as its caller was told: with an answer, with a refusal, or (`null`) without either. */
+/** The outcome that the caller saw: a result, a refusal, or neither (`null`). */
 const outcome = z.union([
   z.strictObject({ ok: value }),
   /** A refusal that says that nothing was changed. */

@@ -78,7 +78,7 @@ export const SCHEDULER = {
   firstOutputWaitMs: 1_000,
   /** Without a new sample, the rate expected of a slow peer doubles in this time, or in the time for which it has been slow… */
   rateDoublingMs: 30_000,
-  /** …up to this. */
+  /** The maximum of that backoff. */
   rateDoublingMaxMs: 300_000,
 } as const
 

@@ -525,7 +525,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(joins.intersectByKey(this.#dataset, RDD.#inside(other), numPartitions))
   }
 
-  /** Pairs whose key the other has not. */
+  /** An anti join. */
   subtractByKey<K, V>(
     this: RDD<Pair<K, V>>,
     other: RDD<Pair<K, unknown>>,

@@ -2,7 +2,7 @@ import { types } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import { notAwaited } from '../../rows/values/awaited.ts'
 
-/** Checks of what operators and actions are called with. */
+/** Argument checks for operators and actions. */
 
 export function partitionCount(operator: string, count: number): number {
   if (!Number.isSafeInteger(count) || count < 1) {
@@ -11,7 +11,7 @@ export function partitionCount(operator: string, count: number): number {
   return count
 }
 
-/** Bits of a place in a sketch whose estimates deviate by `relativeSD` of the true count. */
+/** The HyperLogLog precision (bits of the register index) that gives this relative standard deviation. */
 export function sketchPrecision(operator: string, relativeSD: number): number {
   const precision = Math.max(PRECISION_MIN, Math.ceil(2 * Math.log2(SKETCH_ERROR / relativeSD)))
   if (!(relativeSD > 0 && precision <= PRECISION_MAX)) {
@@ -21,16 +21,13 @@ export function sketchPrecision(operator: string, relativeSD: number): number {
   return precision
 }
 
-/** Deviation of a sketch of one place; 2^precision places divide it by 2^(precision/2). */
+/** The relative error is this constant divided by the square root of the number of registers. */
 const SKETCH_ERROR = 1.054
 const PRECISION_MIN = 4
-/** 256 KiB a sketch. */
+/** 256 KiB per sketch. */
 const PRECISION_MAX = 18
 
-/**
- * Operators whose function may be an async one: they wait for it, or hand its promise on to one that does. All others
- * need what it gives at once.
- */
+/** Operators that accept an async function, because they await it or pass its promise to one that does. */
 const TAKE_PROMISES: ReadonlySet<string> = new Set(
   (
     'map mapValues mapAsync flatMapAsync mapPartitions mapPartitionsWithIndex zipPartitions ' +

@@ -20,8 +20,8 @@ import { dependsOn } from './snapshots.ts'
 const roots = new WeakMap<Plan['closures'], FrozenNode>()
 
 /**
- * Numbers a frozen node and all that it is computed from, and gives the plan that ends with it.
- * @param withValues Values of broadcasts go along, for a plan that outlives its requester.
+ * Builds the plan that ends with `root`, numbering it and its ancestors.
+ * @param withValues Embeds broadcast values, for a plan that outlives its requester.
  */
 export function assemblePlan(
   root: FrozenNode,
@@ -79,11 +79,11 @@ function ancestors(root: FrozenNode): FrozenNode[] {
   return [...found].sort((a, b) => a.serial - b.serial)
 }
 
-/** Names and caches a node as its RDD wants it now. */
+/** Applies the RDD's current name and storage level to a node. */
 function mark(node: PlanNode, frozen: FrozenNode, marks: RddMarks, untried: Map<Snapshot, RddMarks>): void {
   const { name, level, snapshot } = marks
   if (name !== undefined) node.name ??= name
-  // The RDD may have been persisted anew with other values, since a descendant took this node.
+  // The RDD may have been persisted again, with other captured values, since a descendant took this node.
   if (level === undefined || (snapshot !== undefined && snapshot.node.fingerprint !== frozen.fingerprint))
     return
   node.level = node.level === undefined ? keptLevel(level) : strongerLevel(node.level, keptLevel(level))
@@ -92,7 +92,7 @@ function mark(node: PlanNode, frozen: FrozenNode, marks: RddMarks, untried: Map<
   if (snapshot?.state === 'untried') untried.set(snapshot, marks)
 }
 
-/** The closures of a plan: equal bytes travel once, and keys of all groups become numbers of the plan. */
+/** Deduplicates the closures of a plan, and maps the sharing keys of all groups to plan-wide numbers. */
 class PlanClosures {
   readonly bytes: Uint8Array[] = []
   readonly used = new Set<FrozenClosure>()
@@ -153,7 +153,7 @@ function sharedBy(
   withValues: boolean,
 ): Pick<Plan, 'broadcasts' | 'values' | 'accumulators'> {
   const handles = [...new Set(users.flatMap(each => each.handles))]
-  // A snapshot may be older than the end of a broadcast: this throws then.
+  // Throws if a broadcast was destroyed after a snapshot captured it.
   for (const handle of handles) handle.shipped()
   const broadcasts = handles.filter(handle => handle instanceof Broadcast)
   const accumulators = handles.filter(handle => handle instanceof Accumulator).map(({ id }) => id)

@@ -10,15 +10,15 @@ import {
   type Probe,
 } from './lineage.ts'
 
-/** Lineages of one node: what operators are composed of. `label` is the operator as the user knows it. */
+/** Builders of single lineage nodes, from which operators are composed. `label` is the operator's public name. */
 
-/** The part of a lineage that says where it comes from. */
+/** The fields that every new node has: its label, its call site and empty marks. */
 export function origin(label: string): Pick<Lineage, 'label' | 'at' | 'marks'> {
   const at = callSite()
   return { label, ...(at !== undefined && { at }), marks: { keptAs: new Set() } }
 }
 
-/** Lets an internal node be one with all that have its content and parents, such as the same step of two queries. */
+/** Lets an internal node merge with others of equal content and parents, such as the same step of two queries. */
 export function namedByContent(lineage: Lineage): Lineage {
   lineage.marks.id = ''
   return lineage

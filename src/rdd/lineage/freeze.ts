@@ -44,25 +44,24 @@ export interface FreezeEnvironment extends CaptureEnvironment {
   files: FileResolver
   /** Runs the jobs that an operator needs first. */
   runner: JobRunner
-  /** Those that the user declared. */
   classes: ClassRegistry
 }
 
 export interface FreezeOptions extends AbortOptions {
   /** Run the sampling jobs that sorts need; false leaves their bounds empty, good enough to explain. @default true */
   sample?: boolean
-  /** Of each task of the job; those of jobs that it needs first have none. @default none */
+  /** Does not apply to helper jobs. @default none */
   taskTimeoutMs?: number | undefined
-  /** Of the action, for the jobs that it needs first. @default those set when they run */
+  /** The action's labels, for its helper jobs. @default those set when they run */
   labels?: JobLabels
-  /** Values of broadcasts go with the plan, which is to outlive the requester. @default false: they are the session's */
+  /** Embeds broadcast values, for a plan that outlives its requester. @default false: they belong to the session */
   withValues?: boolean
 }
 
 /**
- * Freezes a lineage and an action into a plan: files resolved, sorts sampled, shuffles that an equal partitioner makes
- * needless left out, each function captured once. Persisted RDDs stay as their first action froze them.
- * @throws what resolving files, capturing closures (CLOSURE_REFUSED) and running sampling jobs throws.
+ * Freezes a lineage and an action into a plan: resolves files, samples sort bounds, elides shuffles of co-partitioned
+ * inputs, and captures each function once. Persisted RDDs stay as their first action froze them.
+ * @throws the errors of file resolution, closure capture (CLOSURE_REFUSED) and sampling jobs.
  */
 export async function freeze(
   target: Lineage,
@@ -100,9 +99,9 @@ export async function redirectToCheckpoint(
   node.checkpoint = { ...(await new Freezer(environment, {}).add(checkpoint)), serial: node.serial }
 }
 
-/** Makes nodes of lineages, in the order in which they depend on each other. */
+/** Turns lineages into frozen nodes, in topological order. */
 class Freezer {
-  /** Those that it has taken of persisted RDDs. */
+  /** The snapshots that it took of persisted RDDs. */
   readonly snapshots = new Map<Snapshot, Marks>()
   readonly #environment: FreezeEnvironment
   readonly #options: FreezeOptions
@@ -142,7 +141,7 @@ class Freezer {
       marks.snapshot = { node, state: 'untried' }
       this.snapshots.set(marks.snapshot, marks)
     }
-    // Another action may have been quicker.
+    // A concurrent action may have taken the snapshot first.
     this.#nodes.set(lineage, marks.snapshot?.node ?? node)
   }
 
@@ -161,7 +160,7 @@ class Freezer {
 
   async #freeze(lineage: Lineage): Promise<FrozenNode> {
     const saved = lineage.marks.checkpoint?.lineage
-    // Not there when it was made while this very lineage was being frozen: then it is computed once more.
+    // A checkpoint made during this freeze has no node, so the RDD is computed once more.
     if (saved !== undefined && this.#nodes.has(saved)) return this.#nodeOf(saved)
     switch (lineage.op) {
       case 'parallelize':
@@ -177,7 +176,7 @@ class Freezer {
       case 'textFile': {
         const { paths, minPartitions, isWhole = false, encoding, strict, tolerance, json, marks } = lineage
         const { signal } = this.#options
-        // Of two actions that resolve at the same time, both go on with what the first has found.
+        // If two actions resolve concurrently, the first result wins.
         if (marks.splits === undefined) {
           const found = await this.#environment.files.resolveText(paths, minPartitions, { signal, isWhole })
           marks.splits ??= smallTogether(found, splitBytes, minPartitions).map(joinedSplits)
@@ -298,10 +297,10 @@ class Freezer {
     }
   }
 
-  /** Of two actions that make it at the same time, both go on with what the first has made. */
+  /** Expands a deferred operator. If two actions do so concurrently, the first result wins. */
   async #made(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
     const { marks, make } = lineage
-    // What was counted holds only as long as the parents' functions capture the same.
+    // The expansion is valid only while the parents' functions capture the same values.
     const parents = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint).join()
     const known = (): Lineage | undefined =>
       marks.made?.parents === parents ? marks.made.lineage : undefined
@@ -421,7 +420,7 @@ class Freezer {
     return lineage.marks.bounds
   }
 
-  /** None when the partitions are not those that were partitioned. */
+  /** Drops the partitioner if the partition count has changed. */
   #given(
     given: GivenPartitioner | undefined,
     partitions: number,

@@ -10,16 +10,16 @@ import type { StorageLevel } from '../plan/storage-level.ts'
  * they can be part of any number of plans. A persisted RDD holds on to its own.
  */
 
-/** What an RDD has beside its lineage, as far as plans depend on it. */
+/** The mutable attributes of an RDD that affect plans. */
 export interface RddMarks {
-  /** Tells this RDD from all others of the same text. Drawn when it is first needed. */
+  /** Distinguishes this RDD from others with the same code. Generated on first use. */
   id?: string
   name?: string
   /** Where computed partitions are cached; not at all when absent. */
   level?: StorageLevel
   /** Fingerprints under which peers may cache it, for unpersist. */
   keptAs: Set<string>
-  /** Of a persisted RDD: what its first action froze it to. */
+  /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
 }
 
@@ -81,7 +81,7 @@ export interface FrozenNode {
   /** Its references to closures are FrozenClosures. */
   readonly draft: Draft
   readonly parents: readonly FrozenNode[]
-  /** Over everything that decides its data. Nodes with one fingerprint become one node of a plan. */
+  /** A hash of everything that determines its data. Nodes with equal fingerprints become one plan node. */
   readonly fingerprint: string
   readonly label: string
   readonly at: string | undefined
@@ -89,7 +89,7 @@ export interface FrozenNode {
   readonly serial: number
   /** It, or something that it is computed from, runs a function or a command of the user. */
   readonly runsUserCode: boolean
-  /** Of the RDDs whose elements it has. */
+  /** The marks of the RDDs that this node computes. */
   readonly owners: Set<RddMarks>
   /** Reads the same elements from a checkpoint that was made later. */
   checkpoint?: FrozenNode
@@ -100,7 +100,7 @@ const FINGERPRINT_DIGITS = 32
 
 let serials = 0
 
-/** @param fingerprint Of partitions that peers have under this name already. */
+/** @param fingerprint Given if peers already cache the partitions under it. */
 export function frozenNode(
   draft: Draft,
   parents: readonly FrozenNode[],
@@ -139,7 +139,7 @@ function hasUserCode(part: unknown): boolean {
   return isPipe || isClosureRef(part) || Object.values(part).some(hasUserCode)
 }
 
-/** Each action freezes its lineage again, and rows may be many. */
+/** Memoized, because each action freezes its lineage again and slices may be large. */
 const sliceHashes = new WeakMap<Uint8Array, string>()
 
 function sliceHash(slice: Slice): unknown {

@@ -29,15 +29,15 @@ export type UserFunction = (...values: never[]) => unknown
 export interface UserFn {
   kind: 'user'
   fn: UserFunction
-  /** What it captures, where that is read already: an action runs at once. */
+  /** Set for an action's function, which is captured when the action is called. */
   captured?: TracedClosure
 }
 
-/** A function of the user, or one of the engine (builtins.ts) around others. */
+/** A user function, or a builtin (builtins.ts) that may wrap other functions. */
 export type LineageFn =
   | UserFn
   | { kind: 'builtin'; name: string; fns?: readonly LineageFn[]; args?: readonly unknown[] }
-  /** One of an earlier plan. */
+  /** A serialized closure from an earlier plan. */
   | {
       kind: 'captured'
       closure: Uint8Array
@@ -50,58 +50,54 @@ export type LineageCombine = CombineSpec<LineageFn>
 export type LineageAction = Action<LineageFn>
 
 /**
- * How an operator wants its pairs partitioned. Without `partitions`: as many as the largest parent has, and where the
- * user asked for nothing at all, a parent's own partitioner if it has that many, which saves its shuffle.
+ * The partitioning that an operator requests. `partitions` defaults to the count of the largest parent. If the user
+ * specified nothing, a parent's partitioner of that size is reused, which saves its shuffle.
  */
 export type Partitioning =
   | { kind: 'default'; partitions?: number }
   | { kind: 'range'; partitions?: number; ascending: boolean }
   | { kind: 'custom'; partitions?: number; fn: LineageFn }
-  /** Exactly this one. */
   | { kind: 'given'; partitions: number; partitioner: PartitionerSpec & { kind: 'range' } }
 
-/** A partitioner found in a plan, which holds without that plan. */
+/** A partitioner taken from a plan, with no references into that plan. */
 export type GivenPartitioner =
   | Exclude<PartitionerSpec, { kind: 'custom' }>
   | { kind: 'custom'; partitions: number; fn: LineageFn }
 
 interface LineageBase {
-  /** Operator as the user knows it: "reduceByKey". */
+  /** The operator's public name: "reduceByKey". */
   label: string
   /** Where the user called it: "job.ts:12". */
   at?: string
   marks: Marks
 }
 
-/** What may still change on an RDD: how it is kept and called, and what has been found out; never its data. */
+/** The mutable attributes of an RDD: its name, its storage level and memoized metadata. Its data never changes. */
 export interface Marks extends RddMarks {
   /** Splits of a text file, once resolved: an RDD reads the version of the file that its first action saw. */
   splits?: TextSplit[]
-  /** The same of other files. */
+  /** The same for other file sources. */
   files?: FoundFile[]
   /** The reader that the inspection of these files has chosen. */
   read?: LineageFn | undefined
-  /** The version of a Delta table that these files are. */
+  /** Set if the files are a snapshot of a Delta table. */
   table?: TableVersion | undefined
   /** Bounds of a range partitioning, once sampled (encoded rows). */
   bounds?: Uint8Array
-  /**
-   * The lineage that reads its elements: what it was computed from no longer matters. From a mesh directory, or (without a
-   * path) from what executors keep.
-   */
+  /** Replaces the RDD's lineage. It reads a directory of the mesh or, without `path`, the executors' caches. */
   checkpoint?: { path?: string; lineage: Lineage }
-  /** What a deferred operator was found to be, as long as its parents have these fingerprints. */
+  /** The expansion of a deferred operator, valid while its parents have these fingerprints. */
   made?: { lineage: Lineage; parents: string }
 }
 
-/** The files of a source, and what has been found out with them. `read` replaces that of the lineage. */
+/** The resolved files of a source, with their metadata. `read` replaces the lineage's reader. */
 type FoundSource = Pick<Marks, 'read' | 'table'> & { files: FoundFile[] }
 
-/** What a deferred operator may find out about its parents, when an action freezes the lineage. */
+/** Lets a deferred operator inspect its parents while an action freezes the lineage. */
 export interface Probe {
-  /** False when the lineage is only explained: then `run` gives nothing, and what is made of it stands for the real thing. */
+  /** False when only explaining. `run` then returns no rows, and the expansion is a placeholder. */
   readonly runsJobs: boolean
-  /** Of the action, for an operator that runs jobs over lineages of its own. */
+  /** The action's options, for an operator that runs jobs over its own lineages. */
   readonly options: AbortOptions & { labels?: JobLabels; taskTimeoutMs?: number | undefined }
   partitions(parent: Lineage): number
   partitioner(parent: Lineage): PartitionerSpec | undefined
@@ -120,7 +116,7 @@ export type Lineage = LineageBase &
         op: 'textFile'
         paths: readonly string[]
         minPartitions: number
-        /** Nobody can begin in the middle of a file: of the encoding that was named. */
+        /** The specified encoding makes files unsplittable. */
         isWhole?: boolean
       } & TextReading &
         TolerantText)
@@ -132,22 +128,22 @@ export type Lineage = LineageBase &
         tolerance?: Tolerance
         /** Finds the files, once. @param resolve Gives those that the paths stand for. */
         find?: (resolve: () => Promise<FoundFile[]>, options: AbortOptions) => Promise<FoundSource>
-        /** Of the pairs in the files, when there is one file for each of its partitions. */
+        /** The partitioner of the stored pairs. It applies if there is one file per partition. */
         partitioner?: GivenPartitioner
       }
-    /** Partitions that executors keep under this fingerprint, and nothing to compute them from. */
+    /** A local checkpoint: partitions cached under this fingerprint, without lineage. */
     | { op: 'kept'; fingerprint: string; partitions: number; partitioner?: GivenPartitioner }
     | { op: 'steps'; parent: Lineage; steps: readonly LineageStep[]; keepsPartitioner: boolean }
     /** The elements of the parent, in a stage whose tasks each need these resources. */
     | { op: 'resources'; parent: Lineage; resources: Resources }
     | { op: 'union'; parents: readonly Lineage[] }
-    /** Pairs brought together by key; narrow when the parent is already partitioned so. */
+    /** Combines pairs by key. Narrow if the parent already has this partitioning. */
     | { op: 'combine'; parent: Lineage; by: Partitioning; combine: LineageCombine }
     /** Rows [key, [values of parent 0, values of parent 1, …]]. */
     | { op: 'cogroup'; parents: readonly Lineage[]; by: Partitioning }
     /** Neighbouring partitions become one; never more than the parent has. */
     | { op: 'coalesce'; parent: Lineage; partitions: number }
-    /** Partitions side by side, as many of each; `fn` gets an iterator over each. */
+    /** The parents have equal partition counts. `fn` gets an iterator over each. */
     | { op: 'zip'; parents: readonly Lineage[]; fn: LineageFn }
     | { op: 'cartesian'; parents: readonly [Lineage, Lineage] }
     | {
@@ -159,7 +155,7 @@ export type Lineage = LineageBase &
       }
     /** Only these partitions, ascending: the others need not be computed. */
     | { op: 'prune'; parent: Lineage; kept: readonly number[] }
-    /** An operator that depends on what its parents come to: made when an action freezes it, once, from their lineages. */
+    /** An operator that depends on its parents' data. It expands into a lineage once, when an action freezes it. */
     | {
         op: 'deferred'
         parents: readonly Lineage[]
@@ -213,7 +209,7 @@ export function ancestry(target: Lineage, parentsToVisit = parentsOf): Lineage[]
   return order
 }
 
-/** The functions that one lineage names, without those that builtins are built around. */
+/** The top-level functions of one node, excluding those that builtins wrap. */
 export function functionsOf(lineage: Lineage): LineageFn[] {
   const by = 'by' in lineage ? lineage.by : 'partitioner' in lineage ? lineage.partitioner : undefined
   const fns = by?.kind === 'custom' ? [by.fn] : []
@@ -236,7 +232,7 @@ export function givenPartitioner({
 }: Plan): GivenPartitioner | undefined {
   const partitioner = nodes.at(-1)?.partitioner
   if (partitioner?.kind !== 'custom') return partitioner
-  // Its function may read one of them, which ends when its plan's handles do.
+  // Its function may read a broadcast, which lives only as long as that plan's handles.
   if (broadcasts.length > 0) return undefined
   const given = (ref: FunctionRef): LineageFn => {
     if (ref.kind === 'closure')

@@ -8,7 +8,7 @@ import { checkFunction } from './arguments.ts'
 import { partitioning } from './builders.ts'
 import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'
 
-/** What operators and actions are called on: a lineage, and what is needed to take functions of the user into the next one. */
+/** The receiver of an operator or action: a lineage, and the settings for capturing user functions. */
 export interface Operand {
   readonly lineage: Lineage
   readonly environment: CaptureEnvironment
@@ -17,13 +17,13 @@ export interface Operand {
 export interface CaptureEnvironment {
   /** Limits of closures, and the global object of a REPL. */
   capture: Omit<CaptureOptions, 'operator'>
-  /** Told once for each warning about a captured function, as ready text. */
+  /** Receives each formatted warning about a captured function. */
   onWarning: (text: string) => void
 }
 
 /**
- * Takes a function of the user into a lineage. What it captures is read when an action runs; it is captured here too, and
- * thrown away, only to refuse at the operator's call what can never travel (about 0.2 ms each).
+ * Wraps a user function for a lineage. Its captured values are read when an action runs. A trial capture here (about
+ * 0.2 ms) reports unserializable values at the operator's call site.
  * @throws CLOSURE_REFUSED naming variable, file and line.
  */
 export function operatorFn(parent: Operand, fn: UserFunction, operator: string): LineageFn {

@@ -12,7 +12,7 @@ import type { CaptureEnvironment } from './operand.ts'
 
 /** By the bytes of a closure, which is all that a later plan has of it. */
 const modulesOf = new WeakMap<Uint8Array, ClosureModules>()
-/** Each action finds the same in the program's modules, and a context reports it once. */
+/** Every action finds the same warnings in the program's modules. A context reports each once. */
 const warned = new WeakMap<CaptureEnvironment['capture'], Set<string>>()
 let serials = 0
 

@@ -7,18 +7,20 @@ import { partials } from './requester.ts'
 import { sampledText } from '../plan/inputs/sampled-text.ts'
 
 /**
- * Bounds that cut sorted keys into even partitions, found by a small job that samples the parent (Spark's
- * RangePartitioner). Of text that is only mapped and filtered it reads some places; all else it computes whole. The
- * sample is a fixed function of the data, so the same lineage is always cut the same way.
+ * Computes range bounds for even partitions with a small sampling job (Spark's RangePartitioner). Text that is only
+ * mapped and filtered is read in part; any other parent is computed in full. The sample is deterministic, so a lineage
+ * always gets the same bounds.
  */
 
 /** Sampled keys per output partition, in all: Spark's figure; 20 keep the largest partition within about 1.5 times the mean. */
 const SAMPLE_PER_PARTITION = 20
-/** Inputs differ in size; each gives so many times its even share, and counts by its size. */
+/** Input partitions differ in size, so each is oversampled by this factor and weighted by its size. */
 const OVERSAMPLING = 3
 /** Keys sampled at most, for any number of partitions: they are sorted by the requester. */
 const SAMPLE_MAX = 1_000_000
-/** Places of text that are read per output partition: of sorted text each bound is off by a tenth of a partition at most. */
+/**
+ * Text windows read per output partition. For sorted text, each bound is then off by at most a tenth of a partition.
+ */
 const PLACES_PER_PARTITION = 10
 
 /**
@@ -43,7 +45,7 @@ export async function sampleBounds(
     }
     const found = samples.reduce((sum, { count }) => sum + count, 0)
     if (plan === whole || found >= wanted) return encodeRows(bounds(samples, partitions))
-    // Filters kept little, or lines are long: as many more places as that takes, and some.
+    // Filters are selective or lines are long. Scale up in proportion, with a margin.
     places *= (2 * wanted) / found
   }
 }

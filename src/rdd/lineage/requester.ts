@@ -18,8 +18,9 @@ export function resultPartitions(plan: Plan): readonly number[] {
 }
 
 /**
- * Runs the plan; each partition's rows exactly once. A runner that hands one over twice, leaves one out or breaks the
- * order asked for would make results wrong unnoticed: INTERNAL. In an ordered job a large partition comes in several pieces.
+ * Runs the plan and yields each partition's rows exactly once; in an ordered job, a large partition comes in several
+ * pieces. Throws INTERNAL if the runner repeats, omits or reorders a partition, which would silently corrupt the
+ * result.
  */
 export async function* partials(
   runner: JobRunner,
@@ -56,8 +57,8 @@ export async function* partials(
 }
 
 /**
- * Calls `fold` with the rows of each partition in partition order, as soon as all before it have come. What came early
- * waits in memory: at most the partials of the partitions in flight, each of a row or a few.
+ * Calls `fold` with each partition's rows in partition order. Results that arrive early are buffered: at most those of
+ * the partitions in flight, with a few rows each.
  */
 export async function foldInOrder(
   results: AsyncIterable<PartialRows>,

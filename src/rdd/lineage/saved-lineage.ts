@@ -11,9 +11,9 @@ import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
 
-/** How files are made of elements, and how the mesh cuts them. */
+/** An output format: how elements become files, and how the mesh splits these into blocks. */
 export interface Sink {
-  /** Of the action, for job lists. */
+  /** The action's name, for job lists. */
   name: string
   /** The steps turn a partition's elements into `FilePiece`s. */
   action: 'saveText' | { steps: readonly LineageStep[]; format: 'lines' | 'csv' | 'binary' }
@@ -27,7 +27,7 @@ export interface Sink {
   /** Absent when columns were named, or none are needed. */
   inferred?: {
     format: RowFormat
-    /** The same sink with the columns that rows have, in all part files. */
+    /** The same sink with the columns inferred from all partitions. */
     sinkOf(seen: RowsSeen): Sink
     /** The same sink for the elements of `withSummary`. */
     packedSink: Sink
@@ -35,7 +35,10 @@ export interface Sink {
 }
 
 export interface PackedOptions {
-  /** Compresses each part file, and names it `….gz` or `….zst`. Readers tell by the content. @default not compressed */
+  /**
+   * Compresses each part file, and names it `….gz` or `….zst`. Readers detect the codec from the content. @default not
+   * compressed
+   */
   codec?: SaveCodec
 }
 
@@ -284,12 +287,12 @@ export function withSummary(
   })
 }
 
-/** What a job computes that saves a lineage: its last node, and its action. */
+/** The last node and the action of the job that saves a lineage. */
 export function savedLineage(
   lineage: Lineage,
   path: string,
   { name, action, isNamed }: Sink,
-  /** Copies wanted of each part. @default the mesh's */
+  /** The replication factor of the parts. @default the mesh's */
   replication?: number,
 ): { lineage: Lineage; action: LineageAction } {
   const copies = replication === undefined ? {} : { replication }

@@ -5,7 +5,7 @@ import type { RddMarks, Snapshot } from './frozen-node.ts'
 
 export type Untried = ReadonlyMap<Snapshot, RddMarks>
 
-/** By the closures of a plan, which the copies that actions make of it have in common. */
+/** Keyed by `plan.closures`, which shallow copies of a plan share. */
 const untriedIn = new WeakMap<Plan['closures'], Untried>()
 
 export function dependsOn(plan: Plan, untried: Untried): void {
@@ -18,7 +18,7 @@ export function settleSnapshots(plan: Plan, hasFailed: boolean): void {
   for (const [snapshot, marks] of untried) {
     if (snapshot.state !== 'untried') continue
     snapshot.state = 'computed'
-    // A job that ran beside this one may have failed and dropped it.
+    // A concurrent job may have failed and dropped it.
     if (marks.level !== undefined) marks.snapshot ??= snapshot
   }
 }

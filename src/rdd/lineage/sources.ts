@@ -34,7 +34,7 @@ export function emptyRDD(): Lineage {
   return { op: 'parallelize', ...origin('emptyRDD'), slices: [] }
 }
 
-/** What is more than a few elements goes into files of the session. */
+/** All but short streams are stored in session files. */
 export async function fromAsync<T>(
   source: AsyncIterable<T> | Iterable<T>,
   numSlices: number,
@@ -62,11 +62,11 @@ export function range(start: number, end: number, step: number, numSlices: numbe
 }
 
 export interface TextFileOptions extends TextReading, CorruptFileOptions {
-  /** Cuts smaller than blocks until there are so many. @default 2 */
+  /** Blocks are split further to reach this number of partitions. @default 2 */
   minPartitions?: number
 }
 
-/** @param least Partitions, where the options do not say how many. */
+/** @param least The default of `minPartitions`. */
 export function textFile(
   path: Paths,
   options: TextFileOptions,
@@ -105,7 +105,7 @@ export function jsonLines(
   return steps(lines, label, [parse])
 }
 
-/** Small files together in one partition. */
+/** Small files share a partition. */
 export function wholeFiles(
   label: 'wholeTextFiles' | 'binaryFiles',
   path: Paths,
@@ -148,7 +148,7 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   }
 }
 
-/** Lines of such text can only be found from the beginning. @throws PLAN_INVALID for an encoding that nobody knows */
+/** Whether the encoding makes files unsplittable. @throws PLAN_INVALID for an unknown encoding */
 function isWide(operator: string, encoding: string): boolean {
   try {
     return isWideEncoding(encoding)
@@ -181,7 +181,7 @@ function files(
   }
 }
 
-/** A list with commas is several paths; those in braces, in web addresses and behind a backslash are not between two of them. */
+/** Splits a string at commas, except those in braces, in URLs or after a backslash. */
 function pathList(operator: string, path: Paths): string[] {
   const paths =
     typeof path === 'string'

@@ -4,33 +4,32 @@ import type { FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { FileRange } from '../plan/plan.ts'
 
-/** Rows that stay together: partitions are cut between such batches. */
+/** Partition boundaries fall between batches. */
 const BATCH_ROWS = 1024
 const BATCH_BYTES = 256 * 1024
-/** One row in so many is measured. */
+/** The sampling interval for estimating row sizes. */
 const SAMPLE_EVERY = 16
-/** Stored at once; twice as much is held, for the next file fills while one is being stored. */
+/** Twice this is in memory, since the next file fills while one is being stored. */
 const FILE_BYTES = 8 * 1024 * 1024
 
-/** Elements of a stream, read to their end. */
+/** A fully consumed stream. */
 export type Streamed<T> =
-  /** So few that they need no file. */
+  /** Few enough to stay in the plan. */
   | { rows: T[] }
-  /** Stored, in partitions of about as many elements, in order. */
+  /** Stored in order, in partitions with about equal element counts. */
   | { files: FoundFile[]; parts: FileRange[][] }
 
 interface Batch {
   file: number
   start: number
   end: number
-  /** Elements before it. */
+  /** The global index of its first element. */
   first: number
 }
 
 /**
- * Reads a stream to its end into files that last as long as the session, holding about 16 MiB of it. The source is asked for
- * no more while they are being stored.
- * @throws what the source throws, what storing throws, the signal's reason
+ * Spools a stream into session files. Backpressure keeps about 16 MiB of it in memory.
+ * @throws the errors of the source and of storing, or the signal's reason
  */
 export async function streamed<T>(
   source: AsyncIterable<T> | Iterable<T>,
@@ -39,7 +38,7 @@ export async function streamed<T>(
   { signal }: AbortOptions = {},
 ): Promise<Streamed<T>> {
   const reading = new StreamReader<T>(files, signal).read(source, slices)
-  // A source that is silent would not notice the signal.
+  // A stalled source would never reach the next check of the signal.
   return await (signal === undefined ? reading : raceAbort(reading, signal))
 }
 
@@ -88,28 +87,28 @@ class StreamReader<T> {
     this.#openBytes = 0
   }
 
-  /** Begins to; waits for the file before. */
+  /** Starts storing the current file, and waits for the previous one. */
   async #store(): Promise<void> {
     const content = Buffer.concat(this.#chunks, this.#chunkBytes)
     this.#chunks = []
     this.#chunkBytes = 0
     const before = this.#stored.at(-1)
     const storing = this.#files.keep(content, { signal: this.#signal })
-    // Looked at with the next file, or at the end.
+    // The error surfaces with the next file, or at the end.
     storing.catch(() => undefined)
     this.#stored.push(storing)
     await before
   }
 }
 
-/** A source that never waits must not hold up the process: a peer's heartbeats, say. */
+/** A synchronous source must not starve the event loop, which may serve a peer's heartbeats. */
 function breath(): Promise<void> {
   return new Promise(resolve => {
     setImmediate(resolve)
   })
 }
 
-/** Batch after batch to the partition that its first element belongs to, neighbours in one range. */
+/** Assigns each batch to the partition of its first element, and merges adjacent ranges. */
 function partsOf(batches: readonly Batch[], rows: number, slices: number): FileRange[][] {
   const parts: FileRange[][] = Array.from({ length: slices }, () => [])
   for (const { file, start, end, first } of batches) {

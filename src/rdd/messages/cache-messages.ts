@@ -7,12 +7,12 @@ const sizes = { partitions: count, memoryBytes: count, diskBytes: count }
 const cachedDataset = z.object({
   fingerprint: z.string(),
   session: z.string(),
-  /** As the user knows it; empty when this leader was told of no job of it. */
+  /** The RDD's display name. Empty if this leader has seen no job that uses it. */
   label: z.string(),
   /** `partitions` counts those that are cached at least once. */
   ...sizes,
   copies: count,
-  /** The fields from here on are only in the list of all datasets, and a leader of 0.2.0 omits them. */
+  /** The remaining fields appear only in the list of all datasets. */
   partitionsTotal: count.exactOptional(),
   /** Where the program made the dataset, as "job.ts:12". */
   callSite: z.string().exactOptional(),
@@ -22,7 +22,7 @@ const cachedDataset = z.object({
 /** A dataset of which peers have cached partitions. */
 export type CachedDataset = z.infer<typeof cachedDataset>
 
-/** What is cached, as far as the leader has heard: of the RDDs that are named, or else of the largest. */
+/** Lists the leader's view of the cache: the named RDDs, or else the largest. */
 export const listKept = message({
   name: 'rdd.cache.list',
   from: 'everyone',

@@ -8,9 +8,11 @@ import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
 import { requester } from '../plan/schema/task-schema.ts'
 import { nothing } from './message-fields.ts'
 
-/** What programs say to the leader about detached jobs. */
+/** Client → leader messages about detached jobs. */
 
-/** Hands a job over to the mesh: its plan is a file of it by now. Answered when the log has it. Idempotent by job id. */
+/**
+ * Submits a detached job whose plan is already stored in the mesh. Replies once it is committed. Idempotent by job id.
+ */
 export const detachJob = message({
   name: 'rdd.job.detach',
   from: 'everyone',
@@ -22,7 +24,7 @@ export const detachJob = message({
     requester,
     detached: detachedTerms,
     variablesKey: z.string().max(NAME_MAX).exactOptional(),
-    /** Those of the plan, which executors check before the job is accepted. */
+    /** The plan's packages, which executors check before the job is accepted. */
     packages: packageNeeds.exactOptional(),
     bundle: bundle.exactOptional(),
   }),
@@ -37,7 +39,7 @@ export const resumeJob = message({
   reply: nothing,
 })
 
-/** The result of a detached job has been read whole: it may go. */
+/** Releases the result of a detached job after it was fully read. */
 export const takeResult = message({
   name: 'rdd.job.taken',
   from: 'everyone',
@@ -45,7 +47,7 @@ export const takeResult = message({
   reply: nothing,
 })
 
-/** How a detached job stands, asked of any peer. It is asked to wait until the job has ended, so that nobody asks all the time. */
+/** Long-polls any peer for the status of a detached job. Replies when the job ends, or after `waitMs`. */
 export const detachedStatus = message({
   name: 'rdd.job.standing',
   from: 'everyone',

@@ -7,7 +7,7 @@ import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/p
 import { endedOutcome, packedLocations, requester, stage, taskId } from '../plan/schema/task-schema.ts'
 import { keptChange, nothing } from './message-fields.ts'
 
-/** What the leader and executors say to one another. */
+/** Messages between the leader and executors. */
 
 export const runTasks = message({
   name: 'rdd.task.run',
@@ -17,7 +17,7 @@ export const runTasks = message({
     jobId: z.string(),
     session: z.string(),
     planHash: z.string(),
-    /** Rides along the first time when it is small. */
+    /** A small plan is sent inline with the first batch. */
     plan: bytes.exactOptional(),
     requester,
     /** Directory that the result tasks write their part files below, when the action saves. */
@@ -25,15 +25,15 @@ export const runTasks = message({
       .object({
         path: z.string(),
         format: z.enum(['lines', 'csv', 'binary']),
-        /** Copies wanted of each part, where it is said. */
+        /** The replication factor of the parts, if specified. */
         replication: count.exactOptional(),
         /** Tasks name their files, and each part is a directory of them. */
         isNamed: z.boolean().exactOptional(),
-        /** Each part becomes a file of that directory as soon as it is complete, and counts from then on, whoever dies. */
+        /** Set if each part is committed as soon as it is complete, so that it survives any failure. */
         kept: z.object({ suffix: z.string().max(SUFFIX_MAX) }).exactOptional(),
       })
       .exactOptional(),
-    /** Each task may run so long. */
+    /** Per task. */
     timeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
     /** Name of the map outputs that the tasks make: `<session>/<fingerprint>`. */
     output: z.string().exactOptional(),
@@ -41,14 +41,14 @@ export const runTasks = message({
     packages: packageNeeds.exactOptional(),
     runtimeEnv: runtimeEnv.exactOptional(),
     stage,
-    /** That the plan refers to: tasks begin when their peer has them. */
+    /** Tasks start once their executor has these. */
     broadcasts: z.array(broadcastRef).exactOptional(),
     shuffles: z.array(packedLocations),
     tasks: z.array(
       z.object({
         id: taskId,
         holders: z.record(z.string(), z.array(z.string())),
-        /** Earlier attempts that were called back before they began. */
+        /** Earlier attempts that were recalled before they started. */
         returned: count.exactOptional(),
         /** Partitions of shuffles that it will read, to be fetched while it waits for a worker. */
         prefetch: z.array(z.object({ node: count, partition: count })).exactOptional(),
@@ -58,20 +58,20 @@ export const runTasks = message({
   reply: nothing,
 })
 
-/** Asked of every executor before a job whose closures name packages begins. */
+/** Sent to every executor before a job that imports packages starts. */
 export const checkPackages = message({
   name: 'rdd.job.packages',
   from: 'peers',
   request: z.object({ packages: packageNeeds, bundle: bundle.exactOptional() }),
   reply: z.object({
-    /** The peer's, for people. */
+    /** The peer's name, for error messages. */
     name: z.string(),
     /** Where it looks for packages. */
     directory: z.string(),
     missing: z.array(
       z.object({ name: z.string(), wanted: z.string().exactOptional(), have: z.string().exactOptional() }),
     ),
-    /** Of other versions that ought to do. */
+    /** About versions that differ but should be compatible. */
     warnings: z.array(z.string()),
     /** True when all the packages come from the bundle, so that the answer cannot change. */
     isFinal: z.boolean().exactOptional(),
@@ -92,7 +92,7 @@ export const cancelTasks = message({
   reply: nothing,
 })
 
-/** Tasks that have not begun are wanted back; each that has not is reported as ended, `returned`. */
+/** Work stealing. The executor reports each of these tasks that has not started as `returned`. */
 export const recallTasks = message({
   name: 'rdd.task.recall',
   from: 'peers',
@@ -104,11 +104,11 @@ export const tasksEnded = message({
   name: 'rdd.task.ended',
   from: 'peers',
   request: z.object({
-    /** Highest term whose leader this executor has heard: a leader of an earlier one has no use for the report. */
+    /** The highest term that this executor has seen. A leader of an earlier term has no use for the report. */
     term: count,
     /** In the order in which they ended. */
     tasks: z.array(z.object({ jobId: z.string(), id: taskId, outcome: endedOutcome })),
-    /** What has changed among the partitions that this peer keeps. */
+    /** Changes to this peer's cached partitions. */
     kept: z.array(keptChange),
     /** Rates to other peers that it has observed since its last report. */
     links: z.array(z.object({ peer: z.string(), bytesPerSecond: z.number().min(1) })).exactOptional(),
@@ -116,7 +116,7 @@ export const tasksEnded = message({
   reply: nothing,
 })
 
-/** Changes among the partitions of cached RDDs that this peer keeps, said before the result of the task that computed them. */
+/** Reports changes to this peer's cached partitions, ahead of the result of the task that computed them. */
 export const partitionsKept = message({
   name: 'rdd.cache.kept',
   from: 'peers',
@@ -124,7 +124,7 @@ export const partitionsKept = message({
   reply: nothing,
 })
 
-/** The requester of the job is behind another peer now: results that it did not take are to be offered there. */
+/** The requester has attached to another peer. Results that it has not accepted must be offered there. */
 export const moveRequester = message({
   name: 'rdd.job.requester',
   from: 'peers',
@@ -160,13 +160,13 @@ export const dropCached = message({
   request: z.object({
     term: count,
     fingerprints: z.array(z.string()),
-    /** Their map outputs go, too. */
+    /** Shuffles whose map outputs are dropped too. */
     shuffles: z.array(z.string()).optional(),
   }),
   reply: nothing,
 })
 
-/** What an executor has. The lists are the body, packed: they outgrow a head. */
+/** Asks for an executor's state. The lists can outgrow a header, so they are the body (`inventoryBody`, as msgpack). */
 export const inventory = message({
   name: 'rdd.executor.inventory',
   from: 'peers',

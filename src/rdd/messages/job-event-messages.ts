@@ -4,8 +4,8 @@ import { JOB_EVENTS } from '../config.ts'
 import { count, NAME_MAX } from '../plan/schema/fields.ts'
 
 /**
- * What a peer has in its event log of a job: as JSON lines, in order, in the body. Every peer that led while the job ran has
- * a part. The leader waits a while for something new when there is nothing yet.
+ * Reads a peer's event log of a job, as ordered JSON lines in the body. Every peer that led during the job has a part.
+ * The leader long-polls if there are no new events.
  */
 export const jobEvents = message({
   name: 'rdd.job.events',
@@ -13,16 +13,16 @@ export const jobEvents = message({
   bodyClass: 'result',
   request: z.object({
     jobId: z.string().max(NAME_MAX),
-    /** Only later ones. */
+    /** An exclusive cursor. */
     after: z.object({ term: count, seq: count }).exactOptional(),
     waitMs: count.max(JOB_EVENTS.waitMaxMs).exactOptional(),
-    /** Asks for the events that other leaders have replicated here. A peer of 0.2.0 answers with its own. */
+    /** Asks for the events that other leaders have replicated here. */
     replicas: z.boolean().exactOptional(),
   }),
   reply: z.object({
     /** The term in which this peer leads, if it does. */
     leads: count.exactOptional(),
-    /** There is more after these. */
+    /** More events follow. */
     more: z.boolean(),
   }),
 })

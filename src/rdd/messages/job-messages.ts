@@ -7,14 +7,11 @@ import { bundle, packageNeeds } from '../plan/schema/plan-schema.ts'
 import { requester, wireError } from '../plan/schema/task-schema.ts'
 import { nothing, resultOffer } from './message-fields.ts'
 
-/**
- * What requesters and the leader say to one another about jobs, through the peer that the requester is attached to
- * (`node/peer/relay.ts`).
- */
+/** Messages between requesters and the leader, relayed by the peer that the requester is attached to. */
 
 /**
- * Starts a job, or tells a new leader of it. The plan is the body. A leader that has the job does not read it, so it may be
- * left out: then PLAN_INVALID asks for it. Idempotent by job id.
+ * Submits a job, or resubmits it to a new leader. Idempotent by job id. The body is the plan. It may be omitted, since
+ * a leader that has the job ignores it; any other replies PLAN_INVALID.
  */
 export const submitJob = message({
   name: 'rdd.job.submit',
@@ -31,12 +28,12 @@ export const submitJob = message({
     meshVersion: count.exactOptional(),
     requester,
     accepted: z.array(count),
-    /** Those of the plan. */
+    /** The plan's packages. */
     packages: packageNeeds.exactOptional(),
     bundle: bundle.exactOptional(),
-    /** Earlier jobs of which the requester has all it wants, as in `closeJob`. */
+    /** Earlier jobs to close, as with `closeJob`. */
     over: z.array(z.string()).max(JOBS.overMax).exactOptional(),
-    /** The last progress that the requester was told: tasks that ran again, and for each stage those that had begun. */
+    /** The last progress that the requester saw: retried tasks, and the started tasks of each stage. */
     earlier: z.object({ retried: count, begun: z.array(count) }).exactOptional(),
     /** Set if the job runs a step of a query. */
     query: jobQuery.exactOptional(),
@@ -44,16 +41,16 @@ export const submitJob = message({
   }),
   reply: z.object({
     term: count,
-    /** Of a job that was over at once, or as good as: results of the leader's own executor. */
+    /** Results from the leader's own executor, if the job finished almost at once. */
     ready: z
       .object({ executor: z.string(), results: z.array(resultOffer).max(JOBS.offersMax) })
       .exactOptional(),
-    /** Of packages in other versions than the closures were captured with. */
+    /** About packages whose versions differ from those that the closures were captured with. */
     warnings: z.array(z.string()).exactOptional(),
   }),
 })
 
-/** A sealed result could not be fetched from its executor: it is to be made again. Said until another is offered. */
+/** Asks to recompute a sealed result that could not be fetched. Repeated until another is offered. */
 export const resultLost = message({
   name: 'rdd.result.lost',
   from: 'everyone',
@@ -61,12 +58,12 @@ export const resultLost = message({
   reply: nothing,
 })
 
-/** The requester has all it wants of the job. */
+/** The requester needs no more results of the job. */
 export const closeJob = message({
   name: 'rdd.job.close',
   from: 'everyone',
   request: z.object({ jobId: z.string() }),
-  /** What it has not been told of yet, of a job that it was told of or that was skewed. */
+  /** The remaining events, if the job was skewed or the requester has received earlier ones. */
   reply: z.object({ events: z.array(z.unknown()).max(JOB_EVENTS.pushedMax).exactOptional() }),
 })
 
@@ -74,12 +71,12 @@ export const closeJob = message({
 export const renewLease = message({
   name: 'rdd.session.lease',
   from: 'everyone',
-  /** The open jobs, and how many jobs the session had begun when that list was made: it says nothing of later ones. */
+  /** The open jobs, and how many the session had started at that time. The list does not cover later ones. */
   request: z.object({ session: z.string(), jobs: z.array(z.string()), begun: count }),
   reply: z.object({ unknown: z.array(z.string()) }),
 })
 
-/** Cached partitions that the requester will not ask for again. A hint: what is not heard goes with the session. */
+/** Drops cached partitions. Best effort: any that remain are dropped when the session ends. */
 export const unpersist = message({
   name: 'rdd.cache.unpersist',
   from: 'everyone',
@@ -93,10 +90,10 @@ export const jobUpdate = message({
   request: z.object({
     jobId: z.string(),
     epoch: count,
-    /** Of the leader that says so: one that was deposed without knowing it yet is not believed. */
+    /** The sender's term, which fences a deposed leader. */
     term: count,
     state: z.enum(['running', 'done', 'failed']),
-    /** What has happened since the last one (`JobEvent`): those of an unknown type are passed over. */
+    /** The `JobEvent`s since the last update. Unknown types are skipped. */
     events: z.array(z.unknown()).max(JOB_EVENTS.pushedMax).exactOptional(),
     error: wireError.exactOptional(),
   }),

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { bytes, count } from '../plan/schema/fields.ts'
 import { taskId } from '../plan/schema/task-schema.ts'
 
-/** What several messages about jobs have in common. */
+/** Fields that several job messages share. */
 
 /** Checked in one loop: a schema for each of thousands of elements costs more than the request. */
 export const counts = z.custom<number[]>(
@@ -10,13 +10,13 @@ export const counts = z.custom<number[]>(
   'expected an array of whole numbers',
 )
 
-/** One partition's result: whole when small, else it is sealed at the executor. */
+/** One partition's result: inline if small, else sealed at the executor. */
 export const resultOffer = z.object({
   id: taskId,
   checksum: count,
   sizeBytes: count,
   rows: count,
-  /** So many of the last bytes are what the task added to accumulators. */
+  /** The length of the accumulator updates at the end of the result. */
   updateBytes: count.exactOptional(),
   inline: bytes.exactOptional(),
 })
@@ -25,14 +25,14 @@ export type ResultOffer = z.infer<typeof resultOffer>
 
 export const nothing: z.ZodType<object> = z.object({})
 
-/** What an executor keeps of a partition of a cached RDD now. A hint: what is not so is found out when it is read. */
+/** The current state of one cached partition at an executor. Only a hint: stale entries are detected on read. */
 export const keptChange = z.object({
   fingerprint: z.string(),
   partition: count,
   session: z.string(),
   memoryBytes: count,
   diskBytes: count,
-  /** It is kept there no more. */
+  /** The executor no longer caches it. */
   isGone: z.boolean(),
 })
 export type KeptChange = z.infer<typeof keptChange>

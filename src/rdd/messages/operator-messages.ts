@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 
-/** What those say and read of jobs who have none themselves. */
+/** Messages for tools that manage jobs but run none. They load no plan schema. */
 
 export const cancelJob = message({
   name: 'rdd.job.cancel',
   from: 'everyone',
   request: z.object({
-    /** Of a job or a query. */
+    /** The id of a job or a query. */
     jobId: z.string(),
     reason: z.string(),
     /** Sent by the requester of a query that has failed between its jobs. */

@@ -4,7 +4,7 @@ import { JOBS } from '../config.ts'
 import { count } from '../plan/schema/fields.ts'
 import { counts, nothing, resultOffer } from './message-fields.ts'
 
-/** How what tasks made gets to those who need it: other executors, and the requester. */
+/** Messages that transfer task output to other executors and to the requester. */
 
 /** Buckets of one reduce partition, in the order of `maps`: body of `[u32 map][u32 length][bytes]`. */
 export const fetchBuckets = message({
@@ -14,14 +14,14 @@ export const fetchBuckets = message({
     shuffle: z.string(),
     reduce: count,
     maps: counts,
-    /** The asker is on another host: the body may be one zstd stream. */
+    /** The caller is on another host, so the body may be compressed as one zstd stream. */
     mayPack: z.boolean().exactOptional(),
   }),
-  /** `packed`: the body is. `sizeBytes`: of the buckets, unpacked; peers of 0.2.0 do not tell it. */
+  /** `packed`: the body is compressed. `sizeBytes`: the uncompressed size of the buckets. */
   reply: z.object({ packed: z.boolean(), sizeBytes: count.exactOptional() }),
 })
 
-/** A kept partition: body of its chunks, each with its checksum. */
+/** Fetches a cached partition. The body has its chunks, each with a checksum. */
 export const fetchKept = message({
   name: 'rdd.cache.fetch',
   from: 'peers',
@@ -29,7 +29,7 @@ export const fetchKept = message({
   reply: z.object({ found: z.boolean() }),
 })
 
-/** Another copy of a partition that the sender keeps: the body is as above. Refused (`kept: false`) where there is no room. */
+/** Replicates a cached partition, with the body as above. The reply has `kept: false` if the receiver has no space. */
 export const copyKept = message({
   name: 'rdd.cache.copy',
   from: 'peers',
@@ -60,7 +60,7 @@ export const resultReady = message({
     executor: z.string(),
     results: z.array(resultOffer).min(1).max(JOBS.offersMax),
   }),
-  /** For each in turn: the executor may drop it. */
+  /** For each offer, whether the executor may drop it. */
   reply: z.object({ taken: z.array(z.boolean()).max(JOBS.offersMax) }),
 })
 
@@ -72,7 +72,7 @@ export const fetchResult = message({
   reply: z.object({ sizeBytes: count, checksum: count }),
 })
 
-/** The requester has a sealed result whole and verified: the executor drops it and tells the leader. */
+/** The requester has fetched and verified a sealed result. The executor drops it and notifies the leader. */
 export const acceptResult = message({
   name: 'rdd.result.accept',
   from: 'everyone',

@@ -6,16 +6,17 @@ import type { FileRange, Plan, PlanNode, StoredFile } from '../plan/plan.ts'
 import { closureRefs, parentIds } from '../plan/plan-graph.ts'
 import { plan } from '../plan/schema/plan-schema.ts'
 
-/** Plans as bytes: how they travel, how they are stored, and what their hash is taken over. */
+/** The binary form of plans, which is sent, stored and hashed. */
 
-/** The same bytes for the same plan, also when it was decoded from some: fields stand in the schema's order. */
+/** Canonical: fields are written in schema order, so equal plans give equal bytes. */
 export function encodePlan(given: Plan): Uint8Array {
   return pack(plan.parse(given))
 }
 
 /**
- * Bytes of any origin to a plan that is safe to schedule: of the right form, its nodes in topological order, its
- * partition counts what they follow from, its references in range. Slices and closures are views of the input.
+ * Decodes untrusted bytes into a plan that is safe to schedule: it matches the schema, its nodes are in topological
+ * order, its partition counts are consistent, and its references are in range. Slices and closures are views of the
+ * input.
  * @throws BAD_MESSAGE for anything else.
  */
 export function decodePlan(encoded: Uint8Array): Plan {
@@ -87,7 +88,7 @@ function isWithin({ files }: { files: readonly StoredFile[] }, { file, start, en
   return blocks !== undefined && start <= end && end <= blocks.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** What the number of partitions of a node follows from; where nothing forces it, what it says. */
+/** The partition count that the node's inputs imply, or its own if they imply none. */
 function derivedPartitions(plan: Plan, node: PlanNode): number {
   switch (node.op) {
     case 'parallelize':

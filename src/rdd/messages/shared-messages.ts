@@ -3,12 +3,12 @@ import { message } from '../../base/transport.ts'
 import { bytes, count } from '../plan/schema/fields.ts'
 import { nothing } from './message-fields.ts'
 
-/** What requesters, leader and executors say to one another about broadcasts and accumulators. */
+/** Messages about broadcasts and accumulators. */
 
-/** Copies of broadcasts up to a generation; `destroyed`: nobody may have it any more. */
+/** Selects a broadcast's copies up to a generation. `destroyed` forbids fetching it again. */
 const drop = z.object({ id: z.string(), generation: count, destroyed: z.boolean() })
 
-/** Requester → leader: copies that are to go. A hint: what is not heard goes with the session. */
+/** Requester → leader. Best effort: any copies that remain are dropped when the session ends. */
 export const dropBroadcast = message({
   name: 'rdd.broadcast.drop',
   from: 'everyone',
@@ -25,8 +25,8 @@ export const forgetBroadcast = message({
 })
 
 /**
- * Executor → requester: what a map task added to accumulators, before its output is there for others. Said until it is
- * answered; the requester counts each map partition of a shuffle once.
+ * Executor → requester: a map task's accumulator updates, sent before its output becomes visible. Retried until
+ * acknowledged. The requester counts each map partition of a shuffle once.
  */
 export const accumulatorUpdates = message({
   name: 'rdd.accumulator.update',
@@ -35,9 +35,9 @@ export const accumulatorUpdates = message({
     jobId: z.string(),
     shuffle: z.string(),
     map: count,
-    /** Of the attempt: pieces of two attempts are not mixed. */
+    /** Keeps the pieces of different attempts apart. */
     attempt: z.string(),
-    /** Where in the whole this piece begins, and how long the whole is. */
+    /** The offset of this piece, and the total length. */
     at: count,
     sizeBytes: count,
     piece: bytes,

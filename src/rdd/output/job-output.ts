@@ -2,7 +2,7 @@ import { RateLimit } from './rate-limit.ts'
 import { TASK_OUTPUT } from '../shared/shared-config.ts'
 import type { TaskOutput } from './task-output.ts'
 
-/** What the tasks of one job print, as the requester shows it: in order, within the job's rate, and what is left out counted. */
+/** Rate-limits the console output of a job's tasks at the requester, in order, and counts the suppressed lines. */
 export class JobOutput {
   readonly #show: (output: TaskOutput) => void
   readonly #job: { jobId: string; name: string }
@@ -24,7 +24,7 @@ export class JobOutput {
     this.#show(output)
   }
 
-  /** The job is over: no more lines come. */
+  /** Call when the job ends. */
   end(): void {
     this.#tell()
   }

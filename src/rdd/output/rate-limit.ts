@@ -1,4 +1,4 @@
-/** Lets so many pass at once and so many a second from then on (a token bucket); counts the others exactly. */
+/** A token bucket. */
 export class RateLimit {
   readonly #burst: number
   readonly #perMs: number
@@ -12,7 +12,7 @@ export class RateLimit {
     this.#atMs = options.nowMs
   }
 
-  /** True when one more may pass now. */
+  /** Takes a token if one is available. */
   pass(nowMs: number): boolean {
     this.#tokens = Math.min(this.#burst, this.#tokens + Math.max(0, nowMs - this.#atMs) * this.#perMs)
     this.#atMs = nowMs

@@ -4,13 +4,13 @@ import { TASK_OUTPUT } from '../shared/shared-config.ts'
 import { count } from '../plan/schema/fields.ts'
 import { taskId } from '../plan/schema/task-schema.ts'
 
-/** What tasks print, on its way to whoever called the action, and to the leader. */
+/** Console output of tasks, which executors forward to the requester and the leader. */
 
 export const OUTPUT_LEVELS = ['log', 'info', 'warn', 'error', 'debug', 'stdout', 'stderr'] as const
 /** The method of `console`, or the stream that was written to. */
 export type OutputLevel = (typeof OUTPUT_LEVELS)[number]
 
-/** One line, or how many were left out at that place. */
+/** One line, or the number of lines suppressed at that point. */
 export type PrintedLine = z.infer<typeof printedLine>
 
 export const printedLine = z.union([
@@ -44,11 +44,11 @@ export const taskPrinted = message({
 
 interface OutputSource {
   jobId: string
-  /** The job's. */
+  /** The job's name. */
   name: string
   stage: number
   partition: number
-  /** From 0; each leader numbers anew. */
+  /** Counts from 0 under each leader. */
   attempt: number
   peer: string
   peerName: string

@@ -8,24 +8,23 @@ import {
 } from '../../closure/index.ts'
 import { declareClass } from '../../rows/codec/index.ts'
 
-/** A class as it travels with each plan. */
+/** A registered class, serialized for plans. */
 export interface DeclaredClass {
   /** Name and hash: the same text and captured values give the same id. */
   id: string
-  /** Captured, encoded. */
   closure: Uint8Array
 }
 
 const ID_DIGITS = 16
 
-/** The classes that the user of a context declared; instances of them keep their class wherever rows go. */
+/** The classes registered with a context. Their instances keep their class when rows are serialized. */
 export class ClassRegistry {
   readonly classes: DeclaredClass[] = []
   readonly packages: PackageNeed[] = []
-  /** For captures: a declared class is named, so that all functions of a job, and the rows, mean the same one. */
+  /** Closures refer to a registered class by id, so that all functions and rows of a job share one class object. */
   readonly ids = new Map<Function, string>()
 
-  /** @throws CLOSURE_REFUSED when its instances cannot be made again from their fields, or it cannot be captured */
+  /** @throws CLOSURE_REFUSED when instances cannot be rebuilt from their fields, or the class cannot be captured */
   add(type: Function, options: CaptureOptions): void {
     if (this.ids.has(type)) return
     checkSerializableClass(type)

@@ -4,7 +4,7 @@ import { humanTime } from '../../base/units.ts'
 import type { Plan, PlanNode } from './plan.ts'
 import type { detachedTerms } from './schema/detached-schema.ts'
 
-/** Jobs that need no client: what is agreed about them, and what a program sees of them. */
+/** Detached jobs run without a client. This file has their directory layout and their public interface. */
 
 export type DetachedTerms = z.infer<typeof detachedTerms>
 export type DetachedOutput = DetachedTerms['output']
@@ -15,7 +15,7 @@ export function detachedDirectory(jobId: string): string {
   return `${DETACHED_ROOT}/${jobId.replace('/', '-')}`
 }
 
-/** In it: the parts, and nothing else. @param partsRun the last run that started over, if any did */
+/** The subdirectory that holds only the parts. @param partsRun the last run that started over, if any did */
 export function partsDirectory({
   jobId,
   partsRun,
@@ -62,7 +62,7 @@ export function finishedParts(entries: readonly { path: string }[]): number[] {
   return entries.flatMap(({ path }) => detachedPartAt(path)?.partition ?? [])
 }
 
-/** Tells people what is left of a failed save, and what they can do with it. */
+/** Explains what is left of a failed save, and how to resume or remove it. */
 export function resumeAdvice(
   jobId: string,
   { done, of }: DetachedStatus['parts'],
@@ -78,7 +78,7 @@ export function resumeAdvice(
   )
 }
 
-/** How a detached job stands, as the mesh knows it. */
+/** The status of a detached job. */
 export interface DetachedStatus {
   jobId: string
   name: string
@@ -90,32 +90,34 @@ export interface DetachedStatus {
   reason?: string
   /** Parts that are finished and durable: no crash makes them run again. */
   parts: { done: number; of: number }
-  /** Directory that the job writes, if that is what it does. */
+  /** The output directory of a save. */
   path?: string
   /** The result, or the finished parts of a failed save, stay until then. */
   keptUntilMs?: number
-  /** Of a failed save that can be resumed: how many parts are finished, until when they stay, and the command. */
+  /** For a resumable save: how many parts are finished, when they expire, and the command to resume. */
   advice?: string
 }
 
 export interface ResultOptions extends AbortOptions {
-  /** Leave the result where it is, for others, until its time is over. @default false: it goes when it has been read whole */
+  /** Retains the result for other readers until it expires. @default false: it is deleted once fully read */
   keep?: boolean
 }
 
-/** A job that goes on whether or not this program does. Get it again elsewhere with `mesh.detachedJob(jobId)`. */
+/** A job that outlives this program. Other programs get it with `mesh.detachedJob(jobId)`. */
 export interface DetachedJob<R> {
   readonly jobId: string
-  /** @throws JOB_UNKNOWN for one that the mesh has forgotten: ended long ago, or never begun */
+  /** @throws JOB_UNKNOWN if the job ended long ago or never existed */
   status(options?: AbortOptions): Promise<DetachedStatus>
   /** Resolves when it is done. @throws what it failed with, JOB_CANCELLED, JOB_UNKNOWN */
   wait(options?: AbortOptions): Promise<void>
   /**
-   * Waits, and gives what the action of the same name gives; nothing of one that saves. Once it is taken it is gone from the
-   * mesh, but not from this object. @throws as `wait`; RESULT_GONE when it was taken before or its time is over
+   * Waits for the job and returns the action's result, or undefined for a save. Taking the result deletes it from the
+   * mesh, but this object retains it. @throws as `wait`; RESULT_GONE if it was already taken or has expired
    */
   result(options?: ResultOptions): Promise<R>
-  /** Of a failed save, removes the finished parts. @throws JOB_UNKNOWN when it neither runs nor can be resumed */
+  /**
+   * Cancels the job, or removes the parts of a failed save. @throws JOB_UNKNOWN if it is neither running nor resumable
+   */
   cancel(reason?: string, options?: AbortOptions): Promise<void>
   /**
    * Has the mesh compute the missing parts of a failed save, under the same id. Resolves when the job runs again, and does
@@ -136,9 +138,9 @@ export interface DetachOptions extends AbortOptions {
   ttlMs?: number
 }
 
-/** What datasets need of the mesh for this: a port, as `JobRunner` is. */
+/** The port through which datasets submit detached jobs. */
 export interface Detacher {
-  /** Resolves when the job is accepted: its plan is stored with three owners, and the log knows of it. */
+  /** Resolves when the plan is stored with three owners and the job is committed to the log. */
   detach<R>(
     plan: Plan,
     terms: DetachedTerms,

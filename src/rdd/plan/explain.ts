@@ -10,18 +10,18 @@ import { levelText, MEMORY_LEVEL } from './storage-level.ts'
 import type { Stage } from './task.ts'
 import { sliceBytes } from './slices.ts'
 
-/** What is kept, by fingerprint. */
+/** By fingerprint. */
 type Kept = ReadonlyMap<string, KeptReport>
 const NOTHING_KEPT: Kept = new Map()
 type Told = ReadonlyMap<NodeId, string>
 const NOTHING_TOLD: Told = new Map()
-/** So many equal steps in a row, as a loop makes them, are told in one line. */
+/** The shortest run of equal steps, as from a loop, that is folded into one line. */
 const FOLDED_MIN = 3
 
 /**
- * The plan for people: stages in the order they run, in each the operators from source to result with the lines that
- * called them, and for every shuffle why it is needed, or why not. The same plan gives the same text.
- * @param told What is known of nodes beside the plan.
+ * Formats a plan: its stages in execution order, their operators with call sites, and why each shuffle is needed or
+ * skipped. Equal plans give equal text.
+ * @param annotations Extra text for some nodes.
  */
 export function explain(plan: Plan, kept: Kept = NOTHING_KEPT, told: Told = NOTHING_TOLD): string {
   const stages = planStages(plan)
@@ -35,7 +35,7 @@ export function explain(plan: Plan, kept: Kept = NOTHING_KEPT, told: Told = NOTH
   return [...lines, ...explainEnvironment(plan)].join('\n')
 }
 
-/** What workers get and run beside the closures. */
+/** Lists the packages, modules and files that workers receive. */
 function explainEnvironment({ packages = [], modules }: Plan): string[] {
   const { modules: own = [], steps = [] } = modules === undefined ? {} : decodeModules(modules.bytes)
   const labels = (travels: boolean): string[] =>
@@ -59,7 +59,7 @@ function explainEnvironment({ packages = [], modules }: Plan): string[] {
   )
 }
 
-/** The lineage as Spark's RDD.toDebugString draws it: one line a node, each shuffle one step in. */
+/** Draws the lineage like Spark's RDD.toDebugString: one line per node, indented at each shuffle. */
 export function toDebugString(plan: Plan, kept: Kept = NOTHING_KEPT): string {
   const drawing = new LineageDrawing(plan, kept)
   drawing.draw(plan.nodes.length - 1)
@@ -104,7 +104,7 @@ function explainStage(
   ]
 }
 
-/** A node of a stage, as a line says it. */
+/** One output line, for a node of a stage. */
 interface Row {
   id: NodeId
   what: string
@@ -113,7 +113,7 @@ interface Row {
   notes: string
 }
 
-/** The lines' first column is numbered here. A chain of equal steps becomes one: `#1–#60 map ×60`. */
+/** Adds node ids to the first column, and folds a chain of equal steps into one row: `#1–#60 map ×60`. */
 function folded(plan: Plan, rows: readonly Row[]): Row[] {
   const lines: Row[] = []
   for (let from = 0; from < rows.length;) {
@@ -130,7 +130,7 @@ function folded(plan: Plan, rows: readonly Row[]): Row[] {
   return lines
 }
 
-/** The row says of the next operator of one chain what the row before it says. */
+/** Whether the row is the next operator of the chain, and has the same text. */
 function follows(plan: Plan, before: Row, row: Row): boolean {
   const node = plan.nodes[row.id]!
   const isNext = node.op === 'steps' && node.parent === before.id && row.id === before.id + 1
@@ -156,7 +156,7 @@ function writes(sink: Stage['sink'], node: NodeId): boolean {
   return sink.kind === 'shuffle' && sink.node === node
 }
 
-/** Nodes that the tasks of a stage run through, ascending; a shuffle is where they begin to read. */
+/** The nodes that a stage's tasks compute, ascending, back to the shuffles that they read. */
 export function stageNodes(plan: Plan, stage: Stage): NodeId[] {
   const seen = new Set<NodeId>([stage.root])
   for (let id = stage.root; id >= 0; id--) {
@@ -190,7 +190,7 @@ function sizeText(bytes: number): string {
   return `${(bytes / 2 ** (10 * unit)).toFixed(1)} ${units[unit]}`
 }
 
-/** More than one stage computes it: not what is read from a shuffle, and not kept. */
+/** Whether several stages compute the node. Shuffles and cached nodes are not recomputed. */
 function isShared(plan: Plan, members: readonly NodeId[][], id: NodeId): boolean {
   const { op, cached } = plan.nodes[id]!
   return op !== 'shuffle' && !cached && members.filter(ids => ids.includes(id)).length > 1
@@ -285,7 +285,10 @@ function counted(count: number, thing: string): string {
   return `${count} ${thing}${count === 1 ? '' : 's'}`
 }
 
-/** Spark's layout; a node that several others share is drawn once and then only named, or loops would draw without end. */
+/**
+ * Spark's layout, except that a shared node is expanded only once. Iterative lineages would otherwise grow
+ * exponentially.
+ */
 class LineageDrawing {
   readonly lines: string[] = []
   readonly #plan: Plan
@@ -303,10 +306,10 @@ class LineageDrawing {
     this.#node(root, `${count} `, prefix)
   }
 
-  /** @param first What stands before the node's own line. @param rest What stands before those below it. */
+  /** @param first The prefix of the node's own line. @param rest The prefix of the lines below it. */
   #node(id: NodeId, first: string, rest: string): void {
     let head = first
-    // A loop along single narrow parents: chains may be longer than the stack.
+    // Iterates along single narrow parents, because long chains would overflow the stack.
     for (let at: NodeId | undefined = id; at !== undefined;) {
       const node: PlanNode = this.#plan.nodes[at]!
       const again = this.#drawn.has(at) && parentIds(node).length > 0
@@ -328,7 +331,7 @@ class LineageDrawing {
     }
   }
 
-  /** A shuffle's own input, one step in. */
+  /** Draws a shuffle's input, indented. */
   #shuffled(id: NodeId, prefix: string): void {
     const { count, offset } = partitionBox(this.#plan.nodes[id]!)
     const here = prefix.replace(/\|\s+$/, '')
@@ -356,7 +359,7 @@ class LineageDrawing {
   }
 }
 
-/** The line that Spark puts below a kept RDD. */
+/** The line that Spark prints below a cached RDD. */
 function storageText({ partitions, memoryBytes, diskBytes }: KeptReport): string {
   return `    CachedPartitions: ${partitions}; MemorySize: ${sizeText(memoryBytes)}; DiskSize: ${sizeText(diskBytes)}`
 }

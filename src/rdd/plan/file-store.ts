@@ -16,7 +16,7 @@ export interface PlaceOptions extends AbortOptions {
 
 /** Small files and atomic changes of the namespace, for table logs and the catalog. Paths are literal paths of the mesh. */
 export interface FileStore {
-  /** By name; none if there is no such directory. */
+  /** Sorted by name. Empty if the directory does not exist. */
   list(directory: string, options?: AbortOptions): Promise<StoreEntry[]>
   /** Undefined if there is no such file. */
   read(path: string, options?: AbortOptions): Promise<Uint8Array | undefined>

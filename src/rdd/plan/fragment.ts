@@ -2,8 +2,9 @@ import type { z } from 'zod'
 import type * as schema from './schema/fragment-schema.ts'
 
 /**
- * A fragment is one SELECT over named inputs, which each of its tasks runs in a DuckDB over its own part of them. Between two
- * fragments stands an exchange: an ordinary shuffle whose values are the pieces of Parquet files.
+ * A fragment is one SELECT over named inputs, which each task runs in DuckDB over its own part of them. Fragments are
+ * connected by exchanges: ordinary shuffles whose values are pieces of Parquet files. `schema/fragment-schema.ts`
+ * documents the fields.
  */
 
 export type { Column, RowOptions } from './schema/fragment-schema.ts'
@@ -26,10 +27,12 @@ export const DUCKDB_PACKAGE = '@duckdb/node-api'
 /** DuckDB cannot read text or join with less memory, so a task gets this much whatever its share is. */
 export const FRAGMENT_BYTES_MIN = 96 * 2 ** 20
 
-/** A task is split into at most so many slices. What does not fit then has one key, or is not in the inputs that are split. */
+/**
+ * The most slices that a task is split into. Data that still does not fit has a single key, or is in an unsplit input.
+ */
 export const SLICES_MAX = 256
 
-/** Files leave a task in pieces of at most so much. */
+/** The largest piece in which a task emits a file. */
 export const PIECE_BYTES = 1 << 20
 
 /** In the SQL of a fragment, the number of the task's partition. */
@@ -43,7 +46,7 @@ export function ofPart<T>(items: ByPart<T>, partition: number): T {
 }
 
 export interface FolderStart {
-  /** Of the partition columns. */
+  /** The values of the partition columns. */
   values: (string | null)[]
   statistics?: FileStatistics
 }
@@ -60,8 +63,8 @@ export type BucketRows = [bucket: number, rows: number][]
 export interface ExchangeSizes {
   rows: number
   bytes: number
-  /** Buckets that got any of it, or may when the task runs again. */
+  /** Buckets that received rows, or might if the task reruns. */
   filled: number[]
-  /** Rows that were too few to cut count for the buckets of their keys. */
+  /** Rows that were too few to partition count for the buckets of their keys. */
   bucketRows?: BucketRows
 }

@@ -6,12 +6,15 @@ import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variable
 import type { Plan, StoredFile, TextSplit } from './plan.ts'
 import type { QueryTrace, TracedStep } from './query-trace.ts'
 
-/** What datasets need of the mesh around them, as ports: `src/node` plugs in the mesh, tests and createLocal memory. */
+/**
+ * The ports through which datasets run jobs and find files. `src/node` implements them for a mesh, `createLocal` in
+ * memory.
+ */
 
 /** What all jobs of an action share, helper jobs included. It is fixed when the action is called. */
 export interface JobLabels {
   group?: string
-  /** Of the group: names of its jobs begin with it. */
+  /** The group's description, which prefixes the names of its jobs. */
   description?: string
   tags: readonly string[]
   /** False: no task gets a speculative attempt. */
@@ -29,9 +32,12 @@ export interface RunOptions extends AbortOptions {
   callSite?: string
   /** Groups and tags to cancel it by (job-groups.ts). @default those set when it runs */
   labels?: JobLabels
-  /** Hand over partitions in ascending order, to a consumer that streams them; else as they come. */
+  /** Yields partitions in ascending order, for streaming. Otherwise they are yielded as they finish. */
   ordered: boolean
-  /** Run by an operator, to find out about its parent (sort bounds): what its results add to accumulators does not count. */
+  /**
+   * An operator runs the job to inspect its parent, e.g. for sort bounds. Accumulator updates of its results are
+   * ignored.
+   */
   isHelper?: boolean
   /** The query that the job belongs to. */
   query?: QueryTrace
@@ -39,12 +45,12 @@ export interface RunOptions extends AbortOptions {
   step?: TracedStep
 }
 
-/** What peers keep of one RDD. */
+/** The cache usage of one RDD. */
 export interface KeptReport {
   fingerprint: string
-  /** Partitions of which there is a copy at least. */
+  /** Partitions with at least one replica. */
   partitions: number
-  /** Of all partitions together. */
+  /** Replicas of all partitions. */
   copies: number
   memoryBytes: number
   diskBytes: number
@@ -61,20 +67,20 @@ export interface PartialResult {
 }
 
 export interface JobRunner {
-  /** Told once where the shared variables of its requester are. */
+  /** Called once, with the requester's shared variables. */
   share?(variables: SharedAtRequester): void
   /** Has peers drop their copies of a broadcast, up to this generation; best effort, does not wait. */
   dropBroadcast?: DropBroadcast
   /**
-   * Runs the plan and hands over each partition's partial result exactly once. Holds back while the consumer is busy;
-   * ending the iteration early cancels what still runs. Rejects with the job's error, or with the signal's reason.
+   * Runs the plan and yields each partition's result exactly once, with backpressure. Ending the iteration early
+   * cancels the remaining tasks. Rejects with the job's error, or with the signal's reason.
    */
   run(plan: Plan, options: RunOptions): AsyncIterable<PartialResult>
   /** Reports that a query was cancelled, or has failed, before its last job; best effort, does not wait. */
   endQuery?(query: QueryTrace, reason: string, hasFailed: boolean): void
   /** Forgets cached partitions with these fingerprints, wherever they are; best effort, does not wait. */
   forget(fingerprints: readonly string[]): void
-  /** What is kept under these fingerprints, as far as the leader has heard; none of those of which nothing is. Without it nobody knows. */
+  /** The leader's view of the cache for these fingerprints. Omits those with no cached partition. */
   kept?(fingerprints: readonly string[], options?: AbortOptions): Promise<KeptReport[]>
 }
 
@@ -87,7 +93,7 @@ export interface OutputPart {
 export interface CommitOptions extends AbortOptions {
   /** Appended to the name of each part file, e.g. `.csv`. @default '' */
   suffix?: string
-  /** What is there goes to the trash, in the same moment. @default false: ALREADY_EXISTS */
+  /** Atomically moves existing output to the trash. @default false: ALREADY_EXISTS */
   overwrite?: boolean
 }
 
@@ -108,23 +114,26 @@ export interface ResolveOptions extends AbortOptions {
   /** How files of the requester's own machine (`file:` paths) are cut into blocks when they are stored. @default 'binary' */
   cut?: FoundFile['cut']
   /**
-   * The caller does not divide files of up to so many blocks. They may be reported as not `packed`, which saves a read of
+   * The caller never splits files of up to this many blocks. They may be reported as not `packed`, which saves reading
    * each. @default 0
    */
   undividedBlocks?: number
-  /** The caller may go on to read the first bytes of text and the footers of Parquet, so they may come along. @default false */
+  /**
+   * The caller may read the first bytes of text and the footers of Parquet next, so they may be prefetched. @default
+   * false
+   */
   isSampled?: boolean
   /** Each path names one file, so they may be looked up in batches. @default false */
   areFiles?: boolean
 }
 
 export interface ListOptions extends AbortOptions {
-  /** Only names that sort behind this one. */
+  /** Only names that sort after this one. */
   startAfter?: string
 }
 
 export interface SmallReadOptions extends AbortOptions {
-  /** Only so many bytes of each file. @default all */
+  /** The most bytes to read of each file. @default all */
   end?: number
 }
 
@@ -137,7 +146,7 @@ export interface FileResolver {
     paths: readonly string[],
     minPartitions: number,
     options?: AbortOptions & {
-      /** Each file is one split. @default false: only those that are packed or in UTF-16 */
+      /** Each file is one split. @default false: only compressed and UTF-16 files are */
       isWhole?: boolean
     },
   ): Promise<TextSplit[]>
@@ -145,7 +154,7 @@ export interface FileResolver {
   resolveFiles(paths: readonly string[], options?: ResolveOptions): Promise<FoundFile[]>
   /** The first names in a directory, hidden ones included; none if there is no such directory. */
   namesIn?(directory: string, limit: number, options?: ListOptions): Promise<string[]>
-  /** Reads bytes [start, end) of a file that was found, here and now. */
+  /** Reads bytes [start, end) of a resolved file in this process. */
   readStored(file: StoredFile, start: number, end: number, options?: AbortOptions): AsyncIterable<Uint8Array>
   /** Reads files of at most 64 KiB, many at once: one result for each file, in order, not to be changed. Undefined where `readStored` is needed. */
   readSmall?(files: readonly StoredFile[], options?: SmallReadOptions): AsyncIterable<Uint8Array | undefined>
@@ -158,8 +167,8 @@ export interface FileResolver {
   /** Throws ALREADY_EXISTS, or as `checkAppend` does, so that a job fails before it runs and not after. */
   checkOutput(path: string, options?: CheckOptions): Promise<void>
   stageOutput(options?: AbortOptions): Promise<StagedOutput>
-  /** Keeps the parts saved so far until they are committed, however long the rest takes. Without it nothing ends them. */
+  /** Keeps saved parts from expiring until they are committed. Absent where parts never expire. */
   holdOutput?(parts: () => readonly OutputPart[]): Disposable
-  /** Makes the saved parts visible, whole and at once, in partition order. */
+  /** Makes the saved parts visible atomically, in partition order. */
   commitOutput(path: string, parts: readonly OutputPart[], options?: CommitOptions): Promise<void>
 }

@@ -3,8 +3,8 @@ import type { Plan } from './plan.ts'
 import type { ShuffleInput } from './task.ts'
 
 /**
- * Names what a kept partition is computed from: the contents of the shuffles that it reads. A map output that is lost may
- * come out different, and then partitions that were kept before do not go with those computed since.
+ * The version of a cached partition, derived from the contents of the shuffles that it reads. A recomputed map output
+ * may differ, and partitions cached earlier are then inconsistent with newer ones.
  * @param shuffles those that the task reads
  * @returns undefined when it reads none
  */
@@ -28,7 +28,7 @@ export function keptVersion(
   return (
     shuffles
       .filter(({ node }) => read.has(node))
-      // Their nodes have other numbers in the next plan.
+      // Sorted by key, because node ids differ between plans.
       .sort((a, b) => (a.shuffle < b.shuffle ? -1 : 1))
       .map(({ version }) => version.toString(36))
       .join('.')

@@ -1,6 +1,6 @@
 import type { PartialResult } from './job-runner.ts'
 
-/** One partition's result as it travelled: rows and what was added to accumulators, apart. */
+/** Splits a received result into its rows and its accumulator updates. */
 export function partialOf(
   partition: number,
   { bytes, updateBytes }: { bytes: Uint8Array; updateBytes?: number | undefined },

@@ -80,7 +80,7 @@ export function narrowInputs(plan: Plan, id: NodeId, partition: number): Partiti
   }
 }
 
-/** The parent, and the partition of it, that a partition of a union is. */
+/** Maps a partition of a union to its parent's partition. */
 function unionInput(plan: Plan, parents: readonly NodeId[], partition: number): PartitionOf[] {
   let rest = partition
   for (const parent of parents) {
@@ -91,7 +91,7 @@ function unionInput(plan: Plan, parents: readonly NodeId[], partition: number): 
   return []
 }
 
-/** All references to closures anywhere in plain data, in the order in which they stand. */
+/** All closure references in plain data, in traversal order. */
 export function closureRefs(value: unknown): ClosureRef[] {
   // One list for all: a plan over many files has hundreds of thousands of values.
   const refs: ClosureRef[] = []

@@ -39,11 +39,11 @@ export type QueryPlan = z.infer<typeof queryPlan>
 /** In the record of each job of a query. All peers store it, so it is short. */
 export const jobQuery = z.object({
   id: z.string().max(QUERIES.nameChars),
-  /** The beginning, in one line. */
+  /** The start of the SQL text, on one line. */
   text: z.string().max(QUERIES.nameChars),
   /** How long before this job the query began. */
   leadMs: count,
-  /** Of `setJobGroup`. */
+  /** From `setJobGroup`. */
   group: z.string().max(QUERIES.nameChars).exactOptional(),
   /** The step that the job runs, and the tasks of that step. */
   step: count.exactOptional(),
@@ -78,7 +78,7 @@ interface QueryAction extends AbortOptions {
 export class QueryTrace {
   /** Set by the runner, with the first job. */
   id: string | undefined
-  /** Of the action. Its steps have other signals, which also abort when the planner gives them up. */
+  /** The action's signal. Steps have their own, which also abort when the planner abandons them. */
   readonly signal: AbortSignal | undefined
   readonly #text: string
   readonly #group: string | undefined
@@ -141,7 +141,7 @@ export class QueryTrace {
 /** Makes the action a query, unless it is one already. */
 export function beginQuery(action: QueryAction, text: string, runsLast = true): void {
   const { labels } = action
-  // A text that is no string is refused when the query is bound.
+  // A non-string text is refused later, when the query is bound.
   if (labels !== undefined && typeof text === 'string')
     labels.query ??= new QueryTrace(text, action, runsLast)
 }

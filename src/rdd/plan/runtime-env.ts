@@ -5,7 +5,7 @@ import type * as schema from './schema/plan-schema.ts'
 
 /** What the tasks of a program need beside their closures. */
 export interface RuntimeEnvOptions {
-  /** Environment variables of its tasks. No others travel, and these appear in no log, event or page. */
+  /** Environment variables for its tasks. No others are sent, and these appear in no log, event or page. */
   envVars?: Readonly<Record<string, string>>
   /** Installed packages that no import leads to, such as a plug-in that is named by a string. */
   packages?: readonly string[]

@@ -1,7 +1,7 @@
 import { JOBS } from '../config.ts'
 import type { Plan, PlanNode, Slice } from './plan.ts'
 
-/** The rows of `parallelize`: in the plan while they are few, else blocks that the plan refers to. */
+/** The rows of `parallelize`: inline in the plan if small, else in blocks that the plan refers to. */
 
 export type ParallelizeNode = PlanNode & { op: 'parallelize' }
 

@@ -5,7 +5,7 @@ import type * as schema from './schema/plan-schema.ts'
 /** A storage level as plain data, for plans. */
 export type KeptLevel = z.infer<typeof schema.cacheLevel>
 
-/** The names of PySpark's levels; those of Spark that say `_SER` are what the plain ones are here: rows are kept in columns, encoded. */
+/** PySpark's level names. Rows are always cached in a serialized columnar form, like Spark's `_SER` levels. */
 export type StorageLevelName =
   | 'NONE'
   | 'MEMORY_ONLY'
@@ -16,7 +16,7 @@ export type StorageLevelName =
   | 'DISK_ONLY_2'
   | 'DISK_ONLY_3'
 
-/** Where computed partitions of an RDD are kept, and by how many peers. PySpark's constants; there are no others. */
+/** Where the partitions of an RDD are cached, and on how many peers. Only PySpark's constants exist. */
 export class StorageLevel {
   static readonly NONE = new StorageLevel('NONE', false, false, 1)
   static readonly MEMORY_ONLY = new StorageLevel('MEMORY_ONLY', true, false, 1)
@@ -40,7 +40,7 @@ export class StorageLevel {
     Object.freeze(this)
   }
 
-  /** @throws PLAN_INVALID for a name that is none. */
+  /** @throws PLAN_INVALID for an unknown name. */
   static of(level: StorageLevel | StorageLevelName): StorageLevel {
     if (level instanceof StorageLevel) return level
     const known = Object.hasOwn(StorageLevel, level) ? StorageLevel[level] : undefined
@@ -66,20 +66,20 @@ const LEVELS: readonly StorageLevelName[] = [
   'DISK_ONLY_3',
 ]
 
-/** Of a plan node that says no more than that it is kept. */
+/** The default for a cached plan node. */
 export const MEMORY_LEVEL: KeptLevel = { memory: true, disk: false, copies: 1 }
 
 export function keptLevel({ useMemory, useDisk, replication }: StorageLevel): KeptLevel {
   return { memory: useMemory, disk: useDisk, copies: replication }
 }
 
-/** The level with a disk under its memory: no partition is dropped for want of memory. */
+/** Adds disk to a memory-only level, so that memory pressure drops no partition. */
 export function onDiskToo(level: StorageLevel): StorageLevel {
   if (level === StorageLevel.MEMORY_ONLY) return StorageLevel.MEMORY_AND_DISK
   return level === StorageLevel.MEMORY_ONLY_2 ? StorageLevel.MEMORY_AND_DISK_2 : level
 }
 
-/** Of two RDDs with the same data, kept once: what serves both. */
+/** The level that satisfies two RDDs which share their cached data. */
 export function strongerLevel(a: KeptLevel, b: KeptLevel): KeptLevel {
   return {
     memory: a.memory || b.memory,

@@ -17,14 +17,14 @@ const DIRECTORIES_MAX = 32
 /** One listing rules out all formats in most directories. In larger ones, each folder is looked up. */
 const LISTED_MAX = 32
 
-/** Begins the listings that `warnOfTableFormats` is likely to ask for, so that they run beside the lookup of these paths. */
+/** Prefetches the listings that `warnOfTableFormats` is likely to need, concurrently with the lookup of these paths. */
 export function listingAhead(paths: readonly string[], resolver: Lister, options: AbortOptions): Lister {
   const list = async (directory: string, limit: number): Promise<string[]> =>
     (await resolver.namesIn?.(directory, limit, options)) ?? []
   const inMesh = paths.filter(path => path.startsWith('/')).map(path => ({ path: path.replace(/\/*$/, '/') }))
   const roots = possibleRoots(inMesh).filter(root => !isPattern(root) && !/\.parquet$/i.test(root))
   const begun = new Map(roots.map(root => [root || '/', list(root || '/', LISTED_MAX)]))
-  // Whoever asks for a listing gets its error.
+  // An error surfaces when the listing is used.
   for (const listing of begun.values()) listing.catch(() => undefined)
   return {
     namesIn: (directory, limit) =>
@@ -47,7 +47,7 @@ export async function warnOfTableFormats(
     await Promise.all(
       possible.map(async ({ format, folder, file, namesMax }) => {
         const metadata = `${root}/${folder}`
-        // Whoever reads only the metadata knows what it is.
+        // Reading only the metadata is deliberate.
         if (files.every(({ path }) => path.startsWith(`${metadata}/`))) return
         const names = await namesIn(metadata, namesMax)
         // S3 shows a folder only if there are objects in it, so listing them was denied.

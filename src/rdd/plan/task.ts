@@ -4,7 +4,7 @@ import type { NodeId } from './plan.ts'
 import type * as schema from './schema/task-schema.ts'
 import type { KeptLevel } from './storage-level.ts'
 
-/** Vocabulary between planner, scheduler, executor and worker. Job → stage → task → attempt. */
+/** Types shared by planner, scheduler, executor and worker. Job → stage → task → attempt. */
 
 export type Stage = z.infer<typeof schema.stage>
 export type TaskId = z.infer<typeof schema.taskId>
@@ -19,13 +19,13 @@ export interface ShuffleInput {
   /** `<session>/<fingerprint of the shuffle node>`. */
   shuffle: string
   node: NodeId
-  /** Another one when any of the map outputs has another content. */
+  /** Changes when the content of any map output does. */
   version: number
 }
 
 /** Where the map outputs of one shuffle are: `peers[map]` holds the buckets of that map partition. */
 export interface ShuffleLocations extends ShuffleInput {
-  /** Never changed, so that what is derived from it can be cached by its identity. */
+  /** Immutable, so that derived data can be cached by its identity. */
   peers: readonly string[]
 }
 
@@ -35,11 +35,13 @@ export interface TaskInput {
   root: NodeId
   sink: Stage['sink']
   shuffles: ShuffleInput[]
-  /** Holders of the blocks and cached partitions that this partition reads, best first: blockId or keptBlockId → peers. Many stored blocks are left out. */
+  /**
+   * Block id or `cachedBlockId` → holders, best first, for the inputs of this partition. Omits stored blocks if there
+   * are many.
+   */
   holders: Record<string, string[]>
 }
 
-/** Of a task that has done nothing yet. */
 export function noMetrics(): TaskMetrics {
   return {
     recordsRead: 0,
@@ -67,7 +69,7 @@ export type TaskOutcome =
       /** What it added to accumulators (accumulator.ts). */
       updates?: Uint8Array
     }
-  /** The same when it is large, or memory did not suffice: in a sealed file of `TaskPorts.openSpill`. */
+  /** A map output that was large or spilled, in a sealed file from `TaskPorts.openSpill`. */
   | {
       type: 'map-file'
       file: string
@@ -84,10 +86,10 @@ export type TaskOutcome =
       rows: number
       checksum: number
       metrics: TaskMetrics
-      /** So many of the last bytes are what it added to accumulators. They go with the rows, whole or not at all. */
+      /** The length of the accumulator updates at the end of `bytes`. They are delivered atomically with the rows. */
       updateBytes?: number
     }
-  /** The same when it is large, or memory did not suffice: in a sealed file. The updates are not in it. */
+  /** A result that was large or spilled, in a sealed file. The file excludes the updates. */
   | {
       type: 'result-file'
       file: string
@@ -101,8 +103,8 @@ export type TaskOutcome =
   | { type: 'failed'; error: WireError; fetch?: { node: NodeId; map: number; peer: string } }
 
 /**
- * What a task may ask of the process around it. In a worker thread these are messages to the peer's main thread, or
- * direct reads of local files and shared memory.
+ * The services that a task needs from its host. A worker implements them by messages to its peer, or by direct reads of
+ * local files and shared memory.
  */
 export interface TaskPorts {
   /** Bytes [start, end) of a block, checksums verified, in chunks of about 64 KiB to 1 MiB, each with memory of its own; sync when local. */
@@ -123,40 +125,40 @@ export interface TaskPorts {
   broadcast?(id: string): unknown
   /** Writes the next bytes of a saved part, or its encoded `FilePiece`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
   writeOutput(chunk: Uint8Array, isNamed?: boolean): Promise<void>
-  /** True once the attempt should stop; looked at once per slice. */
+  /** True once the attempt should stop. Polled once per slice. */
   cancelled(): boolean
-  /** Bytes a task may hold in tables and buffers; what is more goes to disk. */
+  /** The memory budget for hash tables and buffers. The excess is spilled. */
   memoryLimitBytes: number
   /**
-   * The attempt wants to hold so many bytes in all; false when the peer has no more to give, and nothing has changed.
-   * @param isNeeded It cannot spill instead, so only the grants of others stand against it, not a shortage.
+   * Sets the attempt's total reservation. Returns false, and changes nothing, if the peer has too little memory.
+   * @param isNeeded The attempt cannot spill, so only other grants limit it, not memory pressure.
    */
   reserveMemory(totalBytes: number, isNeeded?: boolean): boolean
   /**
-   * Nobody refers any more to bytes that came from here or that the task made: their memory is free at once. Left to the
-   * collector each 64 MB of them would set off a collection of the whole heap. Absent where others may have the same bytes.
+   * Frees an unreferenced buffer at once, whether it came from these ports or from the task. Otherwise every 64 MB of
+   * them would trigger a full garbage collection. Absent where buffers may be shared.
    */
   free?(bytes: Uint8Array): void
-  /** A new file for what there is no memory for. `kept`: it will be sealed and outlives the attempt. */
+  /** Creates a spill file. A `kept` one will be sealed, and outlives the attempt. */
   openSpill(kind: 'scratch' | 'kept'): SpillFile
   /** Map outputs of this size go to a file, which readers on the same peer open themselves. @default none do */
   fileBytesMin?: number
   /** Results of this size go to a file as they grow. @default none do */
   resultFileBytesMin?: number
-  /** @default those of a process that is no peer */
+  /** @default settings for a process outside a mesh */
   native?: NativePorts
 }
 
-/** What native code needs, which opens files and takes memory by itself. */
+/** Settings for native code, which manages its own files and memory. */
 export interface NativePorts {
   peer: string
-  /** Directories whose paths begin with this are the worker's own, and go when it ends. */
+  /** Directories with this prefix belong to the worker, and are deleted when it exits. */
   pathPrefix: string
   /** For files that the workers of the peer share. It is emptied when the peer starts. */
   copiesDirectory?: string
-  /** Free space of that disk that is left to others. */
+  /** Disk space to leave free. */
   diskReserveBytes: number
-  /** Of the peer, and what all their tasks may hold together. */
+  /** The peer's number of workers, and the memory budget of all their tasks. */
   workers: number
   tasksBytes: number
   /** The files of this peer's blocks. `read` throws for a block that is damaged or not here. */
@@ -166,16 +168,16 @@ export interface NativePorts {
 export interface KeptKey {
   fingerprint: string
   partition: number
-  /** What it is computed from (kept-version.ts); undefined where that cannot change, and of who takes whatever is there. */
+  /** See `cacheVersion`. Undefined if the inputs cannot change, or if the reader accepts any version. */
   version?: string | undefined
 }
 
-/** What is kept is what is wanted, and not computed from what has changed since. */
+/** Whether the cached partition was computed from the wanted inputs. */
 export function isOfVersion(kept: Pick<KeptKey, 'version'>, wanted: Pick<KeptKey, 'version'>): boolean {
   return wanted.version === undefined || wanted.version === kept.version
 }
 
-/** A kept partition: rows as chunks of whole batches, in shared memory or (each with its checksum, kept-rows.ts) in a file. */
+/** A cached partition, as chunks of whole batches: in shared memory, or in a file with a checksum per chunk. */
 export type KeptContent = KeptKey & { level: KeptLevel; sizeBytes: number } & (
     | { chunks: readonly Uint8Array[] }
     | { file: string; fileBytes: number }
@@ -185,33 +187,36 @@ export type KeptContent = KeptKey & { level: KeptLevel; sizeBytes: number } & (
 export type KeptRows = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 export interface KeptPorts {
-  /** Of this peer, else of the first holder that has it; undefined when none has. Throws KEPT_DAMAGED while it is read. */
+  /**
+   * Reads from this peer, else from the first holder that has it; undefined on a miss. Iteration may throw
+   * KEPT_DAMAGED.
+   */
   read(key: KeptKey, holders: readonly string[]): KeptRows | undefined | Promise<KeptRows | undefined>
   /**
-   * So much more is to be kept of a partition; 0 gives back what it was granted so far. Others, used longest ago, make room, but none of
-   * the same RDD: it would be needed next. False when that does not suffice.
+   * Reserves `bytes` more for a partition; 0 releases its reservation. Evicts the least recently used partitions, but
+   * none of the same RDD, which would be needed next. Returns false if that frees too little.
    */
   room(place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
-  /** Hands over a whole partition, for which there was room. */
+  /** Stores a complete partition whose space is reserved. */
   keep(content: KeptContent): void
-  /** A file for a partition, to be sealed and handed over. */
+  /** Creates a file for a partition, to be sealed and stored. */
   openFile(): SpillFile
   readFile(content: { file: string; fileBytes: number }): Iterable<Uint8Array>
 }
 
 export const KEPT_BLOCK = 'kept/'
 
-/** The name of a kept partition among the blocks that a task reads. */
+/** The id of a cached partition among the blocks that a task reads. */
 export function keptBlockId({ fingerprint, partition }: KeptKey): string {
   return `${KEPT_BLOCK}${fingerprint}/${partition}`
 }
 
-/** A file of one attempt, read and written at once, without waiting. All but `close` throw DISK_FULL or DISK_FAILED. */
+/** A file of one attempt, with synchronous I/O. All methods but `close` may throw DISK_FULL or DISK_FAILED. */
 export interface SpillFile {
-  /** Adds at the end; where the bytes begin. */
+  /** Returns the offset of the appended bytes. */
   append(bytes: Uint8Array): number
   read(start: number, end: number): Uint8Array
-  /** Complete; the name by which it is handed over. It is closed by this. */
+  /** Completes and closes the file, and returns its name. */
   seal(): string
   /** Removes it, unless it was sealed. */
   close(): void

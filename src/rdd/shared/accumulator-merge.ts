@@ -1,16 +1,16 @@
 /**
- * Takes in the shares of one stage's tasks: each partition's once, in partition order as far as all before it have come,
- * so that lists and sums of fractions come out the same however results arrive.
+ * Merges the accumulator updates of one stage, once per partition and in partition order, so that lists and
+ * floating-point sums do not depend on the order of arrival.
  */
 export class AccumulatorMerge {
   readonly #merge: (updates: Uint8Array) => void
   /** Partitions of the stage, ascending. */
   readonly #expected: readonly number[] | undefined
-  /** How many of them have been merged, or had nothing. */
+  /** The index of the next partition to merge. */
   #next = 0
-  /** Those that came before their turn; undefined: a task without a share. */
+  /** Updates that arrived out of order. Undefined for a task that had none. */
   readonly #early = new Map<number, Uint8Array | undefined>()
-  /** Merged out of turn, when a job ended. */
+  /** Partitions that `flush` merged out of order. */
   readonly #done = new Set<number>()
 
   /** @param expected Partitions of the stage, ascending. @default 0, 1, 2, … */
@@ -29,7 +29,7 @@ export class AccumulatorMerge {
     }
   }
 
-  /** No more is coming now: what waits for those before it waits no longer. */
+  /** Merges the buffered updates without waiting for earlier partitions. */
   flush(): void {
     for (const partition of [...this.#early.keys()].sort((a, b) => a - b)) {
       this.#mergeNow(partition)

@@ -4,17 +4,17 @@ import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR } from './shared-config.ts'
 
 /**
- * How a task's share of an accumulator begins and grows (`add`, in the task), and how shares come together (`merge`, at
- * the requester). Both return the new total, which may be the old one, changed.
+ * Defines a custom accumulator. `add` updates a task's partial value, and `merge` combines partial values at the
+ * requester. Both return the new total, and may mutate the old one.
  */
 export interface AccumulatorParam<V, T = V> {
-  /** Each task begins with a copy, or with what the function returns. Adding it must change nothing. */
+  /** The identity value. Each task starts with a copy, or with the function's result. */
   zero: V | (() => V)
   add: (total: V, term: T) => V
   merge: (total: V, other: V) => V
 }
 
-/** What a task knows of an accumulator, as captured. */
+/** The serialized form of an accumulator in a closure. */
 export type AccumulatorKind =
   | 'number'
   | 'bigint'
@@ -23,8 +23,8 @@ export type AccumulatorKind =
   | { zero: Uint8Array | (() => unknown); add: (total: unknown, term: unknown) => unknown }
 
 /**
- * A total that tasks add to and only the requester reads. Each task's share is counted once, however often the task was
- * tried (docs/shared-variables.md).
+ * A total that tasks add to and only the requester reads. Each task's updates count once, even if it is retried
+ * (docs/shared-variables.md).
  */
 export class Accumulator<V, T = V> extends SharedHandle {
   readonly id: string
@@ -49,7 +49,7 @@ export class Accumulator<V, T = V> extends SharedHandle {
     this.#value = options.initial
   }
 
-  /** What was added here and by the tasks whose results are in. In a task: ACCUMULATOR_READ. */
+  /** The total of local additions and finished tasks. Throws ACCUMULATOR_READ in a task. */
   get value(): V {
     return this.#value
   }
@@ -58,7 +58,7 @@ export class Accumulator<V, T = V> extends SharedHandle {
     this.#value = this.#add(this.#value, term)
   }
 
-  /** Takes in one task's share. */
+  /** Merges one task's partial value. */
   merge(share: V): void {
     this.#value = this.#merge(this.#value, share)
   }
@@ -68,7 +68,7 @@ export class Accumulator<V, T = V> extends SharedHandle {
   }
 }
 
-/** One task's share: it begins with the first term. */
+/** One task's partial value, initialized on the first `add`. */
 export class AccumulatorShare {
   readonly #kind: AccumulatorKind
   #total: unknown
@@ -93,7 +93,7 @@ export class AccumulatorShare {
     else this.#total = sum(id, kind, this.#total, term)
   }
 
-  /** The share, which begins anew. */
+  /** Returns the value and resets it. */
   take(): unknown {
     const total = this.#total
     this.#total = undefined
@@ -117,7 +117,7 @@ function zeroOf(kind: AccumulatorKind): unknown {
   return typeof kind.zero === 'function' ? kind.zero() : decodeValue(kind.zero)
 }
 
-/** What the accumulators of one task came to: pairs [id, share]. */
+/** The partial values of one task's accumulators. */
 export type AccumulatorUpdates = [id: string, share: unknown][]
 
 /** @throws VALUE_REFUSED for more than `ACCUMULATOR.updateBytesMax` */

@@ -3,9 +3,9 @@ import { ShoalError } from '../../base/errors.ts'
 import { packagesInBytes, SharedHandle, type PackageNeed, type ShippedHandle } from '../../closure/index.ts'
 import { BROADCAST } from './shared-config.ts'
 
-/** A broadcast as plans name it. */
+/** A plan's reference to a broadcast. */
 export interface BroadcastRef {
-  /** Unique in the mesh, for ever. */
+  /** Unique in the mesh, and never reused. */
   id: string
   sizeBytes: number
   /** SHA-256 of each piece, one after the other. */
@@ -14,22 +14,22 @@ export interface BroadcastRef {
   pieceBytes?: number
 }
 
-/** What the requester has of it: the bytes, and how often they have been called back from the peers. */
+/** The requester's copy of a broadcast. */
 export interface BroadcastSource {
   ref: BroadcastRef
-  /** Counts `unpersist()`: copies of an earlier one are dropped, later ones stay. */
+  /** Incremented by `unpersist()`, which drops only the copies of earlier generations. */
   generation: number
   bytes: Uint8Array
 }
 
 interface BroadcastOwner {
-  /** Copies up to this generation are to go. */
+  /** Drops the copies up to this generation. */
   drop(ref: BroadcastRef, generation: number, destroyed: boolean): void
 }
 
 /**
- * A read-only value that every peer has one copy of, rather than every closure. Functions read it as `b.value`; what they
- * capture is the handle. The value is taken when it is made: later changes of it stay here.
+ * A read-only value that is sent once per peer instead of with every closure. Functions capture the handle and read
+ * `b.value`. The value is serialized on creation, so tasks do not see later changes.
  */
 export class Broadcast<T> extends SharedHandle {
   readonly id: string
@@ -58,14 +58,14 @@ export class Broadcast<T> extends SharedHandle {
     return this.#value as T
   }
 
-  /** Drops the copies of all peers; the next job that uses it sends it anew. */
+  /** Drops the copies on all peers. The next job that uses it sends it again. */
   unpersist(): void {
     const { ref, generation } = this.#source()
     this.#generation += 1
     this.#owner.drop(ref, generation, false)
   }
 
-  /** Drops it everywhere, for ever: jobs that use it from now on fail. Doing so again does nothing. */
+  /** Drops it everywhere, permanently: later jobs that use it fail. Idempotent. */
   destroy(): void {
     if (this.#bytes === undefined) return
     this.#bytes = undefined
@@ -78,7 +78,7 @@ export class Broadcast<T> extends SharedHandle {
     return this.#bytes === undefined ? undefined : this.#source()
   }
 
-  /** As it goes with the plan of a job that outlives this one. @throws BROADCAST_DESTROYED */
+  /** The value to embed in the plan of a detached job. @throws BROADCAST_DESTROYED */
   carried(): { id: string; bytes: Uint8Array } {
     return { id: this.id, bytes: this.#source().bytes }
   }
@@ -125,7 +125,7 @@ function pieceBytesFor({ byteLength }: Uint8Array): number {
   return Math.min(pieceBytesMax, Math.max(1, Math.ceil(byteLength / pieces / pieceBytesMin)) * pieceBytesMin)
 }
 
-/** @throws BAD_MESSAGE when the hashes are not of as many pieces */
+/** @throws BAD_MESSAGE if the number of hashes does not match */
 export function pieceCount({
   id,
   sizeBytes,
@@ -138,7 +138,7 @@ export function pieceCount({
   throw new ShoalError('BAD_MESSAGE', { type: 'broadcast', reason }, `broadcast ${id} has ${reason}`)
 }
 
-/** Empty behind the last piece. */
+/** Empty beyond the last piece. */
 export function pieceRange(
   { sizeBytes, pieceBytes = BROADCAST.pieceBytesMax }: BroadcastRef,
   piece: number,

@@ -1,4 +1,4 @@
-/** The id among a task's updates of accumulators under which it tells what it noticed. */
+/** The accumulator id under which a task reports lines that it could not decode. */
 export const NOTICES_ID = 'notices'
 
 /** The id under which a task names the classes whose instances it has encoded as plain objects. */
@@ -10,10 +10,10 @@ export const WARNINGS_ID = 'warnings'
 /** How many lines of each file were not in the encoding that they were read in. */
 export type Notices = Record<string, number>
 
-/** Files that are named; of more their number is told. */
+/** The number of files that the warning names. The rest are counted. */
 const FILES_NAMED = 3
 
-/** What tasks noticed about the files that they read, gathered while a job runs and told once when it has ended. */
+/** Counts undecodable lines per file during a job, for one warning at its end. */
 export class NoticeBook {
   readonly #lines = new Map<string, number>()
 
@@ -25,13 +25,13 @@ export class NoticeBook {
     this.#lines.set(path, (this.#lines.get(path) ?? 0) + lines)
   }
 
-  /** Takes in what one task noticed, as it came from elsewhere. */
+  /** Adds the unvalidated counts that a task sent. */
   merge(share: unknown): void {
     if (typeof share !== 'object' || share === null) return
     for (const [path, lines] of Object.entries(share)) if (typeof lines === 'number') this.add(path, lines)
   }
 
-  /** What there is, which is told by this. */
+  /** Returns the counts and resets them. */
   take(): Notices {
     const notices = Object.fromEntries(this.#lines)
     this.#lines.clear()
@@ -64,7 +64,6 @@ export class TaskWarnings {
   }
 }
 
-/** As people read it. */
 export function describeNotices(notices: Notices): string {
   const files = Object.entries(notices).sort(([, a], [, b]) => b - a)
   const named = files.slice(0, FILES_NAMED).map(([path, lines]) => `${path} (${count(lines, 'line')})`)

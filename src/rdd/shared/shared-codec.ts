@@ -11,21 +11,24 @@ import {
 } from '../../closure/index.ts'
 
 /**
- * Values of shared variables as bytes: what a broadcast holds, what accumulators come to. Plain data takes the engine's
- * own serializer, which is ten times as fast; what has classes or functions in it travels as a closure's captures do.
+ * Serializes broadcast values and accumulator updates. Plain data uses V8's serializer, which is ten times faster.
+ * Values with classes or functions use closure serialization.
  */
 
 const PLAIN = 0
 const GRAPH = 1
 
 export interface ValueOptions extends Pick<CaptureOptions, 'globals' | 'classes'> {
-  /** "broadcast()", for refusals. */
+  /** For error messages: "broadcast()". */
   operator: string
   /** Bytes of one value. */
   maxBytes: number
 }
 
-/** @throws VALUE_REFUSED for what is larger than `maxBytes` or refers to another shared variable, CLOSURE_REFUSED for what cannot travel */
+/**
+ * @throws VALUE_REFUSED if the value exceeds `maxBytes` or refers to another shared variable; CLOSURE_REFUSED if it is
+ * not serializable
+ */
 export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
   const plain = plainBytes(value)
   const graph = plain === undefined ? graphOf(value, options) : undefined
@@ -40,7 +43,7 @@ export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
   return whole
 }
 
-/** A copy of its own, also of the bytes under typed arrays. @throws BAD_MESSAGE for what encodeValue did not write */
+/** Returns a deep copy that shares no memory with `bytes`. @throws BAD_MESSAGE unless `encodeValue` wrote them */
 export function decodeValue(bytes: Uint8Array): unknown {
   // Views of memory that other threads read, too, must not reach the user's code.
   const own = new Uint8Array(bytes.subarray(1))
@@ -54,7 +57,7 @@ function plainBytes(value: unknown): Uint8Array | undefined {
   try {
     return v8.serialize(value)
   } catch {
-    // Nested deeper than its recursion goes; the other way has none.
+    // Too deep for V8's recursive serializer. The closure serializer is iterative.
     return undefined
   }
 }

@@ -1,21 +1,21 @@
 /** Bounds of shared variables and of what tasks print: unit, reason, and what happens at the bound. */
 
 export const BROADCAST = {
-  /** One value as bytes; larger ones are refused: that is data for a file. */
+  /** The largest serialized value. Larger ones are refused, and belong in a file. */
   valueBytesMax: 1024 * 1024 * 1024,
-  /** A value has about so many pieces, each with a hash. Every peer of a chain delays it by one piece. */
+  /** The target number of pieces per value, each with a hash. Every peer of a chain adds one piece of delay. */
   pieces: 128,
   /** The smallest piece. A value of this size needs no chain: all peers fetch it from the tracker. */
   pieceBytesMin: 64 * 1024,
   /** The largest piece, and the only size of 0.2.0. */
   pieceBytesMax: 4 * 1024 * 1024,
-  /** A peer that is fetching tells the tracker this often how far it is, and learns its source. */
+  /** How often a fetching peer reports its progress to the tracker and learns its source. */
   reportMs: 500,
-  /** It loses its place in the chain when the tracker has not heard from it for so long… */
+  /** A peer is removed from the chain after this long without a report. */
   silentMs: 3_000,
-  /** …or when it receives so many times slower than its source did… */
+  /** A peer is slow if its source received this many times faster. */
   slowTimes: 3,
-  /** …in so many reports in a row. */
+  /** Consecutive slow reports after which a peer is removed from the chain. */
   slowReports: 3,
   /** Peers that are asked for the whole value when the tracker names no source that works. */
   askedMax: 8,
@@ -23,9 +23,9 @@ export const BROADCAST = {
   arrivalWaitMs: 2_000,
   /** Pause before sources that have failed, or are busy, are tried again. */
   againMs: 100,
-  /** When no peer has received a byte of a value for so long, the tasks that need it fail. */
+  /** Tasks that need a value fail when no peer has received any of it for this long. */
   patienceMs: 30_000,
-  /** Ids of destroyed broadcasts that a peer remembers, so that late tasks are told; the oldest go first. */
+  /** Ids of destroyed broadcasts that a peer remembers, to give late tasks a clear error. The oldest are evicted. */
   destroyedMax: 10_000,
 } as const
 
@@ -33,13 +33,13 @@ export const BROADCAST = {
 export const ROWS = {
   /** In a mesh on loopback, rows up to this size stay in the plan: there, pulling them costs more than copying them. */
   oneMachineBytes: 4 * 1024 * 1024,
-  /** A partition is fetched, verified and stored in pieces of this size… */
+  /** A partition is fetched, verified and stored in pieces of this size. */
   pieceBytes: 1024 * 1024,
-  /** …so many at a time for each task. */
+  /** Concurrent piece fetches per task. */
   piecesAtOnce: 3,
-  /** Of tasks that are launched together, partitions up to this total are fetched before a worker asks… */
+  /** The total size of the partitions that are prefetched for tasks launched together. */
   readAheadBytes: 256 * 1024,
-  /** …and at most so many. */
+  /** The most pieces in one such prefetch. */
   requestPiecesMax: 256,
   /** A detached job stores its rows in files of this size. Each renews the time that the leader waits for the job. */
   fileBytes: 16 * 1024 * 1024,
@@ -48,44 +48,46 @@ export const ROWS = {
 } as const
 
 export const TASK_OUTPUT = {
-  /** Lines that an attempt may print at once… */
+  /** Lines that an attempt may print in a burst. */
   taskBurst: 200,
-  /** …and each second from then on; others are counted and left out. */
+  /** The sustained rate per attempt. Excess lines are counted and dropped. */
   taskPerSecond: 100,
-  /** The same of all tasks of a job together, at the requester. */
+  /** The same limits for all tasks of a job, at the requester. */
   jobBurst: 1_000,
   jobPerSecond: 500,
   /** Characters of one line; the rest is cut. */
   lineCharsMax: 4_096,
-  /** A line waits so long, at most, for others to go with it. */
+  /** The longest that a line waits for its batch to fill. */
   gatherMs: 100,
-  /** Lines that go together. */
+  /** Lines per batch. */
   batchLines: 50,
   /** Lines of one job that wait at a peer for the requester; more are counted and left out. */
   waitingLinesMax: 2_000,
-  /** An attempt's end waits so long for its lines to reach the requester: one that is away does not hold up the job. */
+  /**
+   * How long an ending attempt waits for its lines to be delivered, so that an absent requester does not stall the job.
+   */
   flushMs: 1_000,
   /** How long the leader may take to accept lines. */
   leaderTimeoutMs: 5_000,
-  /** Lines of a job that the leader stores at once… */
+  /** Lines of a job that the leader stores in a burst. */
   storedBurst: 1_000,
-  /** …and each second from then on, so that a long job has late lines too… */
+  /** The sustained rate of stored lines, so that a long job has late lines too. */
   storedPerSecond: 2,
-  /** …up to so many lines… */
+  /** The most stored lines per job. */
   storedLinesMax: 10_000,
-  /** …and characters. */
+  /** The most stored characters per job. */
   storedCharsMax: 2_000_000,
 } as const
 
 export const ACCUMULATOR = {
-  /** What all accumulators of one task come to, as bytes; more fails the task: that is a result, not a counter. */
+  /** The serialized size of one task's updates. More fails the task: such data should be a result. */
   updateBytesMax: 16 * 1024 * 1024,
-  /** Piece of it in one message. */
+  /** The largest piece of them in one message. */
   pieceBytes: 256 * 1024,
-  /** First wait before it is told again to a requester that could not be reached; doubles… */
+  /** The initial backoff when the requester is unreachable. It doubles with each retry. */
   againMs: 100,
-  /** …up to this. */
+  /** The maximum of that backoff. */
   againMaxMs: 2_000,
-  /** Shuffles whose map tasks are remembered as counted; the oldest go first, and would count again. */
+  /** Shuffles whose map updates are deduplicated. The oldest are evicted, and would count again. */
   shufflesMax: 10_000,
 } as const

@@ -21,15 +21,15 @@ import {
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR, BROADCAST } from './shared-config.ts'
 
-/** What the runner of jobs asks of the requester's shared variables. */
+/** The job runner's access to the requester's shared variables. */
 export interface SharedAtRequester {
-  /** Undefined when it is none of these; 'destroyed' when it was one. */
+  /** Undefined for an unknown id. */
   broadcast(id: string): BroadcastSource | 'destroyed' | undefined
-  /** The share of a map task, counted once for each map partition of a shuffle, whichever job and attempt computed it. */
+  /** Merges a map task's updates once per map partition of a shuffle, whichever job and attempt computed it. */
   mapUpdates(shuffle: string, map: number, updates: Uint8Array): void
 }
 
-/** Tells the peers that copies of a broadcast are to go. */
+/** Asks the peers to drop their copies of a broadcast. */
 export type DropBroadcast = (ref: BroadcastRef, generation: number, destroyed: boolean) => void
 
 /** The broadcasts and accumulators of one context, at the requester. They live until they are destroyed, or it ends. */
@@ -41,17 +41,17 @@ export class SharedVariables implements SharedAtRequester {
   readonly #accumulators = new Map<string, { merge(share: unknown): void }>()
   /** By shuffle; the oldest first. */
   readonly #maps = new Map<string, AccumulatorMerge>()
-  /** What the tasks of the jobs that run have noticed. */
+  /** Reported by the tasks of running jobs. */
   readonly #notices = new NoticeBook()
   readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
   readonly #mapWatchers = new Set<(updates: Uint8Array) => void>()
   readonly #onNotice: (text: string) => void
-  /** What a merge threw while no action was looking. */
+  /** An error from a user's `merge`, which the next `settle` throws. */
   #failure: { error: unknown } | undefined
   #seq = 0
 
-  /** @param options.onNotice Is told what the tasks of a job noticed, as ready text, when it has ended. */
+  /** @param options.onWarning Receives the formatted warnings of a job's tasks when it ends. */
   constructor(options: {
     globals?: object | undefined
     drop: DropBroadcast
@@ -116,7 +116,7 @@ export class SharedVariables implements SharedAtRequester {
     return known === undefined ? undefined : (known.source() ?? 'destroyed')
   }
 
-  /** Of the tasks of one job's last stage. */
+  /** A merger for the updates of a job's result stage. */
   resultUpdates(partitions: readonly number[]): AccumulatorMerge {
     return new AccumulatorMerge(updates => this.#merge(updates), partitions)
   }
@@ -133,7 +133,7 @@ export class SharedVariables implements SharedAtRequester {
       for (const watch of this.#mapWatchers) watch(updates)
       merge.take(map, updates)
     } catch (error) {
-      // The executor that tells us can do nothing about it; the action can.
+      // The error belongs to the action, not to the reporting executor.
       this.#failure ??= { error }
     }
   }
@@ -148,7 +148,7 @@ export class SharedVariables implements SharedAtRequester {
     this.#onNotice(text)
   }
 
-  /** A job is over: shares that wait for those of earlier partitions wait no longer. @throws what a `merge` of the user threw */
+  /** Call when a job ends. Merges buffered updates and emits warnings. @throws what a user's `merge` threw */
   settle(): void {
     for (const merge of this.#maps.values()) merge.flush()
     if (!this.#notices.isEmpty) this.#onNotice(describeNotices(this.#notices.take()))
@@ -196,7 +196,7 @@ function isMaker<V>(zero: V | (() => V)): zero is () => V {
   return typeof zero === 'function'
 }
 
-/** What `context.accumulator(…)` was given makes none. */
+/** The error for an invalid argument of `context.accumulator(…)`. */
 export function noAccumulator(given: unknown): ShoalError<'CONFIG_INVALID'> {
   const reason = `a number, a bigint, an array, or { zero, add, merge }, not ${given === null ? 'null' : typeof given}`
   return new ShoalError('CONFIG_INVALID', { option: 'accumulator', reason }, `accumulator() takes ${reason}`)

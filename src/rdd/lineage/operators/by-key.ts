@@ -4,9 +4,9 @@ import { AS_KEYS, combined, KEYS, keyed, partitioning, steps } from '../builders
 import { builtin, type Lineage, type LineageFn, type Partitioning, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
 
-/** Operators that bring the values of one key together; those of several datasets are in joins.ts. */
+/** Aggregations by key. Operators over several datasets are in joins.ts. */
 
-/** One of each element, the first met. */
+/** Keeps the first occurrence of each element. */
 export function distinct(parent: Operand, numPartitions: number | undefined): Lineage {
   const label = 'distinct'
   const by = partitioning(label, numPartitions)
@@ -109,7 +109,7 @@ function fromZero(
   })
 }
 
-/** Pairs [key, about how many different values it has]. */
+/** Pairs [key, estimated number of distinct values]. */
 export function countApproxDistinctByKey(
   parent: Operand,
   relativeSD: number,

@@ -4,7 +4,7 @@ import { steps } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
 import { operatorFn, type Operand } from '../operand.ts'
 
-/** Operators that wait for something outside: asynchronous functions and external commands. */
+/** Operators that call asynchronous functions and external commands. */
 
 interface RetryOptions {
   /** How often a call that throws is repeated, with exponential backoff. @default 0 */
@@ -12,7 +12,7 @@ interface RetryOptions {
 }
 
 export interface AsyncOptions extends RetryOptions {
-  /** Calls under way at once in each partition. @default 16 */
+  /** Concurrent calls per partition. @default 16 */
   concurrency?: number
 }
 
@@ -76,7 +76,7 @@ export function pipe(
   return steps(parent.lineage, 'pipe', [{ op: 'stream', fn: builtin('pipe', [], [options]) }])
 }
 
-/** Words as a shell has them: quotes and backslashes, but no variables, patterns or pipes. */
+/** Splits words like a shell: with quotes and backslashes, but without variables, globs or pipes. */
 function words(command: string): string[] {
   const found: string[] = []
   let word: string | undefined

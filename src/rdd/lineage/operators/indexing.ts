@@ -4,9 +4,9 @@ import { combined, deferred, steps, VALUES, zipped } from '../builders.ts'
 import { builtin, type Lineage, type Probe } from '../lineage.ts'
 import type { Operand } from '../operand.ts'
 
-/** Operators on elements and their places. */
+/** Operators that depend on the positions of elements. */
 
-/** Pairs [element, its place in the whole]. Runs a job that counts all partitions but the last, if there are several. */
+/** Pairs [element, global index]. With several partitions, a job counts all but the last. */
 export function zipWithIndex({ lineage: parent }: Operand): Lineage {
   const label = 'zipWithIndex'
   return deferred([parent], label, async probe => {
@@ -26,8 +26,8 @@ export function zipWithUniqueId({ lineage: parent }: Operand): Lineage {
 }
 
 /**
- * Pairs of elements at the same place in the whole, partitioned as the left one. Two jobs count; then each element of
- * the right goes to the partition where its partner is, in order, and both are zipped.
+ * Pairs elements with equal global indexes, partitioned like the left side. Two jobs count the partitions. The right
+ * side is then shuffled, in order, to align with the left, and both are zipped.
  */
 export function zipByIndex({ lineage: left }: Operand, { lineage: right }: Operand): Lineage {
   const label = 'zipByIndex'
@@ -44,7 +44,7 @@ export function zipByIndex({ lineage: left }: Operand, { lineage: right }: Opera
     }
     if (lefts.length === 0) return left
     const placed = builtin('placesFirst', [], [rights.map(([start]) => start)])
-    // A place belongs to the first partition whose last place is not below it.
+    // An index belongs to the first partition whose last index is not below it.
     const bounds = encodeRows(lefts.slice(0, -1).map(([, end]) => end - 1))
     const partitions = lefts.length
     const partitioner = { kind: 'range', partitions, bounds, ascending: true } as const
@@ -58,7 +58,7 @@ export function zipByIndex({ lineage: left }: Operand, { lineage: right }: Opera
   })
 }
 
-/** First place of each partition in the whole, and the one after its last; `startsOnly` leaves the very last uncounted. */
+/** The range [start, end) of global indexes of each partition. `startsOnly` skips counting the last one. */
 async function counted(probe: Probe, parent: Lineage, startsOnly: boolean): Promise<[number, number][]> {
   const partitions = probe.partitions(parent)
   const wanted = Array.from({ length: startsOnly ? Math.max(0, partitions - 1) : partitions }, (_, i) => i)

@@ -2,7 +2,7 @@ import { AS_KEYS, cogrouped, KEYS, partitioning, steps } from '../builders.ts'
 import { builtin, type Lineage, type LineageStep } from '../lineage.ts'
 import type { Operand } from '../operand.ts'
 
-/** Operators that bring several datasets together by key, or by element. */
+/** Joins and set operations. */
 
 type JoinKind = 'join' | 'leftOuterJoin' | 'rightOuterJoin' | 'fullOuterJoin'
 
@@ -20,32 +20,32 @@ export function join(
   return steps(groups, kind, [{ op: 'flatMap', fn }], true)
 }
 
-/** Pairs whose key the other has. */
+/** A semi join. */
 export function intersectByKey(left: Operand, right: Operand, numPartitions: number | undefined): Lineage {
   const label = 'intersectByKey'
   return steps(cogroup(label, [left, right], numPartitions), label, [leftWhere(true)], true)
 }
 
-/** Pairs whose key the other has not. */
+/** An anti join. */
 export function subtractByKey(left: Operand, right: Operand, numPartitions: number | undefined): Lineage {
   const label = 'subtractByKey'
   return steps(cogroup(label, [left, right], numPartitions), label, [leftWhere(false)], true)
 }
 
-/** Elements of the left that the right has not; each as often as the left has it. */
+/** Left elements that are absent on the right, with their duplicates. */
 export function subtract(left: Operand, right: Operand, numPartitions: number | undefined): Lineage {
   const label = 'subtract'
   return steps(elementGroups(label, left, right, numPartitions), label, [leftWhere(false), KEYS])
 }
 
-/** Elements that both have, each once. */
+/** The distinct elements that are on both sides. */
 export function intersection(left: Operand, right: Operand, numPartitions: number | undefined): Lineage {
   const label = 'intersection'
   const both = { op: 'filter', fn: builtin('inAllGroups') } as const
   return steps(elementGroups(label, left, right, numPartitions), label, [both, KEYS])
 }
 
-/** The values of each key in each of them, an empty array where it has none. */
+/** Each key with one array of values per side, which may be empty. */
 export function cogroup(label: string, sides: readonly Operand[], numPartitions?: number): Lineage {
   const parents = sides.map(({ lineage }) => lineage)
   return cogrouped(parents, label, partitioning(label, numPartitions))
@@ -61,7 +61,7 @@ function elementGroups(
   return cogrouped(asKeys, label, partitioning(label, numPartitions))
 }
 
-/** Pairs of the left side whose key the right one has, or has not. */
+/** Selects left pairs by whether their key is present on the right. */
 function leftWhere(rightHasIt: boolean): LineageStep {
   return { op: 'flatMap', fn: builtin('leftOfGrouped', [], [rightHasIt]) }
 }

@@ -3,7 +3,7 @@ import { combined, origin, steps, VALUES, zipped } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
 
-/** Operators that put partitions side by side, together or elsewhere. */
+/** Operators that combine or redistribute partitions. */
 
 export function union(parents: readonly Operand[]): Lineage {
   return { op: 'union', ...origin('union'), parents: parents.map(({ lineage }) => lineage) }

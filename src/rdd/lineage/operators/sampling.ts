@@ -10,8 +10,8 @@ import { builtin, type Lineage } from '../lineage.ts'
 import type { Operand } from '../operand.ts'
 
 /**
- * Operators that draw random subsets. What is drawn depends on the seed, the number of the partition and the place in it alone: the same
- * on every peer, in every attempt, with every number of peers.
+ * Sampling operators. A sample depends only on the seed, the partition index and the position in the partition, so it
+ * is the same on every peer, in every attempt and for any mesh size.
  */
 
 const SEEDS = 2 ** 32
@@ -73,8 +73,8 @@ export function sampleByKey(
 }
 
 /**
- * Exactly ceil(fraction · count) pairs of each key: a job counts the keys of each partition, then it is drawn which
- * of a key's pairs, by their number, are taken; each partition draws its own share of them.
+ * Samples exactly ceil(fraction · count) pairs per key. A job counts the keys of each partition. The requester then
+ * draws positions among each key's pairs, which gives every partition a quota to sample.
  */
 export function sampleByKeyExact(
   { lineage: parent }: Operand,
@@ -107,11 +107,11 @@ export function sampleByKeyExact(
   })
 }
 
-/** What is drawn of one key: places among all its pairs, ascending, and how often each. */
+/** The drawn positions among one key's pairs, ascending, with their multiplicities. */
 interface KeyDraws {
   places: readonly (readonly [place: number, times: number])[]
   next: number
-  /** Pairs of the partitions looked at so far. */
+  /** The key's pairs in the partitions visited so far. */
   passed: number
 }
 

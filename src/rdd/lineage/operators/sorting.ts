@@ -6,7 +6,7 @@ import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
 import type { PartitionerSpec } from '../../plan/plan.ts'
 
-/** Operators that bring datasets in order: into ranges of keys, each partition sorted. */
+/** Sorting: range partitioning, followed by a sort of each partition. */
 
 export function sortBy(
   parent: Operand,
@@ -32,7 +32,7 @@ export function sortByKey(
   return steps(sortedRanges(pairs, label, ascending, numPartitions), label, [VALUES])
 }
 
-/** Neighbouring keys together, not sorted. */
+/** Range partitioning without the sort. */
 export function partitionByRange(
   parent: Operand,
   numPartitions: number | undefined,
@@ -76,7 +76,7 @@ function ranges(
   return combined(pairs, label, { kind: 'range', ascending, ...count }, { kind: 'none' })
 }
 
-/** Pairs whose key is in [lower, upper]. Of a dataset in ranges only the partitions that may have some are computed. */
+/** Pairs whose key is in [lower, upper]. Prunes the partitions of a range-partitioned dataset. */
 export function filterByRange({ lineage: parent }: Operand, lower: unknown, upper: unknown): Lineage {
   const label = 'filterByRange'
   const within = builtin('pairKeyWithin', [], [encodeRows([lower, upper])])
@@ -89,7 +89,7 @@ export function filterByRange({ lineage: parent }: Operand, lower: unknown, uppe
   })
 }
 
-/** Partitions that can have keys in [lower, upper], where that is known and not all. */
+/** The partitions that may hold keys in [lower, upper], or undefined if unknown. */
 function rangesWithin(
   partitioner: PartitionerSpec | undefined,
   lower: unknown,

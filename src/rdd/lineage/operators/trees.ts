@@ -5,8 +5,8 @@ import { combined, steps, VALUES } from '../builders.ts'
 /** Aggregations that merge partial results on the peers, in several levels, before the requester gets the rest. */
 
 /**
- * Merges the rows of neighbouring partitions, level by level, until about as few are left as each task merges (Spark's
- * rule). Neighbours stay in order: `merge` need not be commutative.
+ * Merges adjacent partitions level by level, until their number is close to the fan-in (Spark's rule). Order is
+ * preserved, so `merge` need not be commutative.
  */
 export function mergedAsTree(
   rows: Lineage,
@@ -29,7 +29,7 @@ export function mergedAsTree(
   return merged
 }
 
-/** The same down to one partition of one row: for those who have no requester to merge the rest. */
+/** Merges down to a single row, for detached jobs, which have no requester to finish the merge. */
 export function mergedToOne(
   rows: Lineage,
   label: string,

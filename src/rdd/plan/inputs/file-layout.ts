@@ -1,34 +1,34 @@
 import { smallTogether } from './neighbours.ts'
 import type { FileRange, StoredBlock, StoredFile } from '../plan.ts'
 
-/** How files become partitions: pure arithmetic over what was found of them. */
+/** Divides resolved files into partitions, without I/O. */
 
-/** A file as a dataset finds it when its first action runs. */
+/** A file as resolved by a dataset's first action. */
 export interface FoundFile extends StoredFile {
-  /** What its blocks end at. A block of lines that is only part of a line makes it `binary`. */
+  /** The record boundaries at which its blocks end. `binary` if some block holds only part of a line. */
   cut: 'lines' | 'csv' | 'binary'
-  /** It is packed or in UTF-16: nobody can begin in the middle of it. */
+  /** The file is unsplittable, because it is compressed or in UTF-16. */
   packed: boolean
   /** The peers that held each block when the file was found. */
   holders?: string[][]
 }
 
 export type FileLayout =
-  /** Files as they are, small ones together: about `partitions` of them, never more than files. */
+  /** Whole files, with small ones grouped into about `partitions` partitions. */
   | { by: 'bytes'; partitions: number }
   | { by: 'file' }
-  /** A block is a partition where blocks end at the ends of records; other files are one each. Many small ones share. */
+  /** One partition per block if blocks end at record boundaries, else one per file. Many small ones are grouped. */
   | { by: 'block'; cuts: readonly FoundFile['cut'][] }
-  /** Told one by one. */
+  /** Explicit ranges. */
   | { by: 'range'; parts: readonly (readonly FileRange[])[] }
-  /** Records of so many bytes: about a block of them is a partition. */
+  /** Fixed-length records, about one block per partition. */
   | { by: 'record'; bytes: number }
 
 export function sizeOf(blocks: readonly StoredBlock[]): number {
   return blocks.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Files of up to so many blocks are one range in this layout, whether they are `packed` or not. */
+/** The block count up to which this layout never splits a file, so that `packed` does not matter. */
 export function undividedBlocks({ by }: FileLayout): number {
   return by === 'block' || by === 'record' ? 1 : Infinity
 }
@@ -60,14 +60,17 @@ export function partsOf(files: readonly FoundFile[], layout: FileLayout): FileRa
   }
 }
 
-/** Blocks that a range is read from. The first block is read for the names of columns in it: last, as it does not decide where to run. */
+/**
+ * The blocks needed to read a range. The file's first block has the header; it is listed last, so as not to decide
+ * locality.
+ */
 export function blocksRead(file: StoredFile, range: FileRange): string[] {
   const read = blocksWithin(file, range).map(({ blockId }) => blockId)
   const first = file.blocks[0]?.blockId
   return first === undefined || read.includes(first) ? read : [...read, first]
 }
 
-/** The blocks in which a range lies, each with the bytes that the range has in it. */
+/** The blocks that overlap a range, each with the size of the overlap. */
 export function blocksWithin(
   { blocks }: StoredFile,
   { start, end }: Omit<FileRange, 'file'>,
@@ -86,7 +89,7 @@ function whole({ blocks }: StoredFile, file: number): FileRange {
   return { file, start: 0, end: sizeOf(blocks) }
 }
 
-/** One range a block, its end moved by `align`, but never past the file's; an empty file is one range. */
+/** One range per block, with its end moved by `align` and clamped to the file. An empty file is one range. */
 function cutAt(file: StoredFile, index: number, align: (end: number) => number): FileRange[][] {
   const sizeBytes = sizeOf(file.blocks)
   const ranges: FileRange[][] = []
@@ -101,7 +104,7 @@ function cutAt(file: StoredFile, index: number, align: (end: number) => number):
   return ranges.length === 0 ? [[whole(file, index)]] : ranges
 }
 
-/** Neighbours, as long as they stay within the share of a partition. */
+/** Groups adjacent files up to the mean size of a partition. */
 function together(files: readonly FoundFile[], partitions: number): FileRange[][] {
   const share = Math.max(
     1,

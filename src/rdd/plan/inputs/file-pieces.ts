@@ -17,9 +17,9 @@ export type FilePiece = Uint8Array | FileStart
 export const MANIFESTS = 'manifests'
 
 export interface WrittenFile {
-  /** Below the folder of the write. */
+  /** Relative to the folder of the write. */
   path: string
-  /** Of the partition columns. */
+  /** The values of the partition columns. */
   values: (string | null)[]
   bytes: number
   statistics: FileStatistics
@@ -29,7 +29,7 @@ export interface WrittenFile {
 const HEAD_BYTES = 5
 const START = 1
 
-/** Pieces as the bytes that a task hands to its peer. Results of several calls can be joined. */
+/** Encodes pieces for a task to send to its peer. Results of several calls can be concatenated. */
 export function encodePieces(pieces: readonly FilePiece[]): Uint8Array {
   return Buffer.concat(
     pieces.flatMap(piece => {
@@ -42,7 +42,7 @@ export function encodePieces(pieces: readonly FilePiece[]): Uint8Array {
   )
 }
 
-/** The bytes that it gives are views of `encoded`. */
+/** The yielded bytes are views of `encoded`. */
 export function* decodePieces(encoded: Uint8Array): Generator<FilePiece, void> {
   const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
   for (let at = 0; at < bytes.length;) {

@@ -1,9 +1,9 @@
 import { SMALL_PARTS } from '../../config.ts'
 
 /**
- * Puts small neighbours together, as one task costs more than a small file. Where there are few parts, each stays alone:
- * more tasks than workers are needed to share them out evenly.
- * @param least So many groups must remain.
+ * Groups adjacent small parts, since a task costs more than reading a small file. A few parts stay separate, because
+ * load balancing needs more tasks than workers.
+ * @param least The minimum number of groups.
  */
 export function smallTogether<Part>(
   parts: readonly Part[],

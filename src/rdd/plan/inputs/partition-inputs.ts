@@ -9,7 +9,7 @@ import { piecesOf } from './text-splits.ts'
 export interface PartitionInputs {
   /** Ids of the blocks of the mesh that are read, in order. */
   blocks: string[]
-  /** Of SQL, what it reads of each block. The task belongs where most of these bytes are. */
+  /** For SQL: the bytes read from each block. The task prefers the peer that holds most of them. */
   share?: { blockId: string; bytes: number }[]
   /** The peer that the SQL planner has chosen for it. */
   planned?: string
@@ -17,7 +17,7 @@ export interface PartitionInputs {
   cached: { fingerprint: string; partition: number }[]
 }
 
-/** What one partition of `root` is computed from, down to the next shuffles: what locality can be judged by. */
+/** The inputs of one partition of `root`, back to the nearest shuffles. They determine its preferred locations. */
 export function partitionInputs(plan: Plan, root: NodeId, partition: number): PartitionInputs {
   const inputs: PartitionInputs = { blocks: [], cached: [] }
   const walk = (id: NodeId, index: number): void => {

@@ -2,16 +2,16 @@ import { below, seededRandom } from '../../../base/random.ts'
 import type { LineRange, Plan, PlanNode, TextSplit } from '../plan.ts'
 import { piecesOf } from './text-splits.ts'
 
-/** Some hundred lines of usual length. */
+/** A few hundred typical lines. */
 const PLACE_BYTES = 32 * 1024
-/** Blocks are read and checked in chunks larger than a place: closer together than this, reading all is hardly slower. */
+/** Blocks are read and verified in larger chunks, so denser sampling is hardly faster than a full scan. */
 const PLACES_APART_MIN = 8
 
 /**
- * The same plan over a part of its text: about so many places, one in each stretch of equal length, so that sorted input
- * is sampled evenly, too. Every line is as likely to be read as any other, and the same ones are each time.
- * @returns Undefined where a part would not do: operators that see whole partitions, shuffles, kept partitions, other
- * sources than text, and text so short that all of it is as well read.
+ * Restricts a plan to a deterministic stratified sample of its text: about `windows` byte ranges, one from each equal
+ * stratum, so that sorted input is covered evenly too. Every line is equally likely to be read.
+ * @returns Undefined if the plan has whole-partition operators, shuffles, cached nodes or sources other than text, or
+ * if the text is too short for sampling to pay.
  */
 export function sampledText(plan: Plan, places: number): Plan | undefined {
   if (!plan.nodes.every(isPerElement)) return undefined
@@ -42,7 +42,7 @@ function placesIn({ start, end }: LineRange): number {
   return Math.ceil((end - start) / PLACE_BYTES)
 }
 
-/** What it makes of a line depends on that line alone. */
+/** Whether the node processes each line independently. */
 function isPerElement(node: PlanNode): boolean {
   if (node.cached) return false
   switch (node.op) {

@@ -9,13 +9,13 @@ export interface TextBlock {
   bytes: number
   /** Where the file begins in a block that it shares. */
   offset?: number
-  /** All blocks of its file, when nobody can begin in the middle of it: it is one split then. */
+  /** All blocks of an unsplittable file, which becomes one split. */
   packed?: StoredBlock[]
   /** The next and last block of its file, which is too small for a task of its own. */
   tail?: StoredBlock
 }
 
-/** A split may be so much larger than the average of `minPartitions` of them. */
+/** The factor by which a split may exceed the mean size of `minPartitions` splits. */
 const SPLIT_SLOP = 1.25
 
 /**
@@ -42,7 +42,7 @@ export function textSplits(
   })
 }
 
-/** What one task reads of files: the split, and small ones behind it. */
+/** The split and the small ones that its task also reads. */
 export function piecesOf(split: TextSplit): TextSplit[] {
   return [split, ...(split.more ?? [])]
 }

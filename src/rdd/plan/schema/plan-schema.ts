@@ -9,7 +9,7 @@ import { fileRange, fragment, storedBlock, storedFile, tableVersion } from './fr
 
 /** The format of plans. Fields are encoded in schema order, so reordering them changes the hashes of plans. */
 
-/** Builtins around functions around …: ours nest two deep. */
+/** Bounds the nesting of builtins. Ours nest two deep. */
 const FUNCTION_DEPTH_MAX = 8
 
 const links: z.ZodType<ClosureLinks> = z.object({
@@ -119,7 +119,7 @@ const moreSplits = z.compile(z.array(splitOfFile))
 /** `more` lists subsequent small splits that the same task reads. */
 export const split = splitOfFile.extend({ more: moreSplits.exactOptional() })
 
-/** Of a kept partition: DISK_ONLY_3 has the most. */
+/** DISK_ONLY_3 has the most replicas. */
 const COPIES_MAX = 3
 
 export const cacheLevel = z.object({
@@ -252,7 +252,7 @@ export const action = z.discriminatedUnion('kind', [
   }),
 ])
 
-/** Also in messages: what the executors of a job are asked for. */
+/** The packages that a job's executors must have. */
 export const packageNeeds = z
   .array(z.object({ name: text, version: text.exactOptional(), root: text.exactOptional() }))
   .max(JOBS.packagesMax)
@@ -286,7 +286,7 @@ export const s3Access = z.object({
 
 export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
   id: z.string(),
-  // One byte more than the value tells its encoding.
+  // One extra byte identifies the encoding.
   sizeBytes: count.max(BROADCAST.valueBytesMax + 1),
   chunks: bytes,
   pieceBytes: count.min(1).max(BROADCAST.pieceBytesMax).exactOptional(),
