@@ -1,3 +1,7 @@
+/**
+ * Jepsen-style testing: clients record a history of file operations while faults are injected, and a checker tests it for
+ * linearizability. Read `operation.ts`, `linearizability.ts` and `namespace-model.ts` first.
+ */
 export { HistoryRecorder, readHistory } from './history.ts'
 export { checkLinearizable } from './linearizability.ts'
 export type { CheckResult } from './linearizability.ts'

@@ -9,7 +9,7 @@ const OWN_SOURCES = fileURLToPath(new URL('..', import.meta.url))
 /** In a checkout, the command that runs `shoal sql` is not below node_modules. */
 const OWN_COMMAND = fileURLToPath(new URL('../../bin/', import.meta.url))
 
-/** What runs the user's program, such as a parser of arguments, tells them nothing. */
+/** Frames in packages, such as an argument parser that calls the user's code, are noise. */
 const PACKAGES = `${sep}node_modules${sep}`
 
 /** Where the user called an operator, "job.ts:12": the nearest stack frame outside Shoal. A few microseconds. */
@@ -34,11 +34,11 @@ export function actionSite(): string | undefined {
 /** The name of an evaluated script may be a whole data URL. */
 const SITE_CHARS_MAX = 100
 
-/** Where a function that is running was called, "job.ts:12", or '' where no frame tells. Undefined when Shoal called it. */
+/** The call site of a running function, "job.ts:12", or '' if unknown. Undefined if Shoal called it. */
 export function directCaller(called: Function): string | undefined {
   const trace = {}
   Error.captureStackTrace(trace, called)
-  // Frames of built-in functions, such as Array.map, have no place.
+  // Frames of built-in functions, such as Array.map, have no location.
   const place = frames(trace)
     .map(placeOf)
     .find(each => each !== undefined)
@@ -51,8 +51,8 @@ function shortly({ file, line }: Place): string {
 }
 
 /**
- * An error of a job is made where a message came in, which says nothing to the user. Here it gets the stack that a local
- * error would have: the frames of their function on the peer, then those that called the action. Call it where the action waits.
+ * A job's error is created in a message handler, so its stack is useless. This replaces it with the stack of a local
+ * error: the user's frames on the peer, then those that called the action. Call it where the action awaits the job.
  */
 export function atCaller(error: unknown): unknown {
   if (!(error instanceof ShoalError)) return error
@@ -66,7 +66,7 @@ export function atCaller(error: unknown): unknown {
   return error
 }
 
-/** Ten frames, as Node has them, may all be of Shoal. */
+/** Node's default of ten frames may all be Shoal's. */
 const FRAMES_MAX = 50
 
 function callersFrames(): string[] {
@@ -77,10 +77,7 @@ function callersFrames(): string[] {
   return frames(caller)
 }
 
-/**
- * Has the errors of a class's asynchronous methods begin in the program that called them: most come from where a message
- * of the mesh came in, which says nothing to the user.
- */
+/** Wraps a class's async methods so that their errors have the caller's stack (see `atCaller`). */
 export function tellAtCaller(methods: object): void {
   for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(methods))) {
     const method: unknown = property.value

@@ -1,4 +1,4 @@
-/** What requesters need of this folder: datasets, plans, messages; not what schedules and runs tasks. */
+/** The entry point for requesters: datasets, plans and messages, without the scheduler or the task runner. */
 export { markEntry } from '../closure/index.ts'
 export { decodeRows, encodeRows } from '../rows/codec/index.ts'
 export { findPackage } from '../closure/index.ts'

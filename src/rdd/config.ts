@@ -1,108 +1,114 @@
 /** Options and limits of the job engine: unit, reason, and what happens at the bound. */
 
 export const SCHEDULER = {
-  /** A requester not heard of for so long has its jobs cancelled and its outputs dropped. Renewed every third of it. */
+  /**
+   * The session lease, renewed every third of it. On expiry the session's jobs are cancelled and its outputs dropped.
+   */
   leaseMs: 15_000,
-  /** What a new leader finds running or sealed waits so long for the requester to send the plan again. */
+  /** How long a new leader retains running attempts and sealed results until their job is resubmitted. */
   orphanMs: 15_000,
-  /** A running job waits so long for a peer with the resources that it needs, which is enough for a restart. Then it fails. */
+  /** How long a running job waits for a peer with its resources before it fails. Enough for a restart. */
   resourceWaitMs: 60_000,
   /** Failures by the user's code before the job fails (Spark's `spark.task.maxFailures`). */
   userFailuresMax: 4,
-  /** Lost inputs, and outputs that could not be stored while leaders changed, per task before the job fails: an endless loop must end. */
+  /** Lost inputs, and writes that failed during failovers, per task before the job fails. Prevents endless retries. */
   fetchFailuresMax: 16,
-  /** A task that killed workers on so many peers is never tried again; mostly its first peer has found that already. */
+  /** Workers that a task may kill before it counts as poison. Usually its first executor detects that already. */
   poisonWorkers: 2,
   /**
-   * A task whose cached input is kept by a busy peer waits so long, counted from the job's last task that began near its
-   * own (as `spark.locality.wait`; shorter, since a worker is free every few milliseconds or the wait is not worth it).
+   * How long a task waits for the busy peer that caches its input, counted from the job's last cache-local launch.
+   * Shorter than `spark.locality.wait`: unless a worker frees up every few milliseconds, waiting does not pay.
    */
   localityWaitMs: 500,
-  /** Of a stage's tasks, done before slow ones are tried a second time elsewhere (Spark's `spark.speculation.quantile`)… */
+  /** The fraction of a stage's tasks that must finish before speculation starts (`spark.speculation.quantile`). */
   speculationQuantile: 0.75,
-  /** …when they have run for so many times the median of the others… */
+  /** A straggler has run for this multiple of the median task duration. */
   speculationMultiplier: 2,
-  /** …and for so long: a shorter delay is not worth a worker. */
+  /** The minimum run time of a straggler. A shorter delay is not worth a worker. */
   speculationMinMs: 1_000,
-  /** Waiting tasks looked through for one with a place near its input, before any one goes anywhere. */
+  /** Pending tasks that are scanned for a data-local placement before a non-local one is accepted. */
   lookAheadMax: 512,
-  /** A requester is told of progress this often, and nothing of a job that is over sooner. */
+  /** The interval of progress updates to the requester. Shorter jobs send none. */
   progressEveryMs: 200,
   /**
-   * A job whose tasks may run anywhere runs at its leader alone at first, which costs no messages: a small one is over before
-   * another peer hears of it. After so long without the end of a task there it is spread, and has lost no more than this…
+   * A job without locality preferences starts on the leader's executor, which costs no messages. It is spread to all
+   * executors when no task ends within this interval, which bounds the time lost.
    */
   nearMs: 10,
-  /** …as it is when what is left of it would take longer than this by the pace so far… */
+  /** A leader-local job is also spread when its estimated remaining time exceeds this. */
   nearLeftMs: 50,
-  /** …or when it has run so long in all. */
+  /** The longest that a job stays leader-local. */
   nearMaxMs: 100,
-  /**
-   * While tasks wait at one executor, a worker of another may have nothing to do for so long, and a job may have nothing that runs;
-   * then those that wait are called back and handed out anew…
-   */
+  /** How long a worker may idle, or a job starve, before tasks queued at executors are recalled and reassigned. */
   idleMs: 20,
-  /** …and again, if none came back: after twice the time each time, up to this. */
+  /** The maximum of the exponential backoff between recalls that return no task. */
   recallAgainMs: 500,
-  /** Ended jobs that a leader remembers, so that a plan that comes late does not begin them again; the oldest go first. */
+  /** Tombstones of ended jobs, which stop a late resubmission from restarting them. The oldest are evicted. */
   endedMax: 1_000,
-  /** Reports kept of a peer whose inventory is still awaited; later ones are dropped, and their tasks run again. */
+  /** Reports buffered for a peer whose inventory is pending. Later ones are dropped, and their tasks run again. */
   earlyReportsMax: 10_000,
-  /** Tasks queued at an executor per worker, at most: hides the way to the leader for tiny tasks… */
+  /** The most tasks assigned per worker. Queueing hides the round trip to the leader for tiny tasks. */
   queueDepthMax: 64,
-  /** …and at most so many while it is not known that they are tiny: others wait behind them. */
+  /** The same limit while tasks are not known to be tiny, since others wait behind them. */
   unknownDepthMax: 16,
-  /** Of tasks as short as the last ones of the session, so many milliseconds are queued at a worker without more ado. */
+  /** The work that may always be queued per worker, estimated from the session's recent tasks. */
   queueMs: 10,
-  /** …so many while that is at most a quarter of a worker's share of those that wait… */
+  /** The work that may be queued per worker if it is at most a quarter of the worker's share of the pending tasks. */
   manyQueueMs: 100,
-  /** …and so many where the worker's peer keeps their input, which other peers would leave to it. */
+  /** The work that may be queued per worker whose peer caches the tasks' input. */
   keptQueueMs: 100,
-  /** Executors prefetch the buckets of a stage of many tasks that read at most so many bytes each, on average. */
+  /** In a stage of many tasks, executors prefetch buckets if the mean input of a task is at most this. */
   smallInputBytes: 256 * 1024,
-  /** A shorter round trip is that of one busy host, and changes nothing. */
+  /** Shorter round trips occur within one busy host, and are ignored. */
   roundTripMinMs: 5,
-  /** Tasks that take less than so many round trips are queued ahead at executors, which prefetch their buckets… */
+  /** Tasks shorter than this many round trips are queued ahead at executors, which prefetch their buckets. */
   shortTaskRoundTrips: 10,
-  /** …enough of them to last for so many round trips: the result to the requester, the report, and the next task. */
+  /** The round trips that such a queue covers: the result to the requester, the report, and the next task. */
   queueRoundTrips: 3,
-  /** Moving a queued task costs so many round trips, its recall and another fetch. An idle worker waits that much longer than `idleMs`. */
+  /** The cost of moving a queued task: its recall and another fetch. It is added to `idleMs`. */
   recallRoundTrips: 2,
-  /** A peer is slow when the median peer's link is so many times faster. Observed rates of equal links differ by less. */
+  /**
+   * A peer is slow if the median peer's link is faster by this factor. Observed rates of equal links differ by less.
+   */
   slowLinkFactor: 4,
-  /** Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this part of the time that the stage has run… */
+  /**
+   * Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this fraction of the stage's run
+   * time.
+   */
   slowLinkShare: 0.5,
-  /** …and at least in this time, which nobody notices. */
+  /** The minimum of that allowance, too short to notice. */
   slowLinkMinMs: 20,
-  /** A slow peer gets no map task until another peer's has shown how much they write, or for so long. */
+  /** The longest that a slow peer is denied map tasks while their output size is unknown. */
   firstOutputWaitMs: 1_000,
-  /** Without a new sample, the rate expected of a slow peer doubles in this time, or in the time for which it has been slow… */
+  /**
+   * Without a new sample, a slow peer's expected rate doubles in this time or, if longer, in the time it has been slow.
+   */
   rateDoublingMs: 30_000,
-  /** The maximum of that backoff. */
+  /** The upper bound of that doubling time. */
   rateDoublingMaxMs: 300_000,
 } as const
 
-/** Functions of the user that wait: of `mapAsync`, `forEach`, … */
+/** Async user functions, as in `mapAsync` and `forEach`. */
 export const ASYNC_CALLS = {
-  /** Calls under way at once in one partition, where the program names no number: enough to hide a network's latency. */
+  /** The default number of concurrent calls per partition: enough to hide network latency. */
   atOnce: 16,
 } as const
 
 /** Many small files, or other small parts of files, share partitions. */
 export const SMALL_PARTS = {
-  /** Up to so many partitions, each file has its own… */
+  /** Up to this number of partitions, each file has its own. */
   alone: 64,
-  /** …from there on small neighbours are read together, up to so many bytes: a quarter of a second of parsing… */
+  /** Beyond it, adjacent small files are grouped up to this size: a quarter of a second of parsing. */
   togetherBytes: 4 * 1024 * 1024,
-  /** …where opening a file counts for so many bytes. */
+  /** The cost of opening a file (`spark.sql.files.openCostInBytes`). */
   openBytes: 16 * 1024,
 } as const
 
-/** What is told and kept of what happens to jobs. */
+/** Limits of job events and their logs. */
 export const JOB_EVENTS = {
-  /** Events of starts and good ends of tasks, for each job and leader; more are counted, and how many is said. */
+  /** Events of task starts and ordinary ends, per job and leader. Further ones are dropped and counted. */
   taskEventsMax: 20_000,
-  /** A requester has results before the leader hears of their tasks: a job that is done waits so long for what they did. */
+  /** How long a finished job waits for its last task reports, which may trail the results. */
   lateMs: 500,
   /** Characters of an error in an event; the rest is cut. */
   messageMax: 500,
@@ -112,28 +118,28 @@ export const JOB_EVENTS = {
   readsMax: 50,
   /** Events in one message to the requester; older ones are dropped, and can be read from the log. */
   pushedMax: 100,
-  /** Bytes of one answer to who reads a log; the rest is asked for again. */
+  /** The size of one page of an event log. */
   replyBytesMax: 1024 * 1024,
-  /** Bytes of such an answer that a reader takes: one line may be longer, and older peers send 4 MiB. */
+  /** The largest page that a reader accepts. A single line may exceed `replyBytesMax`. */
   takenBytesMax: 8 * 1024 * 1024,
-  /** Bytes of it that are parsed in one go. */
+  /** Bytes of a page that are parsed at a time. */
   parsedBytes: 64 * 1024,
-  /** How long a leader holds such an answer back when there is nothing new yet. */
+  /** The longest that a leader holds a long poll for new events. */
   waitMaxMs: 5_000,
-  /** A partition with so many times the median of its stage is called skewed… */
+  /** A partition is skewed at this multiple of its stage's median. */
   skewTimes: 5,
-  /** …in a stage with so many finished tasks: a median of fewer says nothing… */
+  /** Finished tasks that a stage needs for a meaningful median. */
   skewTasksMin: 4,
-  /** …when it has so many records, bytes or ms: less slows nobody down… */
+  /** Below these records, bytes or ms, skew is harmless and not reported. */
   skewRecordsMin: 10_000,
   skewBytesMin: 1024 * 1024,
   skewTimeMinMs: 1_000,
-  /** …and of more than so many, the worst are named. */
+  /** The most skewed partitions that are reported per stage, worst first. */
   skewReportedMax: 3,
 } as const
 
 export const JOBS = {
-  /** Classes that may be declared in one context: they travel with every plan. */
+  /** Classes that one context may register. They are sent with every plan. */
   classesMax: 1_000,
   /** Packages that the closures of one job may name; more is refused with the plan. */
   packagesMax: 1_000,
@@ -141,25 +147,25 @@ export const JOBS = {
   historyMax: 200,
   /** Starts and ends of jobs in one log entry; more go into the next. */
   changesMax: 64,
-  /** A result up to this size travels inside the task's report; a larger one is sealed and pulled. */
+  /** A result up to this size is sent inline. A larger one is sealed and pulled. */
   inlineResultBytes: 64 * 1024,
-  /** Jobs of which a submission says that they are over. */
+  /** Earlier jobs that one submission may close. */
   overMax: 64,
   /** Results that are offered to their requester together. */
   offersMax: 64,
-  /** A plan up to this size rides with the first tasks; a larger one is fetched from the leader by its hash. */
+  /** A plan up to this size is sent with the first tasks. A larger one is fetched from the leader by its hash. */
   inlinePlanBytes: 64 * 1024,
   /** A plan larger than this is refused: data belongs into files or a broadcast. */
   planBytesMax: 256 * 1024 * 1024,
-  /** Partitions of one RDD: a leader keeps some hundred bytes a task, so a plan with more is refused… */
+  /** Partitions of one RDD. A plan with more is refused, since the leader needs a few hundred bytes per task. */
   partitionsMax: 100_000,
-  /** …as is one whose RDDs have more together. */
+  /** The same limit for all RDDs of a plan together. */
   planPartitionsMax: 1_000_000,
-  /** Longest time limit of a task: what timers of Node can count. */
+  /** The longest task timeout: the limit of Node's timers. */
   taskTimeoutMaxMs: 2 ** 31 - 1,
-  /** Who asks how a detached job stands may have the answer wait so long for its end; then asks again. */
+  /** The longest that a peer holds a long poll for the end of a detached job. */
   standingWaitMs: 10_000,
-  /** Bytes of results that wait at their requester for their turn; executors keep further ones until they are pulled. */
+  /** Out-of-order results that a requester buffers. Further ones stay at their executors until they are pulled. */
   waitingResultBytes: 64 * 1024 * 1024,
 } as const
 
@@ -178,9 +184,9 @@ export const QUERIES = {
 } as const
 
 export const DETACHED = {
-  /** A result waits so long to be taken, unless the job says otherwise… */
+  /** The default retention of a result that is not taken. */
   ttlMs: 86_400_000,
-  /** …and at most so long: what nobody takes is not kept for ever. */
+  /** The longest retention that a job may ask for. */
   ttlMaxMs: 30 * 86_400_000,
   /** Detached jobs that run or whose results wait; one more is refused (BUSY): each has a record on every peer. */
   jobsMax: 1_000,

@@ -1,3 +1,8 @@
+/**
+ * RDDs and their execution. Operators build a lineage, and an action freezes it into a plan. The leader splits the plan into
+ * stages and schedules their tasks, which workers run. Read `dataset/rdd.ts`, `plan/schema/plan-schema.ts` and
+ * `scheduler/scheduler.machine.ts` first.
+ */
 export * from './client.ts'
 export * from './worker.ts'
 export {

@@ -1,4 +1,4 @@
-/** What those need of this folder who look at jobs and have none: events, views made of them, and what is said of jobs. */
+/** The entry point for tools that observe jobs but run none: job events, their views and related messages. */
 export { tellAtCaller } from './call-site.ts'
 export { JOB_EVENTS } from './config.ts'
 export { finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'

@@ -1,4 +1,4 @@
-/** What threads that run tasks need of this folder: each loads it anew. */
+/** The entry point for workers. Every worker loads it at start-up. */
 export { usePackagesOf } from '../closure/index.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {

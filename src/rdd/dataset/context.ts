@@ -29,7 +29,7 @@ import type { TableSink } from './table-sink.ts'
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {
   interface DatasetEnvironment extends ContextExtension {
-    /** RDDs that are to be kept, by id. */
+    /** The persisted RDDs, by id. */
     persisted: Map<number, RDD<unknown>>
   }
 }
@@ -49,9 +49,9 @@ interface JsonLinesOptions extends TextFileOptions, JsonOptions, BadRecordOption
 export interface DatasetOptions {
   runner: JobRunner
   files: FileResolver
-  /** Takes on detached jobs. @default none: they are refused */
+  /** Accepts detached jobs. @default none: they are refused */
   detacher?: Detacher
-  /** Partitions of parallelize and range where the call names none: a constant, never who happens to be alive. @default 8 */
+  /** The default partition count of parallelize and range. It does not depend on the size of the mesh. @default 8 */
   defaultPartitions?: number
   /** The default of the actions' option `speculation`. @default true */
   speculation?: boolean
@@ -61,11 +61,11 @@ export interface DatasetOptions {
   globals?: object
   /** Environment variables, further packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
-  /** Told of warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
+  /** Receives warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
   onWarning?: (text: string) => void
 }
 
-/** Of a text file, at least, unless there are fewer default partitions: PySpark's figure; large files have more blocks. */
+/** The default `minPartitions` of text files, unless `defaultPartitions` is lower, as in PySpark. */
 const TEXT_PARTITIONS_MIN = 2
 
 /** The internals of a context, for the subclass that extends it. */
@@ -121,7 +121,7 @@ export class DatasetContext {
 
   /**
    * A copy of local data in `numSlices` partitions; slice i is floor(i·n/s) … floor((i+1)·n/s).
-   * @throws VALUE_REFUSED for what cannot travel, such as functions.
+   * @throws VALUE_REFUSED for values that cannot be serialized, such as functions.
    */
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
     takeUndeclared()
@@ -131,10 +131,11 @@ export class DatasetContext {
   }
 
   /**
-   * The elements of a stream, an async iterable or any other, which is read to its end here and now, once: it may be larger than
-   * memory, for it goes into files of the mesh that last as long as this session. It is asked for no more while these are stored.
-   * Partitions are of about as many elements, in order.
-   * @throws what the source throws; the signal's reason, then the source is closed; VALUE_REFUSED for what cannot travel
+   * Reads a stream or any other iterable to its end, now and only once. It may exceed memory, since it is spooled with
+   * backpressure into files of the mesh that last for this session. Partitions are in order, with about equal element
+   * counts.
+   * @throws the source's error; the signal's reason, after which the source is closed; VALUE_REFUSED for unserializable
+   * values
    */
   async fromAsync<T extends Row>(
     source: AsyncIterable<T> | Iterable<T>,
@@ -156,18 +157,19 @@ export class DatasetContext {
   }
 
   /**
-   * Lines of mesh files, in order, without their ends. A path that begins with `file:` (`file:///var/log/*.log`, `file:a.txt`)
-   * is of this machine: such files are stored in the mesh until this session ends. A path may be a directory (its files, but for `_…` and `.…`), a pattern
-   * (`*`, `?`, `[…]`, `{…}`), a list with commas, or an array. Files that are packed, or in UTF-16, are one partition each. The files are
-   * looked up when the first action runs; later actions read the same version. @param options A number: `minPartitions`.
+   * The lines of mesh files, in order, without line endings. A path may be a directory (its files, except `_…` and
+   * `.…`), a glob (`*`, `?`, `[…]`, `{…}`), a comma-separated list, or an array. A `file:` path
+   * (`file:///var/log/*.log`, `file:a.txt`) is local, and is uploaded for this session. Compressed and UTF-16 files are
+   * one partition each. The first action resolves the files, and later ones read the same version. @param options A
+   * number: `minPartitions`.
    */
   textFile(path: string | readonly string[], options?: number | TextFileOptions): RDD<string> {
     return this.#made(sources.textFile(path, textOptions(options), this.#textPartitions))
   }
 
   /**
-   * Pairs [path, text] of whole files, small ones together in one partition.
-   * @param options A number: `minPartitions`, where there are so many files. @default defaultPartitions
+   * Pairs [path, text] of whole files. Small files share a partition.
+   * @param options A number: `minPartitions`, if there are enough files. @default defaultPartitions
    */
   wholeTextFiles(
     path: string | readonly string[],
@@ -193,14 +195,14 @@ export class DatasetContext {
     return this.#made(sources.binaryRecords(path, recordLength, options))
   }
 
-  /** What saveAsObjectFile wrote: one partition a file. */
+  /** Reads the output of saveAsObjectFile, with one partition per file. */
   objectFile<T = unknown>(path: string | readonly string[], options?: CorruptFileOptions): RDD<T> {
     return this.#made(sources.objectFile(path, options))
   }
 
   /**
-   * Records of CSV files (RFC 4180): objects by column where the columns have names (`header`, `columns`), else arrays of strings.
-   * Cut where the stored file is, so records are read in parallel. @throws BAD_CONTENT naming the file, for what is no CSV
+   * Records of CSV files (RFC 4180): objects if the columns have names (`header`, `columns`), else arrays of strings.
+   * The blocks of a file are read in parallel. @throws BAD_CONTENT, naming the file, for malformed CSV
    */
   csv(
     path: string | readonly string[],
@@ -211,15 +213,16 @@ export class DatasetContext {
     return this.#made(sources.csv(path, options, this.#environment.files))
   }
 
-  /** The values of files with JSON on each line; empty lines are none. */
+  /** The values of JSON Lines files. Empty lines are skipped. */
   jsonLines<T = unknown>(path: string | readonly string[], options?: number | JsonLinesOptions): RDD<T> {
     return this.#made(sources.jsonLines(path, textOptions(options), this.#textPartitions))
   }
 
   /**
-   * A read-only value that each peer gets once, from other peers, rather than with every closure; functions read it as
-   * `b.value`. Anything that a function can capture, up to 1 GiB, as it is now. Sent when the first job uses it.
-   * @throws VALUE_REFUSED, CLOSURE_REFUSED for what cannot travel
+   * A read-only value that each peer fetches once, from other peers, instead of with every closure. Functions read it
+   * as `b.value`. It may be anything that a function can capture, up to 1 GiB. It is serialized now, and sent on first
+   * use.
+   * @throws VALUE_REFUSED, CLOSURE_REFUSED for values that cannot be serialized
    */
   broadcast<T>(value: T): Broadcast<T> {
     return this.#variables.makeBroadcast(value, this.#environment.classes.ids)
@@ -247,9 +250,9 @@ export class DatasetContext {
   }
 
   /**
-   * What the function makes of some partitions of a dataset, in the order in which they are named; the others are not
-   * computed. It may wait.
-   * @param partitions Numbers from 0 on. @default all
+   * Applies a function, which may be async, to the given partitions, and returns the results in that order. Other
+   * partitions are not computed.
+   * @param partitions Indexes from 0. @default all
    */
   async runJob<T, U extends Row>(
     rdd: RDD<T>,
@@ -260,33 +263,33 @@ export class DatasetContext {
     return runJob(insideOf(rdd), partitionFunc, partitions, options)
   }
 
-  /** RDDs that are to be kept, by their id: those persisted and not unpersisted. */
+  /** The currently persisted RDDs, by id. */
   getPersistentRDDs(): Map<number, RDD<unknown>> {
     return new Map(this.#environment.persisted)
   }
 
-  /** Directories in `/.checkpoints` that checkpoints made and that are to go when this context ends. */
+  /** The directories in `/.checkpoints` to remove when this context ends. */
   protected ownCheckpoints(): string[] {
     return [...this.#environment.checkpoints]
   }
 
   /**
-   * Declares classes: their instances stay instances in rows that are shuffled, spilled, kept and collected, where those of other
-   * classes arrive as plain objects; and all functions of a job mean the same class, so that `instanceof` holds everywhere. An
-   * instance is made again of its own enumerable fields; no constructor runs. Of classes that use each other in their methods, declare
-   * first the one that is used.
-   * @throws CLOSURE_REFUSED for classes with #private state, for kinds of Map, Array, Error…, and for what cannot be captured
+   * Registers classes, so that their instances keep their class when rows are shuffled, spilled, cached or collected.
+   * Other instances become plain objects. All functions of a job share the class, so `instanceof` works everywhere. An
+   * instance is rebuilt from its own enumerable fields, without running a constructor. Register a class before those
+   * whose methods use it.
+   * @throws CLOSURE_REFUSED for #private state, subclasses of Map, Array, Error…, and classes that cannot be captured
    */
   registerClass(...classes: (abstract new (...args: never[]) => object)[]): void {
     for (const type of classes) this.#environment.classes.add(type, this.#environment.capture)
   }
 
-  /** Actions called from here on belong to this group, until another is set; without an id to none. */
+  /** Puts subsequent actions into this group. Without an id, clears the group. */
   setJobGroup(groupId?: string, description?: string): void {
     this.#environment.runner.set(groupId, description)
   }
 
-  /** Actions called from here on have this tag, beside others. One action alone is tagged by its option `tags`. */
+  /** Adds a tag to subsequent actions. The option `tags` tags a single action. */
   addJobTag(tag: string): void {
     this.#environment.runner.tags.add(tag)
   }
@@ -303,7 +306,9 @@ export class DatasetContext {
     this.#environment.runner.tags.clear()
   }
 
-  /** Cancels the jobs of this context that are under way in the group: their actions reject with CANCELLED. How many they were. */
+  /**
+   * Cancels this context's running jobs in the group, and returns their number. Their actions reject with CANCELLED.
+   */
   cancelJobGroup(groupId: string): number {
     return this.#environment.runner.cancel(`group ${groupId}`, ({ group }) => group === groupId)
   }
@@ -312,7 +317,7 @@ export class DatasetContext {
     return this.#environment.runner.cancel(`tag ${tag}`, ({ tags }) => tags.includes(tag))
   }
 
-  /** Cancels all jobs of this context that are under way; those of others go on. */
+  /** Cancels all running jobs of this context, but not those of other contexts. */
   cancelAllJobs(): number {
     return this.#environment.runner.cancel('this context')
   }

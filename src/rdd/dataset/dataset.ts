@@ -2,7 +2,7 @@ import type { Lineage } from '../lineage/lineage.ts'
 import type { Operand } from '../lineage/operand.ts'
 import type { DatasetEnvironment } from './environment.ts'
 
-/** What an RDD has inside: a lineage, and the environment that can run it. Actions are functions over it. */
+/** The internals of an RDD: its lineage and its environment. Actions are functions over it. */
 export interface Dataset extends Operand {
   readonly environment: DatasetEnvironment
 }
@@ -24,19 +24,16 @@ export type Widen<T> = T extends number
         ? bigint
         : T
 
-/** What a predicate may give: no promise, which would be true whatever it comes to. */
+/** The result of a predicate. A promise is a type error, since it is always truthy. */
 export type Truth<B> = B extends PromiseLike<unknown> ? 'a promise: let mapAsync() wait before' : B
 
-/**
- * For overloads that catch functions whose key is a promise. They leave alone what may be anything: `any`, and the type
- * parameter of a function around.
- */
+/** For overloads that detect key functions which return a promise. It excludes `any` and unresolved type parameters. */
 export type PromisedKey<P> = 0 extends 1 & P ? never : P
 
-/** What operators give where keys are promises: nothing to go on with. `R` where their function only throws. */
+/** `never` if the keys are promises. `R` if the key function only throws. */
 export type NotAwaited<P, R> = [P] extends [never] ? R : never
 
-/** What a function over a partition may give. */
+/** The result of a function over a partition. */
 export type Rows<U> = Iterable<U> | AsyncIterable<U> | PromiseLike<Iterable<U> | AsyncIterable<U>>
 
 /** What the functions of mapPartitions get: an iterator, with its helpers (`map`, `filter`, `take`, …). */

@@ -4,15 +4,15 @@ import type { Detacher } from '../plan/detached-job.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { JobGroups } from './job-groups.ts'
 
-/** What every RDD of one context shares. The context and the RDDs that are to be kept are declared in context.ts. */
+/** State shared by all RDDs of a context. context.ts adds the context itself and the persisted RDDs. */
 export interface DatasetEnvironment extends FreezeEnvironment, CaptureEnvironment {
   files: RemoteFiles
-  /** Runs jobs, and knows those under way by group and tag. */
+  /** Runs jobs, and tracks them by group and tag. */
   runner: JobGroups
-  /** Takes on jobs that need no client; only a mesh does. */
+  /** Only a mesh has one. */
   detacher: Detacher | undefined
-  /** Directories of checkpoints that nobody named: they end with the context. */
+  /** Directories of unnamed checkpoints, which are removed with the context. */
   checkpoints: Set<string>
-  /** Partitions of parallelize, range and (at least) textFile where the call names none. */
+  /** The default partition count of parallelize and range. It also caps the default minimum of textFile. */
   defaultPartitions: number
 }

@@ -9,7 +9,7 @@ import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropWatch } from './drop-watch.ts'
 
-/** A plan and the labels of its job. The labels stay here: nobody else needs them. */
+/** A plan with its job's labels, which never leave the requester. */
 export type LabelledPlan = Plan & { labels: JobLabels }
 
 export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
@@ -17,8 +17,8 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
 }
 
 /**
- * Groups and tags of the jobs of one context, as PySpark's SparkContext has them per thread: what is set holds for the
- * actions called afterwards. Runs jobs as the runner it stands before, and knows those under way.
+ * Wraps a job runner, and tracks running jobs so that they can be cancelled by group or tag. As in PySpark, the current
+ * group and tags apply to subsequent actions, but here per context instead of per thread.
  */
 export class JobGroups implements JobRunner {
   readonly drops: DropWatch
@@ -43,7 +43,7 @@ export class JobGroups implements JobRunner {
     this.#group = id === undefined ? undefined : { id, ...(description !== undefined && { description }) }
   }
 
-  /** Tags of the actions to come. */
+  /** Tags for subsequent actions. */
   get tags(): Set<string> {
     return this.#tags
   }
@@ -106,7 +106,7 @@ export class JobGroups implements JobRunner {
     return (await this.#runner.kept?.(fingerprints, options)) ?? []
   }
 
-  /** How many jobs were called off. */
+  /** Returns the number of cancelled jobs. */
   cancel(why: string, isMeant: (labels: JobLabels) => boolean = () => true): number {
     let cancelled = 0
     for (const [stop, labels] of this.#running) {

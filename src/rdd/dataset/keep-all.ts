@@ -5,12 +5,12 @@ import type { PlanNode } from '../plan/plan.ts'
 import { partials } from '../lineage/requester.ts'
 import type { KeptLevel } from '../plan/storage-level.ts'
 
-/** Runs of the job before it does with what is kept: each needs a peer that dies in the meantime. */
+/** Runs of the job before an incomplete cache is accepted. A rerun is needed only if a peer dies. */
 const TRIES_MAX = 3
 
 /**
- * Has peers compute and keep all partitions of a plan's last node, under a fingerprint of their own: nothing that is kept
- * weaker is taken for them.
+ * Computes and caches all partitions of a plan's last node. They get their own fingerprint, so that copies with a
+ * weaker storage level are not mistaken for them.
  */
 export async function keepAll(
   { labels, ...plan }: LabelledPlan,
@@ -35,7 +35,7 @@ export async function keepAll(
   const keeping = { ...plan, nodes: [...plan.nodes, node] }
   for (let tries = 1; tries <= TRIES_MAX; tries++) {
     for await (const _ of partials(runner, keeping, { ...options, labels, ordered: false })) {
-      // It is the keeping that is wanted.
+      // The job runs only to fill the cache.
     }
     // A peer may have died with what it had finished.
     const [report] = (await runner.kept?.([fingerprint], { signal: options.signal })) ?? []

@@ -17,7 +17,7 @@ import { keepAll } from './keep-all.ts'
 import { frozen, type ActionOptions } from './run.ts'
 import { save } from './saving.ts'
 
-/** How the partitions of a dataset are kept once they are computed. All of this changes marks of its lineage, never its elements. */
+/** Caching and checkpoints. They change the marks of a lineage, never its elements. */
 
 /** `RDD "people" reduceByKey at job.ts:12`. */
 export function describe({ label, at, marks }: Lineage): string {

@@ -1,8 +1,8 @@
 import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
 
 /**
- * A value that is made when it is first needed. Callers that come together share one attempt; when it fails, the next of them
- * tries with its own options. What it was made from is then let go.
+ * A lazily computed async value. Concurrent callers share one attempt; if it fails, the next retries with its own
+ * options. The factory is released after a success.
  */
 export class Lazy<T, Options extends AbortOptions = AbortOptions> {
   #make: ((options: Options) => Promise<T>) | undefined

@@ -54,21 +54,19 @@ type PartitionFunc<K> = (key: K) => number
 type Lists<Values extends readonly unknown[]> = { [I in keyof Values]: Values[I][] }
 type PairSets<K, Values extends readonly unknown[]> = { [I in keyof Values]: RDD<Pair<K, Values[I]>> }
 
-/** As much of a wrong argument as its error shows. */
+/** Truncates an invalid argument in its error message. */
 const SHORTLY = { depth: 0, maxArrayLength: 3, maxStringLength: 40 } as const
 
 let created = 0
 
-/** What is inside an RDD, for actions that are called on the context. @throws PLAN_INVALID when it is none */
+/** The internals of an RDD, for actions on the context. @throws PLAN_INVALID for any other value */
 export let insideOf: (rdd: RDD<unknown>) => Dataset
 
 /**
- * A resilient distributed dataset: a lazy, immutable description of elements in partitions. Operators give new RDDs
- * and run nothing; actions run a job. Names, argument order and meaning are PySpark's; docs/operators.md lists them
- * all.
+ * A resilient distributed dataset: a lazy, immutable description of partitioned elements. Operators return new RDDs and
+ * run nothing; actions run a job. Names, argument order and semantics follow PySpark; docs/operators.md lists them all.
  *
- * This class is the list of what there is, with its types. What a method does is in the function that it calls: of
- * operators in ../lineage/, of actions beside this file.
+ * This class is a typed facade. Operators are implemented in ../lineage/operators/, and actions in ./actions/.
  *
  * Actions reject with the job's error: TASK_FAILED with the user's stack, CLOSURE_REFUSED, the signal's reason, …
  */
@@ -80,7 +78,7 @@ export class RDD<T> implements AsyncIterable<T> {
     this.#dataset = { environment, lineage }
   }
 
-  /** What is inside the other RDD of an operator. @throws PLAN_INVALID when it is none */
+  /** The internals of an operator's other RDD. @throws PLAN_INVALID for any other value */
   static #inside(this: void, other: RDD<unknown>): Dataset {
     if (typeof other === 'object' && other !== null && #dataset in other) return other.#dataset
     throw invalid(`another RDD is needed here, not ${inspect(other, SHORTLY)}; parallelize() makes one of it`)
@@ -140,7 +138,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(elements.keyBy(this.#dataset, fn))
   }
 
-  /** `map` with a function that may wait: so many calls at once in each partition; results in the order of the elements. */
+  /** `map` with an async function, and up to `concurrency` calls in flight per partition. Preserves order. */
   mapAsync<U extends Row>(
     fn: (element: T) => PromiseLike<U> | U,
     options: external.AsyncOptions = {},
@@ -168,12 +166,11 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Lines that an external command makes of the elements: each partition is streamed through a process of its own on
-   * the peer that computes it, an element a line. No shell is involved: `command` is split into words at white space
-   * (quotes keep words together), or given as an array.
+   * Pipes each partition through its own process of an external command, one element per line, and yields the output
+   * lines. No shell is involved: `command` is an array, or a string that is split at unquoted white space.
    * @param env Added to the peer's environment.
-   * @param checkCode False takes what a failed command wrote for its answer; else the task fails with its error
-   * output.
+   * @param checkCode If true, a failed command fails the task with its error output. If false, its output is used
+   * anyway.
    */
   pipe(
     command: string | readonly string[],
@@ -191,11 +188,11 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(withResources(this.#dataset, resources))
   }
 
-  // Samples. The same seed gives the same sample, whatever peers draw it; without one it is drawn anew for each call.
+  // Sampling. The same seed gives the same sample on any peers. Without one, each call picks a random seed.
 
   /**
-   * About `fraction` of the elements, each drawn on its own.
-   * @param withReplacement Elements may come several times, `fraction` times on average; which may be more than 1.
+   * About `fraction` of the elements, drawn independently.
+   * @param withReplacement Each element appears `fraction` times on average, which may exceed 1.
    */
   sample(withReplacement: boolean, fraction: number, seed?: number): RDD<T> {
     return this.#derived(sampling.sample(this.#dataset, withReplacement, fraction, seed))
@@ -208,17 +205,17 @@ export class RDD<T> implements AsyncIterable<T> {
 
   // Several datasets.
 
-  /** The elements of all, duplicates kept, partitions one after the other. */
+  /** Concatenates the partitions of all RDDs, including duplicates. */
   union<U = T>(...others: RDD<U>[]): RDD<T | U> {
     return this.#derived(partitions.union([this.#dataset, ...others.map(RDD.#inside)]))
   }
 
-  /** Elements that both have (by content), each once. */
+  /** The distinct elements that are in both RDDs, compared by content. */
   intersection<U>(other: RDD<U>, numPartitions?: number): RDD<T & U> {
     return this.#derived(joins.intersection(this.#dataset, RDD.#inside(other), numPartitions))
   }
 
-  /** Elements that the other has not (by content); duplicates are kept. */
+  /** The elements that are absent from the other RDD, compared by content, with their duplicates. */
   subtract<U>(other: RDD<U>, numPartitions?: number): RDD<T> {
     return this.#derived(joins.subtract(this.#dataset, RDD.#inside(other), numPartitions))
   }
@@ -229,23 +226,23 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Pairs of elements at the same place. Both need as many partitions, with as many elements each (ZIP_LENGTHS names
-   * the partition and both counts); else use zipByIndex.
+   * Pairs elements by position. Both RDDs need equal partition counts and sizes (ZIP_LENGTHS names the partition and
+   * both sizes); otherwise use zipByIndex.
    */
   zip<U>(other: RDD<U>): RDD<Pair<T, U>> {
     return this.#derived(partitions.zip(this.#dataset, RDD.#inside(other)))
   }
 
   /**
-   * Pairs of elements at the same place in the whole, however both are partitioned; the other is shuffled. Runs jobs
-   * that count both.
-   * @throws ZIP_LENGTHS by the first action, if one has more
+   * Pairs elements by global index, whatever the partitioning. Runs jobs that count both RDDs, and shuffles the other
+   * one.
+   * @throws ZIP_LENGTHS from the first action, if the lengths differ
    */
   zipByIndex<U>(other: RDD<U>): RDD<Pair<T, U>> {
     return this.#derived(indexing.zipByIndex(this.#dataset, RDD.#inside(other)))
   }
 
-  /** `fn` gets an iterator over each one's partition of the same number; all need as many partitions. */
+  /** `fn` gets an iterator over the same partition of each RDD. All need equal partition counts. */
   zipPartitions<Others extends readonly unknown[], U extends Row>(
     others: readonly [...{ [I in keyof Others]: RDD<Others[I]> }],
     fn: (...sides: [Elements<T>, ...{ [I in keyof Others]: Elements<Others[I]> }]) => Rows<U>,
@@ -253,32 +250,32 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(partitions.zipPartitions([this.#dataset, ...others.map(RDD.#inside)], fn))
   }
 
-  /** Pairs [element, its place in the whole]. With several partitions the first action runs a job that counts. */
+  /** Pairs [element, global index]. With several partitions, the first action runs a counting job. */
   zipWithIndex(): RDD<Pair<T, number>> {
     return this.#derived(indexing.zipWithIndex(this.#dataset))
   }
 
-  /** Pairs [element, a number that no other has]: k·n + i for the k-th element of partition i of n. Runs no job. */
+  /** Pairs [element, unique id]: k·n + i for the k-th element of partition i of n. Runs no job. */
   zipWithUniqueId(): RDD<Pair<T, number>> {
     return this.#derived(indexing.zipWithUniqueId(this.#dataset))
   }
 
-  // Another arrangement.
+  // Repartitioning, grouping and sorting.
 
   /**
-   * Fewer partitions without a shuffle: neighbours become one. Never more than there are: that is repartition. Fewer
-   * partitions also means fewer tasks for all before it, down to the next shuffle.
+   * Merges adjacent partitions without a shuffle; use repartition to get more. This also reduces the parallelism of the
+   * preceding operators, back to the last shuffle.
    */
   coalesce(numPartitions: number, shuffle = false): RDD<T> {
     return this.#derived(partitions.coalesce(this.#dataset, numPartitions, shuffle))
   }
 
-  /** Spreads the elements evenly, one after the other, over `numPartitions` partitions; always shuffles. */
+  /** Distributes the elements round-robin over `numPartitions` partitions. Always shuffles. */
   repartition(numPartitions: number): RDD<T> {
     return this.#derived(partitions.repartition(this.#dataset, numPartitions))
   }
 
-  /** One of each (by content), the first met. */
+  /** Keeps the first occurrence of each element, compared by content. */
   distinct(numPartitions?: number): RDD<T> {
     return this.#derived(byKey.distinct(this.#dataset, numPartitions))
   }
@@ -367,7 +364,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(partitions.partitionBy(this.#dataset, numPartitions, partitionFunc))
   }
 
-  /** Partitions of neighbouring keys, about equally large, in order; not sorted within. */
+  /** Partitions into ordered key ranges of about equal size, without sorting within them. */
   partitionByRange<K, V>(this: RDD<Pair<K, V>>, numPartitions?: number, ascending = true): RDD<Pair<K, V>> {
     return this.#derived(sorting.partitionByRange(this.#dataset, numPartitions, ascending))
   }
@@ -468,7 +465,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(byKey.foldByKey(this.#dataset, zero, fn, numPartitions, partitionFunc))
   }
 
-  /** Pairs [key, about how many different values it has]. @param relativeSD As of countApproxDistinct. */
+  /** Pairs [key, estimated number of distinct values]. @param relativeSD As in countApproxDistinct. */
   countApproxDistinctByKey<K, V>(
     this: RDD<Pair<K, V>>,
     relativeSD = 0.05,
@@ -479,7 +476,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(counted(this.#dataset, relativeSD, numPartitions, partitionFunc))
   }
 
-  // Two datasets by key. Every left value meets every right one.
+  // Joins. Each left value of a key is paired with each right one.
 
   join<K, V, W>(
     this: RDD<Pair<K, V>>,
@@ -516,7 +513,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(joins.join('fullOuterJoin', this.#dataset, RDD.#inside(other), numPartitions))
   }
 
-  /** Pairs whose key the other has; the other's values do not matter, nor how many there are. */
+  /** A semi join: the pairs whose key is present in the other RDD. */
   intersectByKey<K, V>(
     this: RDD<Pair<K, V>>,
     other: RDD<Pair<K, unknown>>,
@@ -525,7 +522,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(joins.intersectByKey(this.#dataset, RDD.#inside(other), numPartitions))
   }
 
-  /** An anti join. */
+  /** Pairs whose key is absent from the other RDD. */
   subtractByKey<K, V>(
     this: RDD<Pair<K, V>>,
     other: RDD<Pair<K, unknown>>,
@@ -558,7 +555,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return run(this.#dataset, results.collect<T>(), options)
   }
 
-  /** One partition after the other, each asked for when the one before is used up. Leaving the loop cancels the job. */
+  /** Streams the partitions in order, each on demand. Leaving the loop cancels the job. */
   toLocalIterator(options?: ActionOptions): AsyncGenerator<T, void, undefined> {
     return actions.toLocalIterator(this.#dataset, options)
   }
@@ -571,7 +568,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return run(this.#dataset, results.count(), options)
   }
 
-  /** The first `num` elements. Looks at one partition, then at more while they do not suffice: several small jobs. */
+  /** The first `num` elements. Scans one partition, then more as needed, in several small jobs. */
   async take(num: number, options?: ActionOptions): Promise<T[]> {
     return actions.take(this.#dataset, num, options)
   }
@@ -649,12 +646,12 @@ export class RDD<T> implements AsyncIterable<T> {
     return actions.runAsTree(this.#dataset, action, depth, options)
   }
 
-  /** Is any element true, or is `fn` of it? Stops at the first. */
+  /** Whether some element, or `fn` of it, is truthy. Stops at the first match. */
   async any<B>(fn?: (element: T) => Truth<B>, options?: ActionOptions): Promise<boolean> {
     return actions.any(this.#dataset, fn, options)
   }
 
-  /** Are all elements true, or is `fn` of each? True of nothing. Stops at the first that is not. */
+  /** Whether every element, or `fn` of it, is truthy. True for an empty RDD. Stops at the first mismatch. */
   async all<B>(fn?: (element: T) => Truth<B>, options?: ActionOptions): Promise<boolean> {
     return actions.all(this.#dataset, fn, options)
   }
@@ -672,7 +669,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return actions.takeSample(this.#dataset, withReplacement, num, seed, options)
   }
 
-  /** The first of the least, in the default order of elements or of `key(element)`. @throws EMPTY_RDD */
+  /** The minimum in the default order of the elements or of `key(element)`. The first wins a tie. @throws EMPTY_RDD */
   min<P extends PromiseLike<unknown>>(
     key: (element: T) => PromisedKey<P>,
     options?: ActionOptions,
@@ -682,7 +679,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return actions.min(this.#dataset, key, options)
   }
 
-  /** The first of the greatest. @throws EMPTY_RDD */
+  /** The maximum. The first wins a tie. @throws EMPTY_RDD */
   max<P extends PromiseLike<unknown>>(
     key: (element: T) => PromisedKey<P>,
     options?: ActionOptions,
@@ -720,8 +717,8 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Calls `fn` with each element, on the peers. What it changes there stays there. It may wait: 16 calls at once in each
-   * partition, and all have ended before this does.
+   * Calls `fn` with each element, on the peers, so its changes to variables are not visible here. It may be async: up
+   * to 16 calls run concurrently per partition, and all are awaited.
    */
   async forEach(fn: (element: T) => unknown, options?: ActionOptions): Promise<void> {
     return run(this.#dataset, results.forEach(this.#dataset, fn), options)
@@ -758,7 +755,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return pairs.lookup(this.#dataset, key, options)
   }
 
-  /** reduceByKey with the result here, as a Map: every peer sends one value a key. */
+  /** Like reduceByKey, but returns a Map. Each partition sends one value per key. */
   async reduceByKeyLocally<K, V>(
     this: RDD<Pair<K, V>>,
     fn: (left: Widen<V>, right: Widen<V>) => Widen<V>,
@@ -769,7 +766,7 @@ export class RDD<T> implements AsyncIterable<T> {
 
   // Actions on numbers: they exist where the elements are numbers or bigints, and give numbers. Other elements fail them, null too.
 
-  /** 0 of nothing. */
+  /** 0 for an empty RDD. */
   async sum(this: RDD<number | bigint>, options?: ActionOptions): Promise<number> {
     return numbers.sum(this.#dataset, options)
   }
@@ -783,7 +780,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return (await numbers.stats(this.#dataset, 'mean', options)).mean
   }
 
-  /** Of the population (divided by the count). */
+  /** The population variance (divided by the count). */
   async variance(this: RDD<number | bigint>, options?: ActionOptions): Promise<number> {
     return (await numbers.stats(this.#dataset, 'variance', options)).variance
   }
@@ -792,7 +789,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return (await numbers.stats(this.#dataset, 'stdev', options)).stdev
   }
 
-  /** Of a sample (divided by the count − 1). */
+  /** Divided by the count − 1. */
   async sampleVariance(this: RDD<number | bigint>, options?: ActionOptions): Promise<number> {
     return (await numbers.stats(this.#dataset, 'sampleVariance', options)).sampleVariance
   }
@@ -802,11 +799,11 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * How many elements are in each bucket: [bounds, counts]. A bucket has its lower bound and not its upper one, but for the
-   * last, which has both. null, NaN and what is out of the bounds are not counted.
-   * @param buckets Ascending bounds, or how many even buckets from the least to the greatest: a job finds those first. Of texts
-   * and dates that can be one.
-   * @throws EMPTY_RDD for a number of buckets of nothing
+   * Returns [bounds, counts]. Buckets include their lower bound, and only the last includes its upper one. null, NaN
+   * and out-of-range values are not counted.
+   * @param buckets Ascending bounds, or a number of equal buckets between the minimum and maximum, which an extra job
+   * finds. For strings and dates that number must be 1.
+   * @throws EMPTY_RDD if `buckets` is a number and the RDD is empty
    */
   histogram(
     this: RDD<number | bigint | null | undefined>,
@@ -825,8 +822,8 @@ export class RDD<T> implements AsyncIterable<T> {
     return numbers.histogram(this.#dataset, buckets, options)
   }
 
-  // Answers that need not be exact: from what a part of the partitions came to within `timeoutMs`, extrapolated to
-  // the whole with bounds that hold it with probability `confidence`. What is not finished in time is cancelled.
+  // Approximate actions. They extrapolate from the partitions that finish within `timeoutMs`, with a confidence
+  // interval, and cancel the rest.
 
   async countApprox(timeoutMs: number, confidence = 0.95, options?: ActionOptions): Promise<BoundedNumber> {
     return approximately.countApprox(this.#dataset, timeoutMs, confidence, options)
@@ -869,14 +866,14 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * About how many different elements (by content) there are, from 2^p bytes a partition.
-   * @param relativeSD Standard deviation of the estimate as a share of the true count, from 0.0021 on.
+   * Estimates the number of distinct elements (by content) with HyperLogLog, using 2^p bytes per partition.
+   * @param relativeSD The relative standard deviation of the estimate, at least 0.0021.
    */
   async countApproxDistinct(relativeSD = 0.05, options?: ActionOptions): Promise<number> {
     return approximately.countApproxDistinct(this.#dataset, relativeSD, options)
   }
 
-  // Actions that give something to cancel. All others take a `signal` for the same.
+  // Actions that return a cancellable promise. All others are cancelled through `signal`.
 
   collectAsync(options?: ActionOptions): FutureAction<T[]> {
     return future('collectAsync', options, all => this.collect(all))
@@ -890,7 +887,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return future('takeAsync', options, all => this.take(num, all))
   }
 
-  /** `fn` may wait: so many calls at once in each partition, and all have ended before this does. */
+  /** `fn` may be async: up to `concurrency` calls run per partition, and all are awaited. */
   forEachAsync(
     fn: (element: T) => unknown,
     options: ActionOptions & external.AsyncOptions = {},
@@ -903,9 +900,9 @@ export class RDD<T> implements AsyncIterable<T> {
     return future('forEachPartitionAsync', options, all => this.forEachPartition(fn, all))
   }
 
-  // Actions that write a mesh directory: one part file (`part-00000…`) for each partition and an empty `_SUCCESS`.
-  // All of it appears at once when the job is done, and nothing of it when the job fails, whoever dies meanwhile.
-  // They reject with ALREADY_EXISTS before anything runs, unless `mode` says otherwise.
+  // Saves write a mesh directory with one part file (`part-00000…`) per partition and an empty `_SUCCESS`. The commit
+  // is atomic, even if peers die: a failed job leaves nothing visible. They reject with ALREADY_EXISTS before anything
+  // runs, unless `mode` says otherwise.
 
   /** `String(element)` and a newline for each element. Objects without a text of their own are refused. */
   async saveAsTextFile(path: string, options?: PackedSaveOptions): Promise<void> {
@@ -922,7 +919,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return save(this.#dataset, path, jsonLinesSink(options), options)
   }
 
-  /** Rows that are arrays or objects (their values by column), as RFC 4180 has it. */
+  /** Writes arrays or objects as RFC 4180 records. */
   async saveAsCsv(
     path: string,
     options?: PackedSaveOptions & PartitionOptions & CsvSaveOptions,
@@ -930,7 +927,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return saveWithColumns(this.#dataset, path, csvSink(options), options)
   }
 
-  /** Rows that are objects, by column; columns may be empty (null) in each row. */
+  /** Writes objects as rows. All columns are nullable. */
   async saveAsParquet(
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
@@ -956,39 +953,38 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Actions that need no client from the moment they resolve, with a handle: `await
-   * rdd.detached().saveAsTextFile('/out')`. Whoever leads goes on with them, also after the whole mesh was down;
-   * partitions that are finished are never computed again.
+   * Actions that resolve to a job handle, and then need no client: `await rdd.detached().saveAsTextFile('/out')`. They
+   * survive failovers and restarts of the whole mesh, and never recompute a finished partition.
    */
   detached(options: DetachOptions = {}): DetachedActions<T> {
     return new DetachedActions(this.#dataset, options)
   }
 
-  // How it is kept and called. These change this RDD, as in PySpark, but never its elements.
+  // Persistence and naming. As in PySpark, these mutate this RDD, but never its elements.
 
-  /** Keeps computed partitions in the memory of the peers that computed them, from the next action on: `persist()`. */
+  /** The same as `persist()`: from the next action on, peers cache the partitions that they compute in memory. */
   cache(): this {
     return this.persist()
   }
 
   /**
-   * Keeps computed partitions, from the next action on, until `unpersist` or the end of this program. What there is
-   * no room for is computed again when it is needed (MEMORY_ONLY) or goes to disk.
-   * @param level @default MEMORY_ONLY, as of PySpark's RDDs
-   * @throws PLAN_INVALID when it is kept in another way already: unpersist it first.
+   * Caches computed partitions from the next action on, until `unpersist` or the end of this program. Partitions that
+   * do not fit into memory are recomputed on demand (MEMORY_ONLY) or go to disk.
+   * @param level @default MEMORY_ONLY, as in PySpark
+   * @throws PLAN_INVALID if it already has another level: unpersist it first.
    */
   persist(level: StorageLevel | StorageLevelName = StorageLevel.MEMORY_ONLY): this {
     keeping.persist(this.#dataset, level)
     return this.#listed()
   }
 
-  /** What it was kept as is forgotten everywhere; of a local checkpoint there is nothing left then. */
+  /** Drops its cached partitions on all peers. This destroys a local checkpoint. */
   unpersist(): this {
     keeping.unpersist(this.#dataset)
     return this.#listed()
   }
 
-  /** Among those that the context knows to be kept, or no longer. */
+  /** Updates the context's list of persisted RDDs. */
   #listed(): this {
     const { persisted } = this.#dataset.environment
     if (this.isCached) persisted.set(this.#id, this)
@@ -1000,16 +996,15 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#dataset.lineage.marks.level ?? StorageLevel.NONE
   }
 
-  /** It is to be kept; whether some of it is, `toDebugString` tells. */
+  /** Whether it is marked for caching. `toDebugString` shows how much is actually cached. */
   get isCached(): boolean {
     return this.#dataset.lineage.marks.level !== undefined
   }
 
   /**
-   * Saves the elements in a mesh directory now, and reads them from there from then on, also in RDDs made from this
-   * one before: what they were computed from is not computed again, whoever dies. How pairs are partitioned stays
-   * known.
-   * @throws ALREADY_EXISTS, and what the job throws: then nothing has changed.
+   * Saves the elements to a mesh directory now, and truncates the lineage: this RDD and those already derived from it
+   * read the directory from then on, even after peers die. The partitioner is preserved.
+   * @throws ALREADY_EXISTS, or the job's error; nothing has changed then.
    * @param path The directory is yours to remove. @default a new one in `/.checkpoints`, which goes to the trash when
    * this program ends
    */
@@ -1019,17 +1014,17 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /**
-   * Computes all partitions now, keeps them on the peers that did, and forgets what they were computed from: as fast
-   * as `persist`, but a partition that is lost with its peer is lost for good (CHECKPOINT_LOST). Kept as
-   * MEMORY_AND_DISK, or as it was persisted and on disk too; persist it with two copies before, to outlive a peer.
-   * @throws what the job throws: then nothing has changed.
+   * Computes and caches all partitions now, and truncates the lineage. It is as fast as `persist`, but a partition that
+   * is lost with its peer cannot be recomputed (CHECKPOINT_LOST). The level is MEMORY_AND_DISK, or the current one plus
+   * disk. Persist with two replicas first to survive the loss of a peer.
+   * @throws the job's error; nothing has changed then.
    */
   async localCheckpoint(options?: ActionOptions): Promise<this> {
     await keeping.localCheckpoint(this.#dataset, options)
     return this.#listed()
   }
 
-  /** By a checkpoint of either kind. */
+  /** Also true after a local checkpoint. */
   isCheckpointed(): boolean {
     return this.#dataset.lineage.marks.checkpoint !== undefined
   }
@@ -1038,7 +1033,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.isCheckpointed() && this.getCheckpointFile() === undefined
   }
 
-  /** Undefined before, and of a local checkpoint. */
+  /** Undefined without a checkpoint, and for a local one. */
   getCheckpointFile(): string | undefined {
     return this.#dataset.lineage.marks.checkpoint?.path
   }
@@ -1052,14 +1047,14 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#dataset.lineage.marks.name
   }
 
-  // What it is. Files are looked up for it, but no job runs.
+  // Inspection. These resolve files, but run no job.
 
-  /** What it was made with: `mesh`. */
+  /** The context that created it, such as `mesh`. */
   get context(): ReturnType<DatasetEnvironment['context']> {
     return this.#dataset.environment.context()
   }
 
-  /** Tells RDDs of this process apart. */
+  /** Unique within this process. */
   id(): number {
     return this.#id
   }
@@ -1068,7 +1063,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return inspection.getNumPartitions(this.#dataset, options)
   }
 
-  /** How pairs find their partition, where that is known: two RDDs with equal partitioners join without a shuffle. */
+  /** The partitioner, if known. Two RDDs with equal partitioners join without a shuffle. */
   async partitioner(options?: AbortOptions): Promise<inspection.Partitioner | undefined> {
     return inspection.partitioner(this.#dataset, options)
   }

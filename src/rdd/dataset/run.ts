@@ -16,25 +16,25 @@ export interface ActionOptions extends AbortOptions {
   /** A task that runs longer is ended; one that does so on a second peer too ends the job with TASK_TIMEOUT. @default no limit */
   taskTimeoutMs?: number
   /**
-   * False: a slow task gets no second attempt beside the first. Stages with `forEach*`, `mapAsync`, `flatMapAsync` or `pipe`
-   * never get one. @default that of `connect()`, true
+   * False disables speculative execution. Stages with `forEach*`, `mapAsync`, `flatMapAsync` or `pipe` never use it.
+   * @default that of `connect()`, true
    */
   speculation?: boolean
-  /** To cancel it by, with `cancelJobsWithTag`, beside those set for all. */
+  /** For `cancelJobsWithTag`, in addition to the context's tags. */
   tags?: readonly string[]
 }
 
-/** An action as a value: what each partition comes to, and how the result is made of that. */
+/** An action as a value: how to compute each partition's partial result, and how to merge these. */
 export interface ResultAction<R, Part = R> {
   name: string
   partial: LineageAction
-  /** The result before the first partial one. Without it that is the first partial one itself, and nothing is EMPTY_RDD. */
+  /** The initial value. Without it the first partial result is used, and an empty RDD throws EMPTY_RDD. */
   start?: (() => R) | undefined
-  /** Gets the rows that partitions came to in partition order, so the result does not depend on who was faster. */
+  /** Called in partition order, so that the result does not depend on timing. */
   merge: (result: R, partial: Part) => R
 }
 
-/** Freezes the lineage (captures every function, once), runs it, and merges what partitions come to. */
+/** Freezes the lineage, runs the plan, and merges the partial results. */
 export async function run<R, Part>(
   dataset: Dataset,
   { name, partial, start, merge }: ResultAction<R, Part>,
@@ -55,7 +55,7 @@ export async function run<R, Part>(
   return result as R
 }
 
-/** The plan of an action. @param labels Those of when the action was called, whatever is set while the plan is made. */
+/** The plan of an action. @param labels Fixed when the action is called, since they may change during planning. */
 export async function frozen(
   { lineage, environment }: Dataset,
   action: LineageAction,
@@ -65,12 +65,12 @@ export async function frozen(
   return { ...(await freeze(lineage, action, environment, { ...options, labels })), labels }
 }
 
-/** The plan as far as it is known without a job. */
+/** The plan as far as it is known without running helper jobs. */
 export function sketch({ lineage, environment }: Dataset, options: AbortOptions = {}): Promise<Plan> {
   return freeze(lineage, { kind: 'collect' }, environment, { ...options, sample: false })
 }
 
-/** Runs a plan: the rows that each partition comes to, as they come. */
+/** Runs a plan, and yields each partition's rows as they arrive. */
 export function partialRows(
   { environment }: Dataset,
   { labels, ...plan }: LabelledPlan,

@@ -10,10 +10,10 @@ import { derived, type Dataset } from './dataset.ts'
 import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
 import { TemporaryCache } from './temporary-cache.ts'
 
-/** Rows of each partition that tell the columns of a save: PySpark looks at a hundred in all. */
+/** Rows sampled per partition to infer the columns of a save. PySpark samples a hundred in total. */
 const ROWS_LOOKED_AT = 1_000
 
-/** Of the action that needs the columns. */
+/** The options of the action that needs the columns. */
 type JobOptions = Probe['options']
 
 /** Rows whose columns are known. */
@@ -76,10 +76,7 @@ export async function inferColumns(
   }
 }
 
-/**
- * A small job looks at the first rows of each partition. Where all of them leave a column of Parquet empty, a second one
- * looks for its first value.
- */
+/** Samples the first rows of each partition. If a Parquet column is null in all, a second job finds its first value. */
 export async function sampleColumns(
   dataset: Dataset,
   name: string,
@@ -97,7 +94,7 @@ export async function sampleColumns(
   return look.seen()
 }
 
-/** Runs a job whose last step makes a `RowsSeen` of each partition. */
+/** Runs a job whose last step summarizes the columns of each partition. */
 async function gather(
   { lineage, environment }: Dataset,
   name: string,

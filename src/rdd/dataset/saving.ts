@@ -11,11 +11,11 @@ import { checkPlainAppend } from './appending.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
 
-/** How a directory is written, whether or not somebody waits for it. */
+/** Options of both attached and detached saves. */
 export interface OutputOptions extends ModeOptions {
   /** The same as `mode: 'overwrite'`. @default false */
   overwrite?: boolean
-  /** Copies of what is written, 1–16. @default the mesh's, 3 */
+  /** The replication factor, 1–16. @default the mesh's, 3 */
   replication?: number
 }
 
@@ -90,8 +90,8 @@ export async function checkOutput(
 }
 
 /**
- * Writes a mesh directory: the sink's files of each partition, and an empty `_SUCCESS`. All of it appears at once when the job
- * is done, and nothing of it when the job fails, whoever dies meanwhile.
+ * Writes a mesh directory with the sink's files and an empty `_SUCCESS`. The commit is atomic, even if peers die: a
+ * failed job leaves nothing visible.
  */
 export async function save(
   dataset: Dataset,

@@ -7,7 +7,7 @@ import { derived, type Dataset } from './dataset.ts'
 import { sketch } from './run.ts'
 import { persist, unpersist } from './keeping.ts'
 
-/** Pauses between questions to the leader. A partition that it does not know of by then was lost, or found no room. */
+/** Backoff between polls of the leader. A partition that is still unknown after them was lost, or did not fit. */
 const PAUSES_MS = [5, 20, 75, 200, 700]
 
 /** Tasks of a job that failed or was cancelled go on caching partitions until their executor hears of its end. */

@@ -234,13 +234,13 @@ function split({ path, fileId, blocks, packed }: FoundFile, goalBytes: number): 
   return Array.from({ length: count }, (_, i) => ({ ...common, start: cut(i), end: cut(i + 1) }))
 }
 
-/** The file itself, and the directories that it lies in: a pattern may match any of them. */
+/** The file and its ancestor directories. A pattern may match any of them. */
 function directoriesOf(file: string): string[] {
   const names = file.split('/')
   return names.map((_, at) => names.slice(0, at + 1).join('/')).slice(1)
 }
 
-/** The path that is meant when it is no pattern. */
+/** The literal path, without glob escapes. */
 function unescaped(path: string): string {
   return path.replaceAll(/\\(.)/g, '$1')
 }

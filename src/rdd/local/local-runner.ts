@@ -34,12 +34,11 @@ type MapOutput = Extract<TaskOutcome, { type: 'map-output' }>
 type Result = Extract<TaskOutcome, { type: 'result' }>
 
 /**
- * Runs jobs in this process, one task after the other, with the engine the peers use: for tests of jobs, without a
- * mesh. Functions are captured and revived and plans encoded and decoded, so what cannot travel fails here too.
- * Result tasks run as their results are asked for.
+ * Runs jobs in this process, one task at a time, with the peers' engine: for testing jobs without a mesh. Closures and
+ * plans are serialized and deserialized, so unserializable values fail here too. Result tasks run on demand.
  */
 export class LocalRunner implements JobRunner {
-  /** Result and map tasks that were run, by the label of their root: what a test can count. */
+  /** For tests: the number of tasks run, by the label of their root node. */
   readonly tasksRun = new Map<string, number>()
   readonly #engine: TaskRunner
   readonly #files: LocalFiles
@@ -55,7 +54,7 @@ export class LocalRunner implements JobRunner {
   #variables: SharedAtRequester | undefined
   #jobs = 0
 
-  /** Bytes of kept partitions there is room for, by place: a test may lower them. */
+  /** The cache's capacity. Tests may lower it. */
   get keptMax(): { memory: number; disk: number } {
     return this.#kept.bytesMax
   }
@@ -184,7 +183,7 @@ export class LocalRunner implements JobRunner {
     }
   }
 
-  /** As the executor puts it together. */
+  /** Appends the updates to the rows, as an executor does. */
   #inMemory({ file, updates, ...rest }: Extract<TaskOutcome, { type: 'result-file' }>): Result {
     const bytes = this.#spill.takeSealed(file)
     if (updates === undefined) return { ...rest, type: 'result', bytes }
@@ -208,7 +207,7 @@ export class LocalRunner implements JobRunner {
       cancelled: () => options.signal?.aborted === true,
       memoryLimitBytes: this.#memoryLimitBytes,
       reserveMemory: () => true,
-      // As workers do: what goes on to read such bytes fails here, too.
+      // Detaches the buffer as workers do, so that a use after free fails here too.
       free({ buffer }) {
         if (buffer instanceof ArrayBuffer) buffer.transfer(0)
       },

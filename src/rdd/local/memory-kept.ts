@@ -3,9 +3,9 @@ import type { KeptReport } from '../plan/job-runner.ts'
 import { MemorySpill } from './memory-spill.ts'
 import type { KeptContent, KeptKey, KeptPorts, SpillFile } from '../plan/task.ts'
 
-/** Kept partitions of a runner of one process: all of them, until they are forgotten. */
+/** The partition cache of the local runner. It never evicts. */
 export class MemoryKept implements KeptPorts {
-  /** Bytes there is room for, by place: a test may lower it. */
+  /** The capacity of each tier. Tests may lower it. */
   readonly bytesMax = { memory: Infinity, disk: Infinity }
   readonly #partitions = new Map<string, KeptContent>()
   readonly #files = new Map<string, Uint8Array>()

@@ -7,7 +7,6 @@ export class MemorySpill {
   #opened = 0
   #openNow = 0
 
-  /** Files that nobody has closed. */
   get openFiles(): number {
     return this.#openNow
   }
@@ -45,7 +44,7 @@ export class MemorySpill {
     }
   }
 
-  /** Bytes of a sealed file, which is gone then. */
+  /** Removes a sealed file and returns its bytes. */
   takeSealed(name: string): Uint8Array {
     const bytes = this.#sealed.get(name)
     if (bytes === undefined) throw new Error(`no file ${name} was sealed`)

@@ -3,7 +3,7 @@ import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
 interface Replaced {
   original: string | undefined
   value: string
-  /** Those that still run with the value. */
+  /** The number of running tasks that use the value. */
   tasks: number
   restored: PromiseWithResolvers<void>
 }

@@ -21,9 +21,8 @@ import type { Dataset } from '../dataset.ts'
 import { frozen, partialRows, run, type ActionOptions, type ResultAction } from '../run.ts'
 
 /**
- * Actions whose answers need not be exact: from what a part of the partitions came to within `timeoutMs`, extrapolated to
- * the whole with bounds that hold it with probability `confidence`; and distinct counts from sketches. What is not finished
- * in time is cancelled.
+ * Approximate actions. They extrapolate from the partitions that finish within `timeoutMs`, with a confidence interval,
+ * and cancel the rest. Distinct counts use HyperLogLog sketches.
  */
 
 export async function countApprox(
@@ -122,10 +121,10 @@ async function countsWithin<K>(
   return new Map(counts.entries().map(([key, count]) => [key, boundedCount(count, seen)]))
 }
 
-/** The longest time that timers know. */
+/** The limit of Node's timers. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1
 
-/** The rows, one a partition, that came in time, in partition order. */
+/** One row for each partition that finished in time, in partition order. */
 async function within<Part>(
   dataset: Dataset,
   action: LineageAction,

@@ -1,6 +1,6 @@
 import { invalid } from '../../lineage/arguments.ts'
 
-/** What a part of the partitions says about the whole: estimates with bounds, and where they come from. */
+/** Estimators with confidence intervals, from a subset of the partitions. */
 
 /** An estimate. With probability `confidence` the true value is in [low, high]. */
 export interface BoundedNumber {
@@ -12,21 +12,20 @@ export interface BoundedNumber {
   isFinal: boolean
 }
 
-/** How much was seen of a dataset, and how sure the answer shall be. */
+/** The number of finished partitions, their total, and the requested confidence. */
 export interface Seen {
   partitions: number
   of: number
   confidence: number
 }
 
-/** Numbers seen: their count, mean and variance as a sample. */
 export interface SeenNumbers {
   count: number
   mean: number
   sampleVariance: number
 }
 
-/** Above so many numbers Student's distribution is the normal one, for our purpose. */
+/** Above this sample size, the normal distribution approximates Student's well enough. */
 const NORMAL_FROM = 100
 
 export function boundedCount(count: number, seen: Seen): BoundedNumber {
@@ -79,12 +78,12 @@ function around(
   { confidence }: Seen,
   least = Number.NEGATIVE_INFINITY,
 ): BoundedNumber {
-  // Only all partitions give an answer that is sure, whatever those that were seen have in common.
+  // Certainty needs all partitions, even if the sample has no variance.
   const reach = confidence === 1 ? Number.POSITIVE_INFINITY : distance
   return { mean, low: Math.max(least, mean - reach), high: mean + reach, confidence, isFinal: false }
 }
 
-/** How many deviations to both sides hold `confidence` of what `count` numbers may have come from. */
+/** The two-sided critical value for a sample of size `count`. */
 function spread(count: number, confidence: number): number {
   const quantile = normalQuantile((1 + confidence) / 2)
   if (count > NORMAL_FROM) return quantile
@@ -137,7 +136,7 @@ function studentFromNormal(z: number, freedom: number): number {
   )
 }
 
-/** Share of the normal distribution below z (Abramowitz and Stegun 7.1.26: seven digits). */
+/** The standard normal CDF (Abramowitz and Stegun 7.1.26: seven digits). */
 function normalShare(z: number): number {
   const x = Math.abs(z) / Math.SQRT2
   const t = 1 / (1 + 0.3275911 * x)

@@ -34,8 +34,8 @@ export async function badRecords(
 }
 
 /**
- * Nobody adds up the reports of a detached job's tasks, so the program counts before it submits the job. The job reads
- * the same versions of the files. @throws BAD_CONTENT past `maxErrors`
+ * A detached job has no requester to sum its tasks' reports, so the program counts before it submits. The job reads the
+ * same versions of the files. @throws BAD_CONTENT past `maxErrors`
  */
 export async function countBeforeDetaching(
   environment: DatasetEnvironment,

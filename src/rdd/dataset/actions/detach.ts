@@ -26,7 +26,7 @@ import { sketch } from '../run.ts'
 import { sampleColumns } from '../saved-columns.ts'
 import { checkOutput, modeOf, type OutputOptions } from '../saving.ts'
 
-/** What `run` and `save` do for a client that waits, the mesh does here on its own: it goes on whether or not the client lives. */
+/** The detached counterparts of `run` and `save`: the mesh completes the job without the client. */
 
 export interface Detaching extends DetachOptions {
   ttlMs: number
@@ -35,7 +35,7 @@ export interface Detaching extends DetachOptions {
 /** Levels in which partial results are merged on the peers; there is no requester to do it. */
 const MERGE_DEPTH = 2
 
-/** The mesh keeps the result until somebody asks for it. */
+/** Submits an action whose result the mesh retains until it is taken. */
 export async function detach<R, Part>(
   dataset: Dataset,
   options: Detaching,
@@ -89,7 +89,7 @@ export async function detachSaving(
   return start(dataset, inferred.sinkOf(seen))
 }
 
-/** One row, or none where there is nothing to start from. */
+/** Reduces the partial results to one row, or to none if there is neither input nor a zero value. */
 async function mergedOnPeers<R, Part>(
   partials: Dataset,
   { signal }: Detaching,
@@ -137,7 +137,7 @@ async function handOver<R>(
   return checkOptionsOf(job, DETACHED_JOB_OPTIONS, () => environment.onWarning)
 }
 
-/** What belongs to the session of a client goes with it. */
+/** Refuses a plan that uses anything which ends with the client's session. */
 function needNoClient({ nodes, accumulators = [] }: Plan): void {
   const what =
     accumulators.length > 0
@@ -157,5 +157,5 @@ function readsOfSession(node: PlanNode): boolean {
   return node.op === 'textFile' && OF_SESSION.test(node.path)
 }
 
-/** Paths of this machine, and those below which a client's own things are. */
+/** Local paths, and the directories that belong to a client's session. */
 const OF_SESSION = /(?:^|,)(?:file:|\/\.sessions\/|\/\.checkpoints\/)/

@@ -21,9 +21,9 @@ import * as results from './result-actions.ts'
 import type { FileContent, OutputOptions } from '../saving.ts'
 
 /**
- * The actions that can do without a client. Each resolves when the mesh has taken the job on; the jobs that a plan needs first
- * (samples for sorts, counts for indexes) have run by then. What a function captures is read when the action is called.
- * All reject with NO_QUORUM, CLOSURE_REFUSED, PLAN_INVALID; those that save with ALREADY_EXISTS, too.
+ * The actions that can run without a client. Each resolves when the mesh has accepted the job; its helper jobs (samples
+ * for sorts, counts for indexes) have run by then. Captured values are read when the action is called. All may reject
+ * with NO_QUORUM, CLOSURE_REFUSED or PLAN_INVALID, and saves also with ALREADY_EXISTS.
  */
 export class DetachedActions<T> {
   readonly #dataset: Dataset
@@ -91,7 +91,7 @@ export class DetachedActions<T> {
     return detach(this.#dataset, this.#options, results.count())
   }
 
-  /** Calls `fn` with each element, on the peers: again with those of a partition whose task did not come to its end. */
+  /** Calls `fn` with each element on the peers, at least once: a retried task repeats its partition. */
   async forEach(fn: (element: T) => unknown): Promise<DetachedJob<void>> {
     return detach(this.#dataset, this.#options, results.forEach(this.#dataset, fn))
   }
@@ -101,7 +101,7 @@ export class DetachedActions<T> {
     return detach(this.#dataset, this.#options, results.forEachPartition(this.#dataset, fn))
   }
 
-  /** `fn` should be associative. The result, when it is asked for, rejects with EMPTY_RDD if there was nothing. */
+  /** `fn` should be associative. For an empty RDD, `result()` rejects with EMPTY_RDD. */
   async reduce(fn: (left: T, right: T) => T): Promise<DetachedJob<T>> {
     return detach(this.#dataset, this.#options, results.reduce(this.#dataset, fn))
   }
@@ -111,7 +111,7 @@ export class DetachedActions<T> {
     return detach(this.#dataset, this.#options, results.aggregate(this.#dataset, zero, fn, fn, 'fold'))
   }
 
-  /** `seqOp` folds elements into a copy of `zero` in each partition, `combOp` merges what comes of that, neighbours first. */
+  /** `seqOp` folds each partition into a copy of `zero`. `combOp` merges the results of adjacent partitions. */
   async aggregate<U>(
     zero: U,
     seqOp: (accumulated: U, element: T) => U,

@@ -20,12 +20,12 @@ import { cacheForUserCode } from '../temporary-cache.ts'
 
 /** Actions on elements of any kind. Those that can be detached, too, are in result-actions.ts. */
 
-/** `take` looks at so many times more partitions when those before gave nothing (PySpark's figure). */
+/** The factor by which `take` scans more partitions if the earlier ones were empty, as in PySpark. */
 const TAKE_GROWTH = 4
-/** Else it looks at so many times what the yield so far suggests. */
+/** Otherwise it extrapolates from the yield so far, with this margin. */
 const TAKE_MARGIN = 1.5
 
-/** What the user's function makes of an element; without one it is the element itself. */
+/** A key function. Undefined means the identity. */
 type Key<T> = ((element: T) => unknown) | undefined
 
 export async function* toLocalIterator<T>(
@@ -44,7 +44,7 @@ export async function* toLocalIterator<T>(
     }
     return
   } catch (error) {
-    // Peers compute ahead. What failed may be a partition that the loop never comes to.
+    // Peers compute ahead, so the loop may never reach the failed partition. Fall back to one job per partition.
     if (left.length < 2 || !FAILURES_OF_DATA.some(code => hasCode(error, code))) throw error
   }
   for (const partition of left)
@@ -52,7 +52,7 @@ export async function* toLocalIterator<T>(
       yield* rows as T[]
 }
 
-/** How a job ends because of what is in one partition, or what a function makes of it. */
+/** Errors caused by the data of one partition, or by a function applied to it. */
 const FAILURES_OF_DATA: readonly ErrorCode[] = [
   'TASK_FAILED',
   'VALUE_REFUSED',
@@ -62,7 +62,7 @@ const FAILURES_OF_DATA: readonly ErrorCode[] = [
   'ZIP_LENGTHS',
 ]
 
-/** What the function makes of these partitions, in this order. @param partitions @default all */
+/** Applies `fn` to these partitions, and concatenates the results in their order. @param partitions @default all */
 export async function runJob<U>(
   dataset: Dataset,
   fn: UserFunction,
@@ -130,7 +130,7 @@ export async function all<T>(dataset: Dataset, fn: Key<T>, options: ActionOption
   return isEmpty(derived(dataset, steps(dataset.lineage, 'all', [missed])), { name: 'all', ...options })
 }
 
-/** A job counts, a second one reads the partitions that have some of the elements drawn. */
+/** One job counts. A second reads only the partitions that contain drawn positions. */
 export async function takeSample<T>(
   given: Dataset,
   withReplacement: boolean,
@@ -253,7 +253,7 @@ export async function occurrences<K>(
   return (await run(dataset, action, options)).toMap()
 }
 
-/** Has peers merge what partitions come to, in about `depth` levels, before the rest is merged here. */
+/** Merges partial results on the peers, in about `depth` levels, and the remainder here. */
 export async function runAsTree<R>(
   dataset: Dataset,
   action: DetachableAction<R>,

@@ -1,12 +1,12 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { ActionOptions } from '../run.ts'
 
-/** A result that is on its way, and can be called off: it rejects with CANCELLED then. */
+/** A cancellable promise. After `cancel` it rejects with CANCELLED. */
 export interface FutureAction<T> extends Promise<T> {
   cancel(reason?: string): void
 }
 
-/** @param run The action, with the signal that calls it off. */
+/** @param run Receives the options with the cancelling signal. */
 export function future<T>(
   name: string,
   options: ActionOptions = {},

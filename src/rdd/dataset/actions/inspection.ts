@@ -6,7 +6,7 @@ import type { Dataset } from '../dataset.ts'
 import { sketch } from '../run.ts'
 import { toldByFiles } from './told-by-files.ts'
 
-/** What can be said of a dataset without running a job. Files are looked up. */
+/** Inspects a dataset without running a job. Its files are resolved. */
 
 /** How pairs find their partition. */
 export interface Partitioner {

@@ -23,7 +23,7 @@ export async function sum(dataset: Dataset, options: ActionOptions = {}): Promis
   return sumAsNumber(await run(dataset, action, options))
 }
 
-/** @param name Of the action that wants one of them. */
+/** @param name The calling action. */
 export async function stats(dataset: Dataset, name: string, options: ActionOptions = {}): Promise<Stats> {
   const action: ResultAction<StatCounter, StatSummary> = {
     name,
@@ -49,7 +49,7 @@ export async function histogram<B extends Bound>(
     typeof buckets === 'number' ? await evenBounds(dataset, buckets, options, labels) : [...buckets]
   await cache?.registered(options)
   if (bounds.length < 2 || bounds.some((bound, i) => i > 0 && !(compareValues(bound, bounds[i - 1]) > 0))) {
-    // Of one value over and over, one bucket without width is all there is.
+    // If all values are equal, there is a single bucket of zero width.
     if (!(typeof buckets === 'number' && bounds.length === 2)) {
       throw invalid(`histogram() needs two or more ascending bounds, not ${bounds.join(', ')}`)
     }

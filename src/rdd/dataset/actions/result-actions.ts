@@ -7,7 +7,7 @@ import type { DetachedFold } from '../../plan/detached-job.ts'
 import type { Dataset } from '../dataset.ts'
 import type { ResultAction } from '../run.ts'
 
-/** Actions that can do without a client: `run` waits for their result, `detached()` leaves it with the mesh. */
+/** Actions that also work detached: `run` waits for their result, and `detached()` leaves it in the mesh. */
 
 export interface DetachableAction<R, Part = R> extends ResultAction<R, Part> {
   /** For mapPartitions: gives the same rows as `partial`, as elements that can be stored. @default the elements are these rows */
@@ -16,7 +16,7 @@ export interface DetachableAction<R, Part = R> extends ResultAction<R, Part> {
   fold: DetachedFold
 }
 
-/** What the partitions of an action come to, as elements. */
+/** The partial results of an action, as a lineage. */
 export function partialsOf(
   lineage: Lineage,
   { name, rows }: Pick<DetachableAction<never>, 'name' | 'rows'>,

@@ -5,10 +5,10 @@ import { requesterInput } from '../../io/formats/file-input.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 
-/** What readers take from files themselves is looked up in so many: in others it is mostly the same. */
+/** The number of files to sniff. The others usually agree. */
 const FILES_MAX = 16
 
-/** What the beginnings of files decide about how they are read, by node, in words. */
+/** For `explain`: describes the delimiters that are inferred for each CSV source. */
 export async function toldByFiles(
   { nodes }: Plan,
   resolver: FileResolver,
@@ -22,7 +22,7 @@ export async function toldByFiles(
     const found = new Map<string, string[]>()
     for (const file of node.files.slice(0, FILES_MAX)) {
       options.signal?.throwIfAborted()
-      // What is wrong with a file is the reader's to say.
+      // The reader reports any error in the file.
       const delimiter = await csvDelimiter(requesterInput(file, resolver, options), csv).catch(
         () => undefined,
       )
