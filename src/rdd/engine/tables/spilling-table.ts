@@ -76,7 +76,10 @@ export class SpillingTable {
   /** Reserves memory for the values, and spills if that fails. */
   measure(listed: ListStats): void {
     const { flat } = this
-    if (flat?.isWorthIt === true && this.#values.tryResize(listBytes(this.table, listed, []) + flat.bytes))
+    if (
+      flat?.isCheaperThanLists === true &&
+      this.#values.tryResize(listBytes(this.table, listed, []) + flat.bytes)
+    )
       return
     this.#buildLists()
     if (this.#fits(this.table, listed, this.#onDisk, false)) return
