@@ -202,7 +202,7 @@ export class MeshFiles implements FileResolver {
       const { fileId } = file
       this.#storedAt.set(fileId, path)
       if (within === undefined) return { ...file, path: shown }
-      const { isReadWhole: packed, ...place } = within
+      const { isUnsplittable: packed, ...place } = within
       const blocks = place.bytes === 0 ? [] : [{ blockId: file.blocks[0]!.blockId, ...place }]
       return { path: shown, fileId, cut, packed, blocks }
     })

@@ -20,7 +20,7 @@ import { uploadFile } from './upload.ts'
 interface StoredAt {
   path: string
   /** Set if the stored file is a single block that concatenates several small local files. */
-  within?: { offset: number; bytes: number; isReadWhole: boolean }
+  within?: { offset: number; bytes: number; isUnsplittable: boolean }
 }
 
 /** A copy of a local file in the mesh. */
@@ -173,7 +173,7 @@ export class SessionFiles {
       let offset = 0
       return files.map((file, index) => {
         const content = contents[index]!
-        const within = { offset, bytes: content.length, isReadWhole: isReadWhole(content) }
+        const within = { offset, bytes: content.length, isUnsplittable: isReadWhole(content) }
         offset += content.length
         this.#options.onProgress?.({ path: file.path, bytes: content.length, sizeBytes: content.length })
         return { path, within }
