@@ -18,7 +18,6 @@ import { serveFindFiles } from '../client/file-search.ts'
 import { serveInvitations } from './invitation-service.ts'
 import type { Executor } from '../executor/executor.ts'
 import { filePorts } from './file-ports.ts'
-import { serveJobEvents } from '../jobs/events/event-log.ts'
 import { serveDetachedStatus } from '../jobs/detached/detached-service.ts'
 import { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobService } from '../jobs/leader/job-service.ts'
@@ -44,6 +43,7 @@ import { peerAccess, type PeerAccess } from './peer-access.ts'
 import { createExecutor, executorCapacity, type PeerCapacity } from './create-executor.ts'
 import { reporterParts } from './reporter-parts.ts'
 import { checkUpgrade } from './upgrade-check.ts'
+import { serveJobEvents } from '../jobs/events/event-service.ts'
 
 /** A running peer. Disposing of it stops it gracefully. */
 export interface Peer extends AsyncDisposable {

@@ -3,8 +3,8 @@ import { appendFile, mkdir, readdir, readFile, rename, rm, stat, writeFile } fro
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { zstdCompress, zstdDecompress } from 'node:zlib'
-import { bodyOf, toWire, type Logger, type Transport } from '../../../base/index.ts'
-import { JOB_EVENTS, jobEvents, type JobEvent } from '../../../rdd/index.ts'
+import { toWire, type Logger } from '../../../base/index.ts'
+import type { JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG } from '../../config.ts'
 
 /** A position in a job's events. Readers request the events after it. */
@@ -378,29 +378,4 @@ function cut(lines: readonly string[], bytesMax: number): { text: string; more: 
     text += `${line}\n`
   }
   return { text, more: false }
-}
-
-/** Answers requests for events of jobs that this peer leads or has led, or of which it has replicas. */
-export function serveJobEvents(parts: {
-  transport: Transport
-  events: EventLog
-  replicas: EventLog
-  /** The term in which this peer leads; undefined when it does not. */
-  leads: () => number | undefined
-}): void {
-  const { transport, leads } = parts
-  transport.handle(jobEvents, async ({ head, signal }) => {
-    const { jobId, after, waitMs = 0 } = head
-    const events = head.replicas === true ? parts.replicas : parts.events
-    const read = (): Promise<{ text: string; more: boolean }> =>
-      events.read(jobId, after, JOB_EVENTS.replyBytesMax)
-    let found = await read()
-    if (found.text === '' && waitMs > 0 && leads() !== undefined) {
-      await events.changed(jobId, after, { waitMs, signal })
-      found = await read()
-    }
-    const term = leads()
-    const reply = { more: found.more, ...(term === undefined ? {} : { leads: term }) }
-    return { head: reply, body: bodyOf(Buffer.from(found.text)) }
-  })
 }

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { bodyOf, collect, silentLogger } from '../../../../src/base/index.ts'
 import { EVENT_REPLICAS } from '../../../../src/node/config.ts'
-import { serveJobEvents, EventLog } from '../../../../src/node/jobs/events/event-log.ts'
+import { EventLog } from '../../../../src/node/jobs/events/event-log.ts'
 import { EventReplicator, storeReplicatedEvents } from '../../../../src/node/jobs/events/event-replicas.ts'
 import { jobEvents, parseJobEvents, replicateEvents, type JobEvent } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork } from '../../../support/memory-transport.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
+import { serveJobEvents } from '../../../../src/node/jobs/events/event-service.ts'
 
 const stamp = (jobId: string, seq: number) => ({ v: 1, jobId, term: 1, seq, timeMs: 1_000 }) as const
 
