@@ -1,3 +1,7 @@
+/**
+ * The distributed file system: the replicated namespace, placement on a hash ring, block storage and transfer, and
+ * re-replication. Read `files/file-service.ts`, `namespace/namespace.machine.ts` and `repair/repair.machine.ts` first.
+ */
 export * from './block-id.ts'
 export type * from './store/block-store.ts'
 export * from './client.ts'

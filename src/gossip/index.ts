@@ -1,3 +1,7 @@
+/**
+ * Membership (SWIM), leader election and the replicated log (Raft). The protocols are pure machines, and thin drivers
+ * do their I/O. Read `raft/raft.machine.ts`, `log/raft-driver.ts` and `membership/membership.machine.ts` first.
+ */
 export { diskSpaceDefaults, membershipDefaults, raftDefaults, votersDefaults } from './config.ts'
 export type { DiskSpaceOptions, MembershipOptions, RaftOptions, VotersOptions } from './config.ts'
 export { DiskLogStore } from './disk/disk-log-store.ts'

@@ -114,7 +114,7 @@ export class FakeNetwork {
     this.cut(b, a)
   }
 
-  mend(from: PeerId, to: PeerId): void {
+  reconnect(from: PeerId, to: PeerId): void {
     this.#cut.delete(key(from, to))
   }
 
@@ -127,7 +127,7 @@ export class FakeNetwork {
     this.#links.set(key(from, to), faults)
   }
 
-  mendPartitions(): void {
+  healPartitions(): void {
     this.#cut.clear()
   }
 

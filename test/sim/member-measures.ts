@@ -125,7 +125,7 @@ export function healing(
   crowd.run(partedMs)
   let buried = 0
   for (let of = 0; of < crowd.size; of++) if (crowd.believers(of, 'dead') > 0) buried++
-  crowd.mend()
+  crowd.reconnect()
   const healedMs = crowd.until(() => crowd.agreed(), DETECT_LIMIT_MS)
   if (healedMs === undefined) throw new Error(`not healed ${DETECT_LIMIT_MS} ms after a partition`)
   crowd.assertInvariants()

@@ -16,7 +16,7 @@ type Act =
   | 'partition'
   | 'isolate'
   | 'one-way'
-  | 'mend'
+  | 'reconnect'
   | 'crash'
   | 'crash-many'
   | 'start'
@@ -39,12 +39,12 @@ const BULK_BYTES = 30_000_000
 
 export const PROFILES: readonly Nemesis[] = [
   { name: 'calm', everyMs: 1_000, links: CLEAN_LINK, acts: {} },
-  { name: 'lossy', everyMs: 2_000, links: LOSSY, acts: { 'slow-link': 1, mend: 1 } },
+  { name: 'lossy', everyMs: 2_000, links: LOSSY, acts: { 'slow-link': 1, reconnect: 1 } },
   {
     name: 'partitions',
     everyMs: 2_000,
     links: { ...CLEAN_LINK, maxMs: 10 },
-    acts: { partition: 3, isolate: 2, 'one-way': 2, mend: 4 },
+    acts: { partition: 3, isolate: 2, 'one-way': 2, reconnect: 4 },
   },
   { name: 'crashes', everyMs: 1_200, links: CLEAN_LINK, acts: { crash: 3, 'crash-many': 1, start: 5 } },
   { name: 'pauses', everyMs: 1_500, links: CLEAN_LINK, acts: { pause: 2, resume: 3 } },
@@ -56,7 +56,7 @@ export const PROFILES: readonly Nemesis[] = [
       partition: 2,
       isolate: 2,
       'one-way': 1,
-      mend: 5,
+      reconnect: 5,
       crash: 2,
       'crash-many': 1,
       start: 5,
@@ -69,19 +69,29 @@ export const PROFILES: readonly Nemesis[] = [
     name: 'hot',
     everyMs: 350,
     links: HOSTILE,
-    acts: { isolate: 3, 'one-way': 2, mend: 6, crash: 4, start: 6, pause: 3, resume: 5 },
+    acts: { isolate: 3, 'one-way': 2, reconnect: 6, crash: 4, start: 6, pause: 3, resume: 5 },
   },
   {
     name: 'leaders',
     everyMs: 1_500,
     links: { ...CLEAN_LINK, loss: 0.02, maxMs: 30 },
-    acts: { 'isolate-leader': 3, 'crash-leader': 3, 'pause-leader': 3, mend: 4, start: 4, resume: 4 },
+    acts: { 'isolate-leader': 3, 'crash-leader': 3, 'pause-leader': 3, reconnect: 4, start: 4, resume: 4 },
   },
   {
     name: 'laptops',
     everyMs: 1_000,
     links: { ...CLEAN_LINK, minMs: 2, maxMs: 40 },
-    acts: { throttle: 4, bulk: 4, move: 2, 'one-way': 1, mend: 2, pause: 1, resume: 3, crash: 1, start: 2 },
+    acts: {
+      throttle: 4,
+      bulk: 4,
+      move: 2,
+      'one-way': 1,
+      reconnect: 2,
+      pause: 1,
+      resume: 3,
+      crash: 1,
+      start: 2,
+    },
   },
 ]
 
@@ -150,8 +160,8 @@ function perform(world: World, act: Act, leader: PeerId | undefined): void {
     case 'pause-leader':
       if (leader !== undefined) world.pause(leader)
       break
-    case 'mend':
-      network.mendPartitions()
+    case 'reconnect':
+      network.healPartitions()
       break
     case 'crash':
       world.crash(peers[0]!)

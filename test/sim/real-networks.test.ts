@@ -86,7 +86,7 @@ class Mesh {
     world.network.partition(peers, this.peers)
     world.time.runUntil(world.time.nowMs + 15_000)
     for (const peer of peers) world.move(peer)
-    world.network.mendPartitions()
+    world.network.healPartitions()
     for (const peer of peers) world.resume(peer)
   }
 }

@@ -4,7 +4,7 @@ import { runs } from '../support/thorough.ts'
 
 const SEEDS = runs(25, 2_000)
 const SEEDS_PER_TEST = 25
-/** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
+/** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 5
 
 /**

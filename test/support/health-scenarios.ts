@@ -57,11 +57,11 @@ export const HEALTH_SCENARIOS = {
       return broken
     }),
 
-  'the scrub finds a flipped byte and mends it': parts =>
+  'the scrub finds a flipped byte and repairs it': parts =>
     withFile(async (mesh, block, bytes) => {
       const { ports, store } = mesh.peer('bob')
       const options = { ...FILE_DEFAULTS, scrubPeriodMs: 1_000, scrubBytesPerSecond: 1e9 }
-      const repairer = menderOf(parts, mesh.peer('bob'), options)
+      const repairer = repairerOf(parts, mesh.peer('bob'), options)
       const later = (): number => Date.now() + 2_000
       await using scrub = new parts.Scrub(ports, options, repairer, later)
       await mesh.flip('bob', block.blockId, SIZE_BYTES - 1)
@@ -73,7 +73,7 @@ export const HEALTH_SCENARIOS = {
   'what is missing on a disk is noticed and made elsewhere': parts =>
     withFile(async (mesh, block) => {
       const bob = mesh.peer('bob')
-      const repairer = menderOf(parts, bob, FILE_DEFAULTS)
+      const repairer = repairerOf(parts, bob, FILE_DEFAULTS)
       await using audit = new parts.Audit(bob.ports, FILE_DEFAULTS, repairer)
       await bob.store.delete(block.blockId)
       await audit.run()
@@ -110,7 +110,7 @@ export const HEALTH_SCENARIOS = {
       mesh.kill(ada.name)
       mesh.kill(cyd.name)
       await mesh.flip('bob', block.blockId, SIZE_BYTES - 1)
-      await menderOf(parts, bob, FILE_DEFAULTS).check(block.blockId)
+      await repairerOf(parts, bob, FILE_DEFAULTS).check(block.blockId)
       const good = await bytesOf(bob.store.read(block.blockId, { end: 65_536 })).catch(() => undefined)
       if (good === undefined || !bytes.subarray(0, 65_536).equals(good))
         return ['its good bytes cannot be read']
@@ -130,7 +130,7 @@ export const HEALTH_SCENARIOS = {
   },
 } satisfies Record<string, Scenario>
 
-export function menderOf(parts: HealthParts, peer: MeshPeer, options: FileOptions): ReplicaRepairer {
+export function repairerOf(parts: HealthParts, peer: MeshPeer, options: FileOptions): ReplicaRepairer {
   return new parts.Repairer(peer.ports, options, (request, copy) =>
     peer.service.askToCopy(peer.id, request, copy),
   )

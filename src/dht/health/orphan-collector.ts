@@ -43,7 +43,7 @@ export class OrphanCollector implements AsyncDisposable {
         const reason = error instanceof Error ? error.message : String(error)
         // Expected while there is no leader, when nothing may be deleted.
         if (hasCode(error, 'NO_QUORUM') || this.#stop.signal.aborted) return
-        this.#ports.log.warn({ reason }, 'could not look for unneeded blocks')
+        this.#ports.log.warn({ reason }, 'could not scan for orphaned blocks')
       })
     }, this.#options.orphanSweepMs)
     this.#timer.unref()

@@ -103,7 +103,7 @@ export class Scrubber implements AsyncDisposable {
       return true
     } catch (error) {
       signal.throwIfAborted()
-      this.#ports.log.warn({ block: blockId, reason: String(error) }, 'the scrub could not look at a block')
+      this.#ports.log.warn({ block: blockId, reason: String(error) }, 'the scrub could not verify a block')
       return false
     }
   }

@@ -138,7 +138,7 @@ export class RepairCopies {
     }
     const running = this.running()
     invariant(running.length === normal.total + urgent.total, 'running copies are counted right')
-    for (const { to } of running) invariant(isAlive(to), 'copies go to living peers')
+    for (const { to } of running) invariant(isAlive(to), 'copies go to live peers')
   }
 
   #end(copy: Copy): void {

@@ -57,7 +57,7 @@ export interface Plan {
  * newcomer should own and a departure what the departed owned, which is the least possible. (Rebalancers that shed
  * whole slots, or that recompute the table and move the differences, moved up to 14 times that.)
  *
- * Peers without weight and owners that are not in `peers` keep their place only while nobody can take it: a slot never
+ * Peers without weight and owners that are not in `peers` keep their place only while no peer can take it: a slot never
  * gets fewer owners than it had.
  *
  * Yields after about `SLICE_SCORES` scores, so that a plan for 1,000 peers does not hold up heartbeats.

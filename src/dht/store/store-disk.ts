@@ -166,7 +166,7 @@ export class StoreDisk {
 
   #full(freeBytes: number, cause?: unknown): ShoalError {
     const { peer } = this
-    const text = `the disk of ${peer} is full (${freeBytes} bytes free); make room or add a peer`
+    const text = `the disk of ${peer} is full (${freeBytes} bytes free); free some space or add a peer`
     return new ShoalError('DISK_FULL', { peer, freeBytes }, text, { cause })
   }
 }

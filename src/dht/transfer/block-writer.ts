@@ -259,7 +259,7 @@ export class BlockWriter {
     const { path, index } = this.#plan
     const reasons = this.#failures.map(({ peer, reason }) => `${this.#ports.nameOf(peer)}: ${reason}`)
     const why = reasons.join('; ') || 'too few peers are alive'
-    const advice = this.#fullDisks().length === 0 ? 'try again' : 'make room there, or start more peers'
+    const advice = this.#fullDisks().length === 0 ? 'try again' : 'free some space there, or start more peers'
     return new ShoalError(
       'UNDER_REPLICATED',
       { path, acks, wanted: this.#required },

@@ -47,17 +47,17 @@ export class PipelineHop {
   }
 
   /** Consumes a request's bytes. Resolves with the outcomes of this and the downstream replicas. */
-  async feed(incoming: Incoming<PipeRequest>): Promise<ReplicaOutcome[]> {
+  async receive(incoming: Incoming<PipeRequest>): Promise<ReplicaOutcome[]> {
     const { from, head, signal, onProgress } = incoming
     if (head.offset > this.#replicator.bytes) throw bytesMissing(head)
-    const feed = { from, ackedBytes: 0, onProgress }
-    this.#upstreams.add(feed)
+    const upstream = { from, ackedBytes: 0, onProgress }
+    this.#upstreams.add(upstream)
     try {
       this.#acknowledge()
       await raceAbort(Promise.race([this.#take(incoming), this.settled]), signal)
       return await raceAbort(this.settled, signal)
     } finally {
-      this.#upstreams.delete(feed)
+      this.#upstreams.delete(upstream)
     }
   }
 
@@ -79,21 +79,21 @@ export class PipelineHop {
   }
 
   #onProgress(): void {
-    for (const feed of this.#upstreams) feed.onProgress()
+    for (const upstream of this.#upstreams) upstream.onProgress()
   }
 
   #acknowledge(): void {
     const { ackedBytes } = this.#replicator
     const bytes = ackedBytes - (ackedBytes % ACK_BYTES)
-    for (const feed of this.#upstreams) {
-      if (bytes <= feed.ackedBytes) continue
-      feed.ackedBytes = bytes
-      this.#transport.send(feed.from, blockAck, { blockId: this.#head.blockId, bytes })
+    for (const upstream of this.#upstreams) {
+      if (bytes <= upstream.ackedBytes) continue
+      upstream.ackedBytes = bytes
+      this.#transport.send(upstream.from, blockAck, { blockId: this.#head.blockId, bytes })
     }
   }
 }
 
 export function bytesMissing({ blockId, offset }: PipeRequest): ShoalError {
-  const message = `block ${blockId} cannot go on at byte ${offset}: the bytes before it are not here`
+  const message = `block ${blockId} cannot resume at byte ${offset}: the bytes before it are not here`
   return new ShoalError('NOT_FOUND', { path: blockId }, message)
 }

@@ -96,7 +96,7 @@ export class ReplicaService implements Disposable {
     const hop = this.#hops.get(head.blockId) ?? this.#open(head)
     this.#endWait(hop)
     try {
-      return await hop.feed(incoming)
+      return await hop.receive(incoming)
     } finally {
       if (!hop.hasUpstream && this.#hops.get(head.blockId) === hop) this.#wait(hop)
     }

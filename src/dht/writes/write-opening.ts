@@ -102,7 +102,7 @@ export async function openWrite(
     throw new ShoalError(
       'LEASE_LOST',
       { path },
-      `of the upload to ${path} ${begun.blocks} partitions are stored, not ${from}; look again and go on from there`,
+      `of the upload to ${path} ${begun.blocks} partitions are stored, not ${from}; check its progress and resume from there`,
     )
   }
   const recorded = from === 0 ? [] : (ports.namespace().openWrite(begun.fileId)?.blocks ?? [])

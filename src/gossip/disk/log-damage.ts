@@ -89,7 +89,7 @@ export async function readChecksummed(file: string): Promise<Uint8Array | undefi
   }
   const body = bytes.subarray(CHECKSUM_BYTES)
   if (bytes.byteLength <= CHECKSUM_BYTES || bytes.readUInt32LE(0) !== crc32(body)) {
-    throw new Error(`${file} is not as its checksum says`)
+    throw new Error(`${file} does not match its checksum`)
   }
   return body
 }

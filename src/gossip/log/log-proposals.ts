@@ -126,7 +126,7 @@ export class LogProposals {
 }
 
 export function notLeader(leader: PeerId | undefined, term: number): ShoalError<'NOT_LEADER'> {
-  const where = leader === undefined ? 'nobody is known to lead' : `ask ${leader}`
+  const where = leader === undefined ? 'no leader is known' : `ask ${leader}`
   const details = leader === undefined ? { term } : { leader, term }
   return new ShoalError('NOT_LEADER', details, `this peer does not lead in term ${term}: ${where}`)
 }

@@ -192,7 +192,7 @@ export class ReplicatedLog implements AsyncDisposable {
     if (machine.forgot) {
       const { reason, folder } = damages.at(-1) ?? {}
       const what = reason === undefined ? 'is an earlier copy' : 'is damaged and was set aside'
-      this.#logger.error({ reason, folder }, `the log ${what}: fetching it anew, without a vote`)
+      this.#logger.error({ reason, folder }, `the log ${what}: fetching it again, without a vote`)
     }
     init.store.onSpace?.(space => this.#voters.spaceChanged(space))
   }
@@ -364,7 +364,7 @@ export class ReplicatedLog implements AsyncDisposable {
       this.#fail(hasCode(error, 'LOG_CORRUPT') ? error : internal('the election and log machine', error))
     }
     if (!forgot && this.#machine.forgot)
-      this.#logger.error({}, 'the log is an earlier copy: fetching it anew, without a vote')
+      this.#logger.error({}, 'the log is an earlier copy: fetching it again, without a vote')
   }
 
   // ---- Effects out
@@ -486,6 +486,6 @@ function diskFull(peer: PeerId): ShoalError<'DISK_FULL'> {
   return new ShoalError(
     'DISK_FULL',
     { peer, freeBytes: 0 },
-    `the disk of ${peer}, which leads, is full, and no other voter can take over: make room on it; it goes on by itself`,
+    `the disk of ${peer}, which leads, is full, and no other voter can take over: free some space on it, and it resumes by itself`,
   )
 }

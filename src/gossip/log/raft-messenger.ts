@@ -56,7 +56,7 @@ export class RaftMessenger {
     try {
       send(message)
     } catch (error) {
-      this.#logger.debug({ type: message.type, error: String(error) }, 'a message did not leave')
+      this.#logger.debug({ type: message.type, error: String(error) }, 'a message could not be sent')
     }
   }
 

@@ -24,9 +24,9 @@ const FITNESS: Record<SpaceState, Fitness> = {
 }
 
 const SPACE_TEXTS: Record<Exclude<SpaceState, 'ok'>, string> = {
-  low: 'the disk of the log is nearly full: a voter with more room should lead',
-  reserve: 'the disk of the log is full: its reserve was given up for metadata; make room',
-  full: 'the disk of the log is full, and nothing can be written: this peer is read-only until there is room',
+  low: 'the disk of the log is nearly full: a voter with more free space should lead',
+  reserve: 'the disk of the log is full: its reserve was released for metadata; free some space',
+  full: 'the disk of the log is full, and nothing can be written: this peer is read-only until space is freed',
 }
 
 /**
@@ -82,7 +82,7 @@ export class VotersDriver {
   }
 
   spaceChanged(space: SpaceState): void {
-    if (space === 'ok') this.#logger.info({}, 'the disk of the log has room again')
+    if (space === 'ok') this.#logger.info({}, 'the disk of the log has free space again')
     else this.#logger.warn({ space }, SPACE_TEXTS[space])
     this.#space = space
     this.#step({ type: 'fitness-changed', fitness: this.#retired ? 'unfit' : FITNESS[space] })

@@ -95,7 +95,7 @@ export class MemberBroadcasts {
   }
 
   assertInvariants(members: number): void {
-    invariant(this.#piggybacks.size <= members, 'at most one rumour per member')
+    invariant(this.#piggybacks.size <= members, 'at most one piggybacked update per member')
     invariant(this.#unpublished.size <= members, 'at most one unpublished update per member')
   }
 }

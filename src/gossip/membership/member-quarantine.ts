@@ -80,8 +80,8 @@ export class MemberQuarantine {
   assertInvariants(): void {
     for (const [peer, { flapsAtMs, quarantined }] of this.#flappers) {
       const { flapTurns } = this.#options
-      invariant(flapsAtMs.length <= flapTurns, `${peer} has more turns than are counted`)
-      invariant(!quarantined || flapsAtMs.length > 0, `${peer} is in quarantine and never turned`)
+      invariant(flapsAtMs.length <= flapTurns, `${peer} has more flaps than are counted`)
+      invariant(!quarantined || flapsAtMs.length > 0, `${peer} is in quarantine and never flapped`)
     }
   }
 

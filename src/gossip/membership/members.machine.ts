@@ -67,7 +67,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
     invariant(this.#members.size <= MEMBERS_MAX, 'the number of members is bounded')
     let last = -1
     for (const [peer, member] of this.#members) {
-      invariant(member.peerId === peer, `member ${peer} is kept under its own id`)
+      invariant(member.peerId === peer, `member ${peer} is stored under its own id`)
       invariant(member.joinedIndex > last, 'members are in the order of their joins')
       last = member.joinedIndex
     }

@@ -643,14 +643,14 @@ export class Membership {
       this.#health.factor >= 1 && this.#health.factor <= options.healthFactorMax,
       'the local health is bounded',
     )
-    invariant(this.#quarantine.size < this.#table.size, 'only members turn, and never this peer itself')
+    invariant(this.#quarantine.size < this.#table.size, 'only members flap, and never this peer itself')
     invariant(this.#table.hash() >= 0, 'the hash of the table fits the wire')
     this.#broadcasts.assertInvariants(this.#table.size)
     this.#quarantine.assertInvariants()
     for (const { peerId, state, accusers, sinceMs } of this.#table.values()) {
       const accusable = state === 'suspect' || state === 'dead'
       invariant(accusable || accusers.length === 0, `${peerId} is ${state} and accused`)
-      invariant(accusers.length <= options.accusersMax, `${peerId} has more accusers than are kept`)
+      invariant(accusers.length <= options.accusersMax, `${peerId} has more accusers than the limit`)
       invariant(new Set(accusers).size === accusers.length, `${peerId} has an accuser twice`)
       invariant(!accusers.includes(peerId), `${peerId} accuses itself`)
       invariant(sinceMs <= this.#nowMs, `${peerId} entered its state in the future`)

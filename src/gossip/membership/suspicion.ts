@@ -25,7 +25,7 @@ export function suspicionTimeoutMs(members: number, confirmed: number, options: 
 
 /**
  * Whether the leader may propose PeerDown: its own probe failed, and so did those of two others, or of all others when
- * they are fewer. One broken link of the leader therefore removes nobody from a mesh of three or more.
+ * they are fewer. One broken link of the leader therefore removes no member from a mesh of three or more.
  *
  * @param others live members besides the leader and the accused
  */

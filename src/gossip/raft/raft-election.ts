@@ -57,7 +57,7 @@ export class RaftElection {
     this.#term = hardState.term
     this.#votedFor = hardState.votedFor
     const { voters } = context.log
-    // A sole voter has nobody to wait for.
+    // A sole voter need not wait for a timeout.
     const alone = voters.length === 1 && voters[0] === context.self
     this.#electionAtMs = context.awakeMs + (alone ? 0 : this.#timeoutMs())
   }
@@ -113,7 +113,7 @@ export class RaftElection {
       invariant(this.#votedFor === self, 'a leader voted for itself')
       invariant(this.#leader === self, 'a leader knows that it leads')
     } else {
-      invariant(this.#leader !== self, 'who does not lead does not think so')
+      invariant(this.#leader !== self, 'only a leader names itself as leader')
     }
   }
 

@@ -135,7 +135,7 @@ export class RaftFollower {
       'LOG_CORRUPT',
       { file: 'meta', offset: 0, reason },
       `${reason}: a majority of the voters was restored from earlier copies, and this peer was not. ` +
-        'Restore it too, or empty its data directory and join it anew. To keep its newer log instead, stop all peers and use `shoal recover`.',
+        'Restore it too, or empty its data directory and join it again. To keep its newer log instead, stop all peers and use `shoal recover`.',
     )
   }
 

@@ -32,7 +32,7 @@ export interface RaftState {
 
 /**
  * The first state of a new mesh. Written once, by the founder (or, with a genesis file, the same by each founder).
- * Entry 1 is in term 1, in which nobody can campaign, so it is the same entry wherever it is found.
+ * Entry 1 is in term 1, in which no peer can campaign, so it is the same entry wherever it is found.
  */
 export function genesisRaftState(voters: readonly PeerId[], timeMs: number): RaftState {
   return {

@@ -339,8 +339,11 @@ export class RaftMachine {
     invariant(this.durableIndex <= this.log.lastIndex, 'what is durable is in the log')
     invariant(this.log.lastTerm <= this.term, 'no entry is of a later term than its holder')
     const leads = this.#election.role === 'leader'
-    invariant((this.#leading !== undefined) === leads, 'only a leader feeds peers and answers reads')
-    invariant(this.#leading === undefined || this.#leading.term === this.term, 'who leads, leads this term')
+    invariant((this.#leading !== undefined) === leads, 'only a leader replicates and answers reads')
+    invariant(
+      this.#leading === undefined || this.#leading.term === this.term,
+      'a leader leads the current term',
+    )
   }
 
   #setTime(nowMs: number): void {

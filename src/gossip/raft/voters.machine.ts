@@ -178,7 +178,7 @@ export class VotersMachine {
     return undefined
   }
 
-  /** A learner that lost its log and is not needed as a voter would otherwise stay unsettled for ever. */
+  /** A learner that lost its log and is not needed as a voter would otherwise stay unsettled forever. */
   #settleLearner({ voters }: VotersView, nowMs: number): ProposeVoters[] {
     const settles = [...this.#lostLogLearners].find(
       peer => nowMs - (this.#fitSinceMs.get(peer) ?? nowMs) >= this.#options.stableMs,

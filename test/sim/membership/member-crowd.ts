@@ -217,7 +217,7 @@ export class MemberCrowd {
     for (const [place, seat] of this.#seats.entries()) seat.side = place < count ? 1 : 0
   }
 
-  mend(): void {
+  reconnect(): void {
     this.#split = false
   }
 

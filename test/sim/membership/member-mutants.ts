@@ -55,7 +55,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
       reached(crowd, 'all others are dead to it', buriesAll, 300_000)
       // No probe is under way any more.
       crowd.run(20_000)
-      crowd.mend()
+      crowd.reconnect()
       reached(crowd, 'everybody is alive to everybody', () => crowd.agreed(), 60_000)
     },
     catches: {
@@ -170,7 +170,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
               .every(of => crowd.belief(0, of) === 'dead'),
           90_000,
         )
-        crowd.mend()
+        crowd.reconnect()
         reached(crowd, 'everybody is back', () => crowd.agreed(), 60_000)
       }
       const blamed = everybody(crowd)

@@ -37,7 +37,7 @@ export class MeshChecker {
   readonly #comparedAt = new Map<PeerId, number>()
   #packedTruth = { index: -1, bytes: pack(undefined) }
   deletions = 0
-  /** Of all copies that were made for repair, or mended. */
+  /** Of all copies that were made for repair, or repaired. */
   copiedBytes = 0
 
   addStore(peer: PeerId, store: SimBlockStore): void {

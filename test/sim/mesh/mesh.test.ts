@@ -7,7 +7,7 @@ import { runs } from '../../support/thorough.ts'
 
 const SEEDS = runs(6, 100)
 const SEEDS_PER_TEST = runs(6, 10)
-/** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
+/** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 3
 
 /** Of the first run of each seed: who asks for it again means the same run. */

@@ -9,7 +9,7 @@ import { Trace } from '../trace.ts'
 import { MeshClients } from './mesh-clients.ts'
 import type { MeshMutant } from './mesh-peer.ts'
 import { SimMesh } from './sim-mesh.ts'
-import { mayLowerReplication, MESH_PROFILES, mendStorage, unleashOnStorage } from './storage-nemesis.ts'
+import { mayLowerReplication, MESH_PROFILES, healStorage, unleashOnStorage } from './storage-nemesis.ts'
 import type { MeshNemesis } from './storage-nemesis.ts'
 
 export interface MeshSeedOptions {
@@ -120,7 +120,7 @@ class MeshSeedRun {
     unleashOnStorage(mesh, profile, this.#troubleMs)
     this.clients.start()
     world.time.runUntil(this.#troubleMs)
-    mendStorage(mesh)
+    healStorage(mesh)
     world.heal()
     this.#thinkMs = 1_000
     check(

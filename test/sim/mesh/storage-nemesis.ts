@@ -15,7 +15,7 @@ type StorageAct =
   | 'back-up'
   | 'restore'
   | 'restore-marked'
-  | 'disk-mended'
+  | 'disk-healed'
   | 'clock-jump'
   | 'lose-peer'
   | 'join'
@@ -48,7 +48,7 @@ const ALL: MeshNemesis['acts'] = {
   'log-failed': 1,
   'log-full': 1,
   'log-lost': 1,
-  'disk-mended': 4,
+  'disk-healed': 4,
   'clock-jump': 2,
   'lose-peer': 1,
   join: 1,
@@ -60,7 +60,7 @@ const FLAPPING: Nemesis = {
   name: 'flapping',
   everyMs: 2_500,
   links: linksOf('calm').links,
-  acts: { isolate: 3, mend: 4, crash: 1, start: 3 },
+  acts: { isolate: 3, reconnect: 4, crash: 1, start: 3 },
 }
 
 export const MESH_PROFILES: readonly MeshNemesis[] = [
@@ -85,7 +85,7 @@ export const MESH_PROFILES: readonly MeshNemesis[] = [
       'disk-failed': 2,
       'log-failed': 2,
       'log-full': 2,
-      'disk-mended': 5,
+      'disk-healed': 5,
     },
   },
   { name: 'clocks', links: linksOf('leaders'), everyMs: 1_000, acts: { 'clock-jump': 1 } },
@@ -169,7 +169,7 @@ export function unleashOnStorage(mesh: SimMesh, nemesis: MeshNemesis, untilMs: n
 }
 
 /** Disks work again and clocks are right: what heals with the mesh. */
-export function mendStorage({ stores, disks }: Pick<SimMesh, 'stores' | 'disks'>): void {
+export function healStorage({ stores, disks }: Pick<SimMesh, 'stores' | 'disks'>): void {
   for (const store of stores.values()) store.fault = undefined
   for (const disk of disks.values()) disk.failing = disk.full = false
 }
@@ -221,7 +221,7 @@ function perform(mesh: SimMesh, act: StorageAct): void {
     case 'restore-marked':
       mesh.restore(peer, act === 'restore-marked')
       break
-    case 'disk-mended':
+    case 'disk-healed':
       for (const each of stores.values()) if (random.next() < 0.7) each.fault = undefined
       for (const each of disks.values()) if (random.next() < 0.7) each.failing = each.full = false
       break

@@ -203,7 +203,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b'],
   },
   {
-    name: 'a hand-over comes so late that the heir lacks what was committed since',
+    name: 'a hand-over comes so late that the transferee lacks what was committed since',
     founders: ['a', 'b', 'c'],
     catches: { 'votes for a log that lacks entries': /lacks committed entry/ },
     play: stage => {

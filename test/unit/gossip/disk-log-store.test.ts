@@ -183,7 +183,7 @@ describe('log on disk', () => {
     expect((await readdir(directory)).filter(name => name.startsWith('snap-'))).toHaveLength(2)
   })
 
-  test('a snapshot that is written beforehand counts only when the log is told of it', async () => {
+  test('a snapshot that is written beforehand counts only when the log installs it', async () => {
     const store = await written({ hardState: { term: 1 }, entries: entries(1, 40) })
     const made = snapshot(20)
     await store.stageSnapshot(made)

@@ -61,7 +61,7 @@ class SmallDisk {
   }
 }
 
-describe('room on the disk of the log', () => {
+describe('space on the disk of the log', () => {
   let directory = ''
   let stores: DiskLogStore[] = []
   const disk = new SmallDisk()
@@ -100,7 +100,7 @@ describe('room on the disk of the log', () => {
   const reserve = () => stat(path.join(directory, 'reserve')).catch(() => undefined)
   const reserveIsWhole = async (): Promise<boolean> => (await reserve())?.size === SPACE.reserveBytes
 
-  test('the reserve takes real room, not a hole in a file', async () => {
+  test('the reserve takes real space, not a hole in a file', async () => {
     await opened()
     await waitFor('the reserve', reserveIsWhole, 30_000)
     await waitFor('its blocks', async () => (await reserve())!.blocks * 512 >= SPACE.reserveBytes, 30_000)
@@ -121,7 +121,7 @@ describe('room on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1), entry(2)])
   })
 
-  test('the reserve comes back when there is room, and all is well again', async () => {
+  test('the reserve comes back when there is space, and all is well again', async () => {
     const { store, now } = await opened()
     await waitFor('the reserve', reserveIsWhole, 30_000)
     disk.roomBytes = 300
@@ -149,7 +149,7 @@ describe('room on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1), entry(2), entry(3)])
   })
 
-  test('without any room a write waits, and goes on by itself when there is some', async () => {
+  test('without space a write waits, and resumes by itself when there is some', async () => {
     const { store, now } = await opened()
     await store.write([{ type: 'persist', seq: 1, hardState: { term: 1 }, entries: [entry(1)] }])
     disk.roomBytes = 100
@@ -182,7 +182,7 @@ describe('room on the disk of the log', () => {
     expect(state.entries).toEqual([entry(1)])
   })
 
-  test('a peer that stops does not wait for room', async () => {
+  test('a peer that stops does not wait for space', async () => {
     const { store, now } = await opened()
     disk.roomBytes = 0
     const written = store.write([{ type: 'persist', seq: 1, hardState: { term: 1 }, entries: [entry(1)] }])

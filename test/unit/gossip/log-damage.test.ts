@@ -74,7 +74,7 @@ describe('a log that is damaged', () => {
     await writeFile(file, bytes)
   }
 
-  test('is set aside whole, and the peer begins anew, without a vote', async () => {
+  test('is set aside whole, and the peer starts over, without a vote', async () => {
     await written(history([A, B, C], 100, 500))
     const before = await segments()
     await damageMiddle()

@@ -115,7 +115,7 @@ describe('members in the log', () => {
     }
   })
 
-  it('a peer that was drained for good stays out when it is started again, until that is called off', () => {
+  it('a peer that was drained permanently stays out after a restart, until the drain is cancelled', () => {
     const members = new Members()
     const drain = { type: 'peer-drain', peerId: asPeerId('a') } as const
     for (const command of [join('a'), { ...drain, forGood: true }, to('peer-leave', 'a')])

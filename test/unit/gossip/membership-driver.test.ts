@@ -79,7 +79,7 @@ describe('the membership driver', () => {
     await until('it is back', agreed(['lost', 'p0', 'p1', 'p2']))
   })
 
-  it('whoever is introduced as a stranger loses nothing of what is known of him', async () => {
+  it('introducing a known member does not change it', async () => {
     const [first] = startMesh(2)
     await until('both know each other', agreed(['p0', 'p1']))
     const before = first!.member(asPeerId('p1'))
@@ -96,7 +96,7 @@ describe('the membership driver', () => {
     await expect.poll(known).toEqual([addresses.slice(0, 8), addresses.slice(0, 8)])
   })
 
-  it('a killed peer is told as dead, and as alive when it is back', async () => {
+  it('a killed peer is reported as dead, and as alive when it is back', async () => {
     const [first] = startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))
     const heard: string[] = []
@@ -110,7 +110,7 @@ describe('the membership driver', () => {
     expect(heard.at(-1)).toBe('p2 alive')
   })
 
-  it('a peer that leaves is told as left, not as dead', async () => {
+  it('a peer that leaves is reported as left, not as dead', async () => {
     const [first, , third] = startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))
     const heard: string[] = []
@@ -134,7 +134,7 @@ describe('the membership driver', () => {
     await until('all are back', agreed(['p0', 'p1', 'p2']))
   })
 
-  it('a host with more addresses than are told is known all the same; a name too long is refused at start', async () => {
+  it('a host with more addresses than are advertised is known all the same; a name too long is refused at start', async () => {
     const first = start('p0', [])
     const addresses = Array.from({ length: 30 }, (_, index) => `/memory/${index}/p2p/p1`)
     start('p1', ['p0'], addresses)

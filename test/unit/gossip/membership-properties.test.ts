@@ -98,7 +98,7 @@ describe('membership, whatever it is told', () => {
     )
   })
 
-  it('two machines told the same in different order believe the same', () => {
+  it('two machines that get the same updates in different orders converge', () => {
     const told = fc
       .array(update, { maxLength: 12 })
       .map(all => all.map(each => ({ ...each, info: info(each.peerId) })))
@@ -156,7 +156,7 @@ describe('the bounds of membership', () => {
     expect(machine.members().length).toBe(50)
   })
 
-  it('a batch keeps to its size, and an update is told a bounded number of times', () => {
+  it('a batch keeps to its size, and an update is sent a bounded number of times', () => {
     const rumours = new PiggybackQueue()
     for (const each of crowd(40)) rumours.add(each)
     const told = new Map<string, number>()

@@ -256,7 +256,7 @@ describe('membership', () => {
     const buried = (): boolean =>
       left.every(a => right.every(b => mesh.stateAt(a, b) === 'dead' && mesh.stateAt(b, a) === 'dead'))
     expect(mesh.world.time.runUntilTrue(buried, 60_000)).toBe(true)
-    mesh.world.network.mendPartitions()
+    mesh.world.network.healPartitions()
     expect(mesh.world.time.runUntilTrue(() => mesh.checker.agreed(mesh.peers), 20_000)).toBe(true)
     mesh.changes.length = 0
     mesh.run(60_000)
@@ -290,7 +290,7 @@ describe('membership', () => {
     expect(many).toBeLessThan(few * 1.5)
   })
 
-  it('a member that only the log knows is told whole until it speaks: who hears the accusation first hears of it', () => {
+  it('a member that only the log knows is gossiped with its info until it speaks, so an accusation introduces it', () => {
     const machine = (name: string): Membership => {
       const info = { name, addresses: [], labels: { host: '', zone: '' } }
       const init = { self: asPeerId(name), info, incarnation: 1, nowMs: 0 }

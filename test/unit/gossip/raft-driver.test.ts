@@ -335,7 +335,7 @@ describe('replicated log over a transport', () => {
     expect(old.journal.lines).toEqual(['kept'])
   })
 
-  test('disks that stand still for four quorum windows cost the leader nothing but time', async () => {
+  test('disks that stall for four quorum windows cost the leader nothing but time', async () => {
     await mesh.grow(['a', 'b', 'c'])
     const leader = mesh.leader()!
     const { term } = leader.log.status()

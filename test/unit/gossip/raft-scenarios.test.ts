@@ -73,7 +73,7 @@ const MUTANTS: Record<string, { scenario: string; mutant: typeof RaftMachine }> 
       }
     },
   },
-  'lets anybody depose a living leader': {
+  'lets anybody depose a live leader': {
     scenario: 'whoever-heard-a-leader-refuses-votes',
     mutant: class extends RaftMachine {
       protected override mayDisturbLeader(): boolean {

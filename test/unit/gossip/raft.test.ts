@@ -194,7 +194,7 @@ describe('election and log', () => {
     expect(machine).toMatchObject({ term: 2, role: 'pre-candidate' })
   })
 
-  test('a vote that comes when the candidate asks anew whether it may elects it, for the term was not raised', () => {
+  test('a late vote elects a candidate during its next pre-vote, because the term was not raised', () => {
     const machine = machineOf(genesisRaftState([A, B, C], 0))
     const receive = (message: RaftMessage) => machine.step({ type: 'received', from: B, message }, 4_000)
     machine.step({ type: 'ticked' }, 1_500)
@@ -210,7 +210,7 @@ describe('election and log', () => {
     expect(machine).toMatchObject({ term: 2, role: 'leader', votedFor: A })
   })
 
-  test('time at which the process stood still is no time that the leader was silent', () => {
+  test('a local stall does not count as silence of the leader', () => {
     const machine = machineOf(genesisRaftState([A, B, C], 0), { stallMs: 250 })
     const beat: RaftMessage = { type: 'heartbeat', term: 1, commit: 0, round: 1 }
     machine.step({ type: 'received', from: B, message: beat }, 0)
@@ -223,7 +223,7 @@ describe('election and log', () => {
     expect(machine).toMatchObject({ role: 'pre-candidate', leader: undefined })
   })
 
-  test('a leader that stood still counts nobody out for it', () => {
+  test('a leader does not count its own stall against its quorum', () => {
     const machine = leaderOfThree({ stallMs: 250, electionMinMs: 100 })
     machine.step({ type: 'ticked' }, 60_000)
     expect(machine.role).toBe('leader')
@@ -298,7 +298,7 @@ describe('election and log', () => {
     machine.assertInvariants()
   })
 
-  test('a leader tells a peer that has answered it from one of which it only knows that it should be there', () => {
+  test('a leader distinguishes a peer that has answered from one that is only listed as live', () => {
     const machine = leaderOfThree()
     const answered = () => machine.progress().map(({ peer, answered }) => [peer, answered])
     expect(answered()).toEqual([

@@ -189,7 +189,7 @@ describe('voters', () => {
     expect(leader.run(2_000).slice(0, 2)).toEqual(['ad', 'ade'])
   })
 
-  test('a new leader observes anew', () => {
+  test('a new leader starts observing afresh', () => {
     const leader = new Leader('abcd', 'abc')
     leader.live = ['a', 'b', 'd']
     leader.run(9_900)

@@ -239,7 +239,7 @@ export class NamespaceState {
       for (const entry of [...directory.entries.values(), ...past]) {
         if (entry?.kind === 'directory') directories.add(entry)
         else if (entry?.kind === 'file') {
-          invariant(!files.has(entry), `${entry.name} lies in one place`)
+          invariant(!files.has(entry), `${entry.name} has one location`)
           files.add(entry)
         }
       }
@@ -268,7 +268,7 @@ export class NamespaceState {
       const visible = this.files.has(write.fileId)
       invariant(!visible || write.append, `${write.path} is visible and so only appended to`)
       for (const [index, block] of write.blocks) {
-        invariant(block.index === index && block.fileId === write.fileId, `block ${index} lies in its place`)
+        invariant(block.index === index && block.fileId === write.fileId, `block ${index} is at its index`)
         invariant(!owned.has(block), 'a block belongs to a file or to a write')
         owned.set(block, undefined)
       }

@@ -158,13 +158,13 @@ export class Snapshots {
         invariant(needed.length > 0, 'a version is needed')
         for (const seq of needed) {
           invariant(seq > last, 'versions are in order')
-          invariant(this.#roots.has(seq), 'a version is for a living snapshot')
+          invariant(this.#roots.has(seq), 'a version is for an existing snapshot')
           invariant(this.#versioned.get(seq)?.has(directory) === true, 'a version is found by its snapshot')
           last = seq
         }
       }
     }
-    invariant(records === this.#roots.size, 'every snapshot lies in a directory')
+    invariant(records === this.#roots.size, 'every snapshot belongs to a directory')
     for (const [seq, versioned] of this.#versioned) {
       for (const directory of versioned) {
         const listed = directory.versions?.some(({ needed }) => needed.includes(seq))

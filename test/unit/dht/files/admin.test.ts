@@ -27,7 +27,7 @@ function lead(name: string, trashAgeMs: number): void {
   driver.start(mesh.ring().map((peer): RepairMember => ({ ...peer, state: 'alive' })))
 }
 
-it('brings back from the trash what rm took, and takes for good what skips it or is expunged', async () => {
+it('brings back from the trash what rm took, and permanently deletes what skips it or is expunged', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
   const fs = mesh.client('ada')
   await fs.put('/d/f', chunked(text('one\n')), { parents: true })

@@ -50,7 +50,7 @@ it('names all blocks of a file that has more than one answer takes, each answer 
   expect(found[0]!.blocks!.map(({ index }) => index)).toEqual(Array.from({ length: BLOCKS }, (_, i) => i))
 })
 
-it('counts blocks that all living peers hold as short, and none of them as under-replicated', async () => {
+it('counts blocks that all live peers hold as short, and none of them as under-replicated', async () => {
   const made = await started()
   made.kill('cyd')
   const found: CheckedFile[] = []

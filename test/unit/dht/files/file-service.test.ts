@@ -435,7 +435,7 @@ describe('file service: holders that fail during a get', () => {
     expect([...(error as { details: { tried: string[] } }).details.tried].sort()).toEqual(holders.sort())
   })
 
-  it('serves a flipped byte right from another holder and mends the bad replica', async () => {
+  it('serves a flipped byte right from another holder and repairs the bad replica', async () => {
     const { namespace } = await start(THREE)
     const bytes = patterned(300_000)
     await mesh.client('ada').put('/f', chunked(bytes), { format: 'binary' })
@@ -618,7 +618,7 @@ describe('file service: directories', () => {
     expect(names).toEqual([...names].sort())
   })
 
-  it('tells where each partition is and how well it is kept', async () => {
+  it('reports the location and replication of each partition', async () => {
     await start(FIVE)
     const client = mesh.client('ada')
     await client.put('/f', chunked(patterned(3_000)), { partitionBytes: 1_000, format: 'binary' })

@@ -30,9 +30,9 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'the scrub finds a flipped byte and mends it',
+    foundBy: 'the scrub finds a flipped byte and repairs it',
   },
-  'the scrub looks, but mends nothing': {
+  'the scrub verifies, but repairs nothing': {
     parts: {
       Repairer: class extends ReplicaRepairer {
         override async check(): ReturnType<ReplicaRepairer['check']> {
@@ -40,7 +40,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
         }
       },
     },
-    foundBy: 'the scrub finds a flipped byte and mends it',
+    foundBy: 'the scrub finds a flipped byte and repairs it',
   },
   'the digests differ, and nobody minds': {
     parts: {
@@ -66,7 +66,7 @@ const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof type
     parts: { isSurplus: (peer, blockId) => peer.ports.namespace().blockOf(blockId) === undefined },
     foundBy: 'the garbage collector leaves open writes and files alone, whatever the clocks do',
   },
-  'a bad copy is put aside, whether there is another or not': {
+  'a bad copy is quarantined, whether there is another or not': {
     parts: {
       Repairer: class extends ReplicaRepairer {
         readonly #store: HealthStore

@@ -18,7 +18,7 @@ import { fileCheck } from '../../../../src/dht/messages/file-messages.ts'
 import { Scrubber } from '../../../../src/dht/health/scrubber.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
 import { FaultyFs } from '../../../support/faulty-fs.ts'
-import { menderOf, patterned, REAL_PARTS } from '../../../support/health-scenarios.ts'
+import { repairerOf, patterned, REAL_PARTS } from '../../../support/health-scenarios.ts'
 
 const SIZE_BYTES = 200_000
 const BYTES = patterned(SIZE_BYTES)
@@ -43,7 +43,7 @@ const gather = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
 }
 
 describe('a replica that is bad', () => {
-  it('is put aside, rewritten from another copy, and counted', async () => {
+  it('is quarantined, rewritten from another copy, and counted', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     await mesh.flip('bob', blockId, 70_000)
@@ -58,7 +58,7 @@ describe('a replica that is bad', () => {
     })
   })
 
-  it('is left to repair when its peer cannot fetch another copy, and what is put aside stays until copies are safe', async () => {
+  it('is left to repair when its peer cannot fetch another copy, and what is quarantined stays until copies are safe', async () => {
     const { blockId } = await start(['ada', 'bob', 'cyd', 'dan'])
     const { holders } = mesh.namespace.blockOf(blockId)!
     const [bad, ...others] = holders.map(holder => mesh.peer(holder))
@@ -90,7 +90,7 @@ describe('a replica that is bad', () => {
     expect(store.failure).toBeUndefined()
   })
 
-  it('is told to its peer by a reader elsewhere', async () => {
+  it('is reported to its peer by a reader elsewhere', async () => {
     const { blockId, holders } = await start(FIVE)
     for (const holder of holders) await mesh.flip(holder, blockId, 190_000)
     const lucky = mesh.peer(holders[0]!)
@@ -99,7 +99,7 @@ describe('a replica that is bad', () => {
     for (let reads = 0; reads < 20; reads++) {
       expect((await bytesOf(mesh.client(reader).get('/f'))).equals(BYTES)).toBe(true)
     }
-    await eventually('the others are mended', async () => {
+    await eventually('the others are repaired', async () => {
       const good = holders.map(holder =>
         mesh
           .peer(holder)
@@ -115,7 +115,7 @@ describe('a replica that is bad', () => {
 })
 
 describe('a hundred flipped bytes', () => {
-  it('are all found, served right from another copy, and mended', async () => {
+  it('are all found, served right from another copy, and repaired', async () => {
     await start(['ada', 'bob', 'cyd', 'dan'])
     const random = seededRandom(6)
     const blockBytes = 8_192
@@ -191,7 +191,7 @@ describe('the audit', () => {
     }
   })
 
-  it('mends a file of another length, and leaves surplus to the collector', async () => {
+  it('repairs a file of another length, and leaves surplus to the collector', async () => {
     const { blockId } = await start()
     const { service, store } = mesh.peer('bob')
     const stranger = blockIdOf(asFileId('f'.repeat(32)), 0, '1')
@@ -361,7 +361,7 @@ describe('the collector, at random', () => {
 })
 
 describe('reads', () => {
-  it('ask a second holder when the first stands still, and cancel it', async () => {
+  it('ask a second holder when the first stalls, and cancel it', async () => {
     // Longer than a busy machine lets a healthy holder wait.
     const { holders } = await start(FIVE, { hedgeFloorMs: 400 })
     const reader = FIVE.find(name => !holders.some(holder => holder === name))!
@@ -381,7 +381,7 @@ describe('reads', () => {
     await eventually('the slow read was given up', () => stalled.store.cancelled === stalled.store.reads)
   })
 
-  it('go elsewhere when the disk of this very peer stands still', async () => {
+  it('go elsewhere when the disk of the local peer stalls', async () => {
     await start()
     mesh.peer('bob').store.stalled = true
     const beganMs = performance.now()
@@ -487,7 +487,7 @@ describe('the scrub', () => {
       }) as DiskBlockStore
       const peer = mesh.peer('ada')
       const ports = { ...peer.ports, store: watched }
-      const repairer = menderOf(REAL_PARTS, { ...peer, ports }, options)
+      const repairer = repairerOf(REAL_PARTS, { ...peer, ports }, options)
       await using scrub = new Scrubber(ports, options, repairer, () => atMs)
       await scrub.pass({ signal: stop.signal }).catch(() => undefined)
       expect(ids_.every(id => store.has(id))).toBe(true)
@@ -516,7 +516,7 @@ describe('the scrub', () => {
     const later = (): number => Date.now() + 2_000
     const passMs = async (options: Partial<FileOptions>): Promise<number> => {
       const all = { ...FILE_DEFAULTS, scrubPeriodMs: 1_000, scrubBytesPerSecond: 1e9, ...options }
-      await using scrub = new Scrubber(peer.ports, all, menderOf(REAL_PARTS, peer, all), later)
+      await using scrub = new Scrubber(peer.ports, all, repairerOf(REAL_PARTS, peer, all), later)
       const beganMs = performance.now()
       expect(await scrub.pass()).toBe(1)
       return performance.now() - beganMs

@@ -30,7 +30,7 @@ test('counts of too few, missing and short blocks are those of looking at every 
   expect(short).toBeGreaterThan(0)
 })
 
-test('a block on both of two living peers is short of a third copy, and no more than that', () => {
+test('a block on both of two live peers is short of a third copy, and no more than that', () => {
   const groups = new HolderGroups()
   groups.count(groups.acquire(PEERS.slice(0, 3)), 0, 3, 1)
   expect(groups.counts(new Set(PEERS.slice(0, 2)))).toEqual({

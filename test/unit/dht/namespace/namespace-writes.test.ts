@@ -123,7 +123,7 @@ describe('appends', () => {
 })
 
 describe('writes with a token', () => {
-  it('are taken over with their blocks by whoever comes back with it, within a day', () => {
+  it('are taken over with their blocks by a writer with the same token, within a day', () => {
     const log = new Log()
     const id = fileIdOf(1)
     const begin = { type: 'begin-file' as const, path: '/big', leaseMs: 1e12, token: 'up-1' }
@@ -159,7 +159,7 @@ describe('writes with a token', () => {
 })
 
 describe('finished parts', () => {
-  it('are kept together for as long as their requester says, but neither dead ones, nor appends, nor those with a token', () => {
+  it('are renewed together for as long as their requester says, but neither dead ones, nor appends, nor those with a token', () => {
     const log = new Log()
     const [part, dead, upload, file] = [1, 2, 3, 4].map(fileIdOf) as [FileId, FileId, FileId, FileId]
     log.put('/f', file)

@@ -337,7 +337,7 @@ describe('namespace: holders', () => {
     expect(log.apply({ type: 'report-holders', blocks: [gone] })).toEqual({ ok: true, changed: 0 })
   })
 
-  it('names what has too few living copies, the worst first', () => {
+  it('lists under-replicated blocks, the worst first', () => {
     const log = new Log()
     log.begin('/f', fileIdOf(1))
     log.add(

@@ -33,7 +33,7 @@ test('a directory replaces an empty one, and does not move into it', async () =>
   expect(await text(fs.get('/empty/f'))).toBe('new')
 })
 
-test('what is replaced makes room in the quota', async () => {
+test('what is replaced frees its quota', async () => {
   await fs.setQuota('/b', { names: 2, bytes: 9 })
   await fs.rename('/a/f', '/b/f', OVERWRITE)
   await fs.put('/a/f', 'longer')

@@ -73,7 +73,7 @@ describe('the order of names', () => {
     )
   })
 
-  it('is not kept for a directory that changes without end and is not listed', () => {
+  it('is not cached for a directory that keeps changing and is not listed', () => {
     const directory = directoryOf(numbered(2_000))
     const order = new SortedNameCache()
     order.page(directory, undefined, 10)

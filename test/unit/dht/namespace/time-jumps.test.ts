@@ -44,7 +44,7 @@ function withTrash(): Log {
   return log
 }
 
-describe('a leap of log time between two terms, as after the whole mesh was down', () => {
+describe('a jump in log time between two terms, as after the whole mesh was down', () => {
   it('ends no lease: the write goes on with nearly all the time that it had', () => {
     const log = new Log()
     log.apply({ type: 'begin-file', path: '/f', fileId, leaseMs: 60_000 })
@@ -63,7 +63,7 @@ describe('a leap of log time between two terms, as after the whole mesh was down
     expect(log.apply({ type: 'expire-leases' })).toEqual({ ok: true, expired: 1 })
   })
 
-  it('makes nobody forget what a client was told: its request is not carried out twice', () => {
+  it('evicts no session, so a retried request is not applied twice', () => {
     const log = new Log()
     const request = { type: 'mkdir', path: '/d', session } as const
     const told = log.apply(request)
@@ -78,7 +78,7 @@ describe('a leap of log time between two terms, as after the whole mesh was down
     expect(log.namespace.exists('/d')).toBe(true)
   })
 
-  it('empties no trash: a removal goes after a day of living', () => {
+  it('empties no trash: a removal expires after a day of uptime', () => {
     const log = withTrash()
     log.timeMs += 12 * HOUR_MS
     expect(log.expunge()).toBe(0)

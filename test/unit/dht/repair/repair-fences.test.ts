@@ -118,7 +118,7 @@ describe('orders of a leader that leads no more', () => {
 })
 
 describe('slots in motion', () => {
-  it('the table refuses to set more than a quarter of them in motion, whoever asks', () => {
+  it('the table refuses to set more than a quarter of them in motion', () => {
     const base = new RepairMesh()
     base.setMembers(members(4))
     base.settle(1_000)

@@ -66,7 +66,7 @@ describe('repair', () => {
     for (let slot = 0; slot < SLOTS; slot++) expect(mesh.slots.row(slot).owners).not.toContain('peer2')
   })
 
-  it('lets a draining peer go when one that was to take its data dies for good and two are left', () => {
+  it('lets a draining peer go when one that was to take its data dies permanently and two are left', () => {
     const mesh = new RepairMesh()
     mesh.setMembers(members(4))
     mesh.settle(1_000)
@@ -144,7 +144,7 @@ describe('repair', () => {
     mesh.expectHealthy({ garbage: true })
   })
 
-  it('mends a degraded write and a replica reported as corrupt', () => {
+  it('repairs a degraded write and a replica reported as corrupt', () => {
     const mesh = settledMesh()
     const slot = mesh.namespace.slotsWithData()[0]!
     const [block] = mesh.namespace.blocksInSlot(slot)
@@ -159,7 +159,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('finds what nobody told it of when it looks at everything again', () => {
+  it('finds unreported changes in its full rescan', () => {
     const mesh = settledMesh({ rescanMs: 10_000 })
     const [block] = mesh.namespace.blocksInSlot(mesh.namespace.slotsWithData()[0]!)
     const lost = block!.holders[0]!
@@ -209,7 +209,7 @@ describe('repair', () => {
     }
   })
 
-  it('plans anew when its command is refused or never answered', () => {
+  it('replans when its command is refused or never answered', () => {
     const mesh = settledMesh({ effectTimeoutMs: 2_000 })
     const before = mesh.repair.step({ type: 'members-changed', members: members(6) }, mesh.nowMs)
     expect(before.map(effect => effect.type)).toEqual(['propose'])
@@ -253,7 +253,7 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
-  it('copies at once, whatever the grace, what has one living copy left, and drops the extra copy when the owners are back', () => {
+  it('copies at once, whatever the grace, a block with one live replica left, and drops the extra copy when the owners are back', () => {
     const mesh = settledMesh({ graceMs: 1_000_000 })
     const blocks = mesh.namespace.slotsWithData().flatMap(slot => mesh.namespace.blocksInSlot(slot))
     const gone = blocks[0]!.holders.slice(0, 2)

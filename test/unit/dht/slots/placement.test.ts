@@ -163,7 +163,7 @@ describe('placement', () => {
     expectBalanced(table, all)
   })
 
-  it('never shuffles: whoever stays keeps all it can while peers come and go', () => {
+  it('never shuffles: a peer that stays keeps all it can while peers come and go', () => {
     let all = peers(5)
     let table = seedTable(all, SLOTS, RF)
     for (let id = 5; id < 25; id++) {

@@ -206,7 +206,7 @@ describe('disk block store', () => {
     expect(await codeOf(() => store.verify(blockId))).toBe('CORRUPT_REPLICA')
   })
 
-  it('finds damaged or missing checksums, and a rewrite mends them', async () => {
+  it('finds damaged or missing checksums, and a rewrite repairs them', async () => {
     await using store = await open()
     const sums = `${store.pathOf(blockId)}.sum`
     for (const damage of [
@@ -365,7 +365,7 @@ describe('disk block store', () => {
     expect(await codeOf(() => store.write(strange, chunked(sample(1), 1)))).toBe('BAD_MESSAGE')
   })
 
-  it('deletes, and whoever is reading reads on', async () => {
+  it('deletes, and open readers are unaffected', async () => {
     await using store = await open()
     const bytes = sample(1_000_000)
     await store.write(blockId, chunked(bytes, 100_000))

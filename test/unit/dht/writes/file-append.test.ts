@@ -112,7 +112,7 @@ describe('appends', () => {
     expect((await client.stat('/log')).fileId).toBe(fileId)
   })
 
-  it('are one at a time: the second is told so, and the first is whole', async () => {
+  it('are one at a time: the second is refused, and the first is whole', async () => {
     const client = mesh.client('ada')
     await client.put('/log', chunked(Buffer.from('one\n')))
     let second: Promise<unknown> = Promise.resolve()

@@ -43,7 +43,7 @@ it('one that is larger than all of them is refused, visible nowhere, and names t
   await expect(client.stat('/huge')).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-it('a copy that is missing for want of room says whose disk is full', async () => {
+it('a copy that is missing for lack of space says whose disk is full', async () => {
   mesh = await DhtMesh.start(['ada', 'bob', 'cyd'], { replicaStallMs: 3_000, lateReplicaMs: 3_000 })
   mesh.peer('bob').fs.setFree(-1)
   const put = await mesh.client('ada').put('/short', chunked(randomBytes(100)))
