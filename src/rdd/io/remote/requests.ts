@@ -1,5 +1,6 @@
 import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { inParallel } from '../../../base/parallel.ts'
 import { REMOTE } from './config.ts'
 
 /** Retries and errors of requests. No error has a cause, because those of HTTP clients hold URLs and keys. */
@@ -99,18 +100,9 @@ export async function withRetries<T>(
 /** Maps with `REMOTE.requestsAtOnce` calls at a time. After the first error it begins no more, and waits for those that run. */
 export async function mapRequests<T, R>(items: readonly T[], request: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
-  const errors: unknown[] = []
-  const pending = items.entries()
-  const work = async (): Promise<void> => {
-    for (const [index, item] of pending) {
-      if (errors.length > 0) return
-      await request(item).then(
-        result => (results[index] = result),
-        (error: unknown) => errors.push(error),
-      )
-    }
-  }
-  await Promise.all(Array.from({ length: Math.min(items.length, REMOTE.requestsAtOnce) }, work))
-  if (errors.length > 0) throw errors[0]
+  const concurrency = Math.min(items.length, REMOTE.requestsAtOnce)
+  await inParallel(items.entries(), concurrency, undefined, async ([index, item]) => {
+    results[index] = await request(item)
+  })
   return results
 }
