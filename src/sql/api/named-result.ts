@@ -1,4 +1,4 @@
-import type { ComputedSource, Occasion, TableSource } from './query-engine.ts'
+import type { ComputedSource, ActionContext, TableSource } from './query-engine.ts'
 import type { Lazy } from '../../rdd/dataset/lazy.ts'
 
 /**
@@ -8,7 +8,7 @@ import type { Lazy } from '../../rdd/dataset/lazy.ts'
 const BACKGROUND = { bytesMax: 64 * 2 ** 20, delayMs: 3_000 } as const
 
 export interface HeldSource {
-  source: Pick<Lazy<ComputedSource, Occasion['options']>, 'get'>
+  source: Pick<Lazy<ComputedSource, ActionContext['options']>, 'get'>
   release(): void
 }
 
@@ -24,15 +24,15 @@ export class NamedResult implements TableSource {
     this.#isRegistered = isRegistered
   }
 
-  async columns(occasion: Occasion): ReturnType<TableSource['columns']> {
-    return await (await this.#held.source.get(occasion.options)).columns(occasion)
+  async columns(action: ActionContext): ReturnType<TableSource['columns']> {
+    return await (await this.#held.source.get(action.options)).columns(action)
   }
 
-  async relation(occasion: Occasion): ReturnType<TableSource['relation']> {
-    const source = await this.#held.source.get(occasion.options)
-    const result = await source.relation(occasion)
+  async relation(action: ActionContext): ReturnType<TableSource['relation']> {
+    const source = await this.#held.source.get(action.options)
+    const result = await source.relation(action)
     const isSmall = result.relation.kind === 'exchange' && result.relation.bytes <= BACKGROUND.bytesMax
-    if (occasion.runsJobs && this.#isRegistered && isSmall) this.#storeSoon(source)
+    if (action.runsJobs && this.#isRegistered && isSmall) this.#storeSoon(source)
     return result
   }
 

@@ -48,8 +48,8 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   const table = await tableAt(path, resolver, text => warnings.push(text), signal)
   const { scan } = table
   const columns = table.columns.slice(0, COLUMNS)
-  let isCut = firstPieces(table).length < startingPieces(table).length
-  const host = hostOf(scan, resolver, () => (isCut = true), signal)
+  let isTruncated = firstPieces(table).length < startingPieces(table).length
+  const host = hostOf(scan, resolver, () => (isTruncated = true), signal)
   const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(
     async (error: unknown) => {
       // The first rows may have longer lists than the pages that were fetched.
@@ -62,7 +62,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   return {
     columns,
     rows: rows.slice(0, ROWS),
-    moreRows: rows.length > ROWS || isCut,
+    moreRows: rows.length > ROWS || isTruncated,
     moreColumns: table.columns.length > COLUMNS,
     warnings,
     ...(delimiter !== undefined && { delimiter }),
@@ -86,7 +86,7 @@ async function firstRows(
   const { runFragment } = await import('../execution/run-fragment.ts')
   const rows: Preview['rows'] = []
   for await (const batch of runFragment(node.fragment, host, signal))
-    for (const row of batch) rows.push(columns.map(({ name }) => cut(Reflect.get(Object(row), name))))
+    for (const row of batch) rows.push(columns.map(({ name }) => truncated(Reflect.get(Object(row), name))))
   return rows
 }
 
@@ -109,7 +109,7 @@ async function tableAt(
 ): Promise<StoredTable> {
   await using database = await Database.open(loadLibrary(), { signal })
   try {
-    await database.adopt(plainSettings())
+    await database.applySettings(plainSettings())
     const source = await filesSource({ paths: [escaped(path)] }, { resolver, database, signal, warn })
     const { relation } = await source.relation({ runsJobs: false, options: { signal } })
     invariant(relation.kind === 'stored', 'files are a stored table')
@@ -137,7 +137,12 @@ function firstPieces(table: StoredTable): Piece[] {
   return taken
 }
 
-function hostOf(scan: Scan, resolver: FileResolver, onCut: () => void, signal: AbortSignal): FragmentHost {
+function hostOf(
+  scan: Scan,
+  resolver: FileResolver,
+  onTruncated: () => void,
+  signal: AbortSignal,
+): FragmentHost {
   const { format, files, readings } = scan
   return {
     partition: 0,
@@ -169,7 +174,7 @@ function hostOf(scan: Scan, resolver: FileResolver, onCut: () => void, signal: A
         bytes: (start, end) =>
           start === end
             ? bodyOf(new Uint8Array())
-            : firstRecords(stored, scan, readings[reading]!, RECORDS, onCut),
+            : firstRecords(stored, scan, readings[reading]!, RECORDS, onTruncated),
       }
     },
     readParent: () => Promise.reject(new Error('a preview has no parents')),
@@ -181,7 +186,7 @@ function hostOf(scan: Scan, resolver: FileResolver, onCut: () => void, signal: A
   }
 }
 
-function cut(value: unknown): string | null {
+function truncated(value: unknown): string | null {
   if (typeof value !== 'string') return null
   return value.length <= CELL_CHARS ? value : `${value.slice(0, CELL_CHARS).toWellFormed()}…`
 }

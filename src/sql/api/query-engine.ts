@@ -14,5 +14,5 @@ export {
 export { runScript, type QueryOrigin } from '../statements/run-script.ts'
 export type { ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
-export type { Occasion } from '../planner/steps/step-runner.ts'
+export type { ActionContext } from '../planner/steps/step-runner.ts'
 export type { SqlStep } from '../planner/steps/step.ts'

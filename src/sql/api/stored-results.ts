@@ -5,7 +5,7 @@ import { objectSink } from '../../rdd/lineage/saved-lineage.ts'
 import type { TableVersion } from '../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
-import type { Occasion } from './query-engine.ts'
+import type { ActionContext } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { writeParts } from '../../rdd/dataset/saving.ts'
 
@@ -16,7 +16,7 @@ import { writeParts } from '../../rdd/dataset/saving.ts'
 
 const COLLECT_AFTER_MS = 1_000
 /** Forced collections take at most one part in so many of the program's time. */
-const COLLECT_SHARE = 50
+const COLLECT_PAUSE_FACTOR = 50
 
 const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; path: string }>(
   ({ files, path }) => {
@@ -36,7 +36,7 @@ let nextCollection: NodeJS.Timeout | undefined
 export async function storeResult(
   environment: DatasetEnvironment,
   lineage: Lineage,
-  { options }: Occasion,
+  { options }: ActionContext,
 ): Promise<Lineage> {
   const { files, runner } = environment
   const { signal, taskTimeoutMs, labels = runner.labels() } = options
@@ -95,5 +95,5 @@ function collect(): void {
   const before = process.threadCpuUsage()
   collectGarbage('all')
   const { user, system } = process.threadCpuUsage(before)
-  noCollectionBeforeMs = performance.now() + (COLLECT_SHARE * (user + system)) / 1_000
+  noCollectionBeforeMs = performance.now() + (COLLECT_PAUSE_FACTOR * (user + system)) / 1_000
 }

@@ -9,7 +9,7 @@ import { shownPath } from '../../rdd/plan/remote-access.ts'
 import type {
   ComputedSource,
   DeclaredColumns,
-  Occasion,
+  ActionContext,
   QueryOptions,
   QueryOrigin,
   Workers,
@@ -61,7 +61,7 @@ export type WorkersOf = (options: AbortOptions) => Promise<Workers>
 /** The names of tables in one context, and the queries over them. */
 export class TableRegistry {
   readonly #environment: DatasetEnvironment
-  readonly #workersFor: (occasion: Occasion) => Promise<Workers>
+  readonly #workersFor: (action: ActionContext) => Promise<Workers>
   /** By folded name. */
   readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
 
@@ -138,7 +138,7 @@ export class TableRegistry {
       throw sqlInvalid(`table ${name} belongs to another connection`)
     const isRegistered = method === 'registerTable'
     if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
-    const source = new Lazy((options: Occasion['options']) => ofDataset(name, typed, options))
+    const source = new Lazy((options: ActionContext['options']) => ofDataset(name, typed, options))
     return new NamedResult({ source, release: freeUnreachableResults }, isRegistered)
   }
 }
@@ -161,7 +161,7 @@ function copyOf<Options>(options: Options): Options {
 async function ofDataset(
   name: string,
   { rows, columns }: TypedRows,
-  options: Occasion['options'],
+  options: ActionContext['options'],
 ): Promise<ComputedSource> {
   const naming = { operator: 'sql', subject: `table ${name}` }
   if (columns !== undefined) return await typedSource(naming, insideOf(rows), columns, options)

@@ -6,7 +6,7 @@ import { deferred } from '../../rdd/lineage/builders.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { deltaSink } from '../../rdd/lineage/saved-lineage.ts'
 import type { JobLabels } from '../../rdd/plan/job-runner.ts'
-import type { Occasion, SqlQuery } from './query-engine.ts'
+import type { ActionContext, SqlQuery } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
@@ -37,13 +37,13 @@ interface OpenRows extends Disposable {
   lineageOf(files: TableFiles): Lineage
 }
 
-export type RowsOpener = (occasion: Occasion) => Promise<OpenRows>
+export type RowsOpener = (action: ActionContext) => Promise<OpenRows>
 
-export function queryRows(ready: (occasion: Occasion) => Promise<SqlQuery>): RowsOpener {
-  return async occasion => {
-    const query = await ready(occasion)
+export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): RowsOpener {
+  return async action => {
+    const query = await ready(action)
     return {
-      columns: await query.columns(occasion),
+      columns: await query.columns(action),
       isCounted: false,
       lineageOf: files => deferred([], 'sql', probe => query.files(files, false, probe)),
       [Symbol.dispose]() {},
@@ -53,12 +53,12 @@ export function queryRows(ready: (occasion: Occasion) => Promise<SqlQuery>): Row
 
 /** The tasks that compute the rows also write the files, with no shuffle between. */
 function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpener {
-  return async occasion => {
-    const { signal } = occasion.options
+  return async action => {
+    const { signal } = action.options
     using stack = new DisposableStack()
     const inferred =
       columns === undefined
-        ? stack.use(await inferColumns(dataset, 'saveAsTable', 'parquet', occasion.options))
+        ? stack.use(await inferColumns(dataset, 'saveAsTable', 'parquet', action.options))
         : undefined
     const types = columns ?? parquetColumns(inferred!.seen)
     const hasColumns = Object.keys(types).length > 0
@@ -69,7 +69,7 @@ function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpen
           { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' },
           inferred?.dataset ?? dataset,
           types,
-          occasion.options,
+          action.options,
         )
       : undefined
     const described = (await source?.columns()) ?? []

@@ -18,7 +18,7 @@ import {
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { beginQuery } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
-import type { Occasion, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
+import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
 import { queryRows, saveAsTable, writeToTable } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
@@ -55,12 +55,12 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   readonly #text: string
   #query: Lazy<SqlQuery>
   /** Registered names and options `tables` that stand for it. */
-  #holds = 0
+  #referenceCount = 0
 
   constructor(environment: DatasetEnvironment, text: string, newQuery: () => Promise<SqlQuery>) {
     super(
       environment,
-      deferred([], 'sql', async probe => (await this.#ready(probe)).rows(probe), text),
+      deferred([], 'sql', async probe => (await this.#preparedQuery(probe)).rows(probe), text),
     )
     this.#text = text
     this.#newQuery = newQuery
@@ -70,14 +70,14 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   static {
     holdQuery = table => {
       table.#replan()
-      table.#holds++
+      table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
     writeTable = (table, path, options) =>
       writeToTable(
         insideOf(table).environment,
         path,
-        queryRows(occasion => table.#ready(occasion)),
+        queryRows(action => table.#preparedQuery(action)),
         options,
       )
   }
@@ -87,8 +87,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return () => {
       const table = reference.deref()
       if (table !== undefined) {
-        table.#holds--
-        table.#letGo()
+        table.#referenceCount--
+        table.#releaseResult()
       }
       freeUnreachableResults()
     }
@@ -96,20 +96,20 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   /** Names and types, in order. The query does not run for it. */
   async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
-    const occasion = this.#planning(false, options)
-    return structuredClone(await (await this.#query.get(options)).columns(occasion))
+    const action = this.#planningContext(false, options)
+    return structuredClone(await (await this.#query.get(options)).columns(action))
   }
 
   /** What `explain` tells, as data. */
   async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
-    const occasion = this.#planning(analyze, { signal })
-    return await (await this.#ready(occasion)).steps(occasion)
+    const action = this.#planningContext(analyze, { signal })
+    return await (await this.#preparedQuery(action)).steps(action)
   }
 
   /** The steps of the query: how each is cut or why it is not, and what it passes on. */
   override async explain({ analyze = false, signal }: ExplainOptions = {}): Promise<string> {
-    const occasion = this.#planning(analyze, { signal })
-    return await (await this.#ready(occasion)).explain(occasion)
+    const action = this.#planningContext(analyze, { signal })
+    return await (await this.#preparedQuery(action)).explain(action)
   }
 
   /** It depends on what earlier steps pass on, so these run. */
@@ -119,8 +119,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   /** Plans the query with a LIMIT, so that it neither reads nor sorts more than it must. */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
-    if (this.#isKept || num <= 0 || (num | 0) !== num) return await super.take(num, options)
-    return await this.#made<Row>((query, occasion) => query.rows(occasion, num)).take(num, options)
+    if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
+    return await this.#derive<Row>((query, action) => query.rows(action, num)).take(num, options)
   }
 
   override async first(options?: ActionOptions): Promise<Row> {
@@ -131,8 +131,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   override async count(options?: ActionOptions): Promise<number> {
     // People count to fill a cache.
-    if (this.#isKept) return await super.count(options)
-    const counts = await this.#made<{ rows: number }>((query, occasion) => query.counts(occasion)).collect({
+    if (this.#isCached) return await super.count(options)
+    const counts = await this.#derive<{ rows: number }>((query, action) => query.counts(action)).collect({
       name: 'count',
       ...options,
     })
@@ -169,7 +169,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await saveAsTable(
       insideOf(this).environment,
       name,
-      queryRows(occasion => this.#ready(occasion)),
+      queryRows(action => this.#preparedQuery(action)),
       options,
     )
   }
@@ -185,7 +185,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     if (!['csv', 'json', 'parquet'].includes(format))
       throw invalid(`bytes() writes 'csv', 'json' or 'parquet', not ${JSON.stringify(format)}`)
     const saved = format === 'csv' ? { ...options, format, partitionBy: [] } : { format }
-    const files = this.#made<Uint8Array>((query, occasion) => query.files(saved, true, occasion))
+    const files = this.#derive<Uint8Array>((query, action) => query.files(saved, true, action))
     const chunks = files.toLocalIterator({ name: 'sql', ...options })
     yield* format === 'csv' ? withFirstHeld(chunks) : chunks
   }
@@ -198,7 +198,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 
   override unpersist(): this {
     super.unpersist()
-    this.#letGo()
+    this.#releaseResult()
     freeUnreachableResults()
     return this
   }
@@ -215,13 +215,13 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   async #pin(given: ActionOptions, isAlways: boolean): Promise<void> {
-    const occasion = this.#planning(true, given)
-    await (await this.#query.get(occasion.options)).pin(occasion, isAlways)
+    const action = this.#planningContext(true, given)
+    await (await this.#query.get(action.options)).pin(action, isAlways)
     this.#replan()
   }
 
   /** For calls that may run steps of the query, but do not deliver its rows. */
-  #planning(runsJobs: boolean, given: ActionOptions): Occasion {
+  #planningContext(runsJobs: boolean, given: ActionOptions): ActionContext {
     const labels = insideOf(this).environment.runner.labels(given)
     const options = { signal: given.signal, taskTimeoutMs: given.taskTimeoutMs, labels }
     beginQuery(options, this.#text, false)
@@ -229,10 +229,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** The query, with its result stored where the table has to keep its rows. */
-  async #ready(occasion: Occasion): Promise<SqlQuery> {
-    beginQuery(occasion.options, this.#text)
-    const query = await this.#query.get(occasion.options)
-    if (this.#isHeld) await query.pin(occasion)
+  async #preparedQuery(action: ActionContext): Promise<SqlQuery> {
+    beginQuery(action.options, this.#text)
+    const query = await this.#query.get(action.options)
+    if (this.#isHeld) await query.pin(action)
     return query
   }
 
@@ -242,32 +242,32 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** Leaves a stored result to the queries that were made while the table was held. */
-  #letGo(): void {
+  #releaseResult(): void {
     if (this.#isHeld || this.#query.value?.isStored !== true) return
     this.#query = new Lazy(this.#newQuery)
     this.#replan()
   }
 
   get #isHeld(): boolean {
-    return this.#holds > 0 || this.#isKept
+    return this.#referenceCount > 0 || this.#isCached
   }
 
-  get #isKept(): boolean {
+  get #isCached(): boolean {
     const { level, checkpoint } = insideOf(this).lineage.marks
     return level !== undefined || checkpoint !== undefined
   }
 
   async #save(path: string, saved: SavedFormat, sink: Sink, options?: SaveOptions): Promise<void> {
     const { partitionBy } = sink.layout
-    const files = this.#made((query, occasion) => query.files({ ...saved, partitionBy }, false, occasion))
+    const files = this.#derive((query, action) => query.files({ ...saved, partitionBy }, false, action))
     await save(insideOf(files), path, tableSink(sink, options), options)
   }
 
   /** Another dataset of the same query. */
-  #made<T>(make: (query: SqlQuery, occasion: Occasion) => Promise<Lineage>): RDD<T> {
+  #derive<T>(make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>): RDD<T> {
     return new RDD(
       insideOf(this).environment,
-      deferred([], 'sql', async probe => make(await this.#ready(probe), probe), this.#text),
+      deferred([], 'sql', async probe => make(await this.#preparedQuery(probe), probe), this.#text),
     )
   }
 }

@@ -5,7 +5,7 @@ import { steps } from '../../rdd/lineage/builders.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
 import { builtin } from '../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../rdd/lineage/user-code.ts'
-import type { DatasetSource, Occasion } from './query-engine.ts'
+import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { storeResult } from './stored-results.ts'
 
@@ -14,7 +14,7 @@ export async function typedSource(
   { operator, subject }: { operator: string; subject: string },
   dataset: Dataset,
   types: Readonly<Record<string, ParquetType>>,
-  { signal, labels }: Occasion['options'],
+  { signal, labels }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)

@@ -3,13 +3,13 @@ import { identifier } from './sql-text.ts'
 
 /** How values cross an exchange unchanged. Parquet does not have all of DuckDB's types, and DuckDB converts without a word. */
 
-const KEPT =
+const LOSSLESS =
   /^(?:BOOLEAN|U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|JSON|BLOB|UUID|DATE|TIME|TIMESTAMP(?:_NS| WITH TIME ZONE)?)$/
 /** Their text has all of them. */
 const AS_TEXT = /^(?:UHUGEINT|BIGNUM|BIT|TIME WITH TIME ZONE|TIME_NS|TIMESTAMP_M?S|ENUM\(.*\))$/s
 
-export function canCarry(type: string): boolean {
-  return type === 'HUGEINT' || type === 'INTERVAL' || AS_TEXT.test(type) || isKept(type)
+export function isExchangeable(type: string): boolean {
+  return type === 'HUGEINT' || type === 'INTERVAL' || AS_TEXT.test(type) || isLossless(type)
 }
 
 /** No table of DuckDB holds a struct without names of fields, as `(a, b)` and `list_zip` make it. */
@@ -18,7 +18,7 @@ export function fitsTable(type: string): boolean {
 }
 
 /** Nested types are kept when all types in them are. The innermost struct or map is looked at first. */
-function isKept(type: string): boolean {
+function isLossless(type: string): boolean {
   let rest = type
     .replaceAll(/"(?:[^"]|"")*"/g, 'name')
     .replaceAll(/DECIMAL\(\d+,\d+\)/g, 'INTEGER')
@@ -27,14 +27,14 @@ function isKept(type: string): boolean {
     before = rest
     rest = rest.replace(/(STRUCT|MAP)\(([^()]*)\)/, (all, kind: string, fields: string) => {
       const types = fields.split(', ').map(field => (kind === 'MAP' ? field : field.replace(/^\S+ ?/, '')))
-      return types.every(each => KEPT.test(each)) ? 'INTEGER' : all
+      return types.every(each => LOSSLESS.test(each)) ? 'INTEGER' : all
     })
   }
-  return KEPT.test(rest)
+  return LOSSLESS.test(rest)
 }
 
 /** The item of a SELECT that makes a column fit for Parquet. */
-export function packed({ name, type }: Column): string {
+export function encodedColumn({ name, type }: Column): string {
   const it = identifier(name)
   // Every sum of whole numbers has 128 bits, and nearly all of them need no more than 64.
   if (type === 'HUGEINT')
@@ -46,7 +46,7 @@ export function packed({ name, type }: Column): string {
   return AS_TEXT.test(type) ? `${it}::VARCHAR AS ${it}` : it
 }
 
-export function unpacked({ name, type }: Column): string {
+export function decodedColumn({ name, type }: Column): string {
   const it = identifier(name)
   if (type === 'HUGEINT') return `coalesce(${it}['small']::HUGEINT, ${it}['large']::HUGEINT) AS ${it}`
   if (type === 'INTERVAL')
@@ -55,6 +55,6 @@ export function unpacked({ name, type }: Column): string {
 }
 
 /** Options of COPY that keep −0: a dictionary of DuckDB's takes it for 0. */
-export function keepingZeros(columns: readonly Column[]): string[] {
+export function negativeZeroOptions(columns: readonly Column[]): string[] {
   return columns.some(({ type }) => /\b(?:DOUBLE|FLOAT)\b/.test(type)) ? ['dictionary_size_limit 0'] : []
 }

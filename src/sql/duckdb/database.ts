@@ -27,7 +27,7 @@ const IDLE_MAX = 2
 /** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
 const INTERRUPT_EVERY_MS = 20
 /** What Shoal sets for each use. All other settings are locked. */
-const OPEN_SETTINGS = [
+const UNLOCKED_SETTINGS = [
   'threads',
   'memory_limit',
   'max_temp_directory_size',
@@ -64,7 +64,7 @@ export class Database implements AsyncDisposable {
   /** A connection runs one statement at a time. */
   #last: Promise<unknown> = Promise.resolve()
   #files = 0
-  #isSpoiled = false
+  #isDiscarded = false
   #isClosed = false
 
   private constructor(
@@ -91,7 +91,7 @@ export class Database implements AsyncDisposable {
   }
 
   /** Most uses of an instance want what the one before had, and each statement costs a millisecond. */
-  async set(name: (typeof OPEN_SETTINGS)[number], value: string): Promise<void> {
+  async set(name: (typeof UNLOCKED_SETTINGS)[number], value: string): Promise<void> {
     const { settings } = this.#instance
     if (settings.get(name) === value) return
     settings.delete(name)
@@ -101,15 +101,17 @@ export class Database implements AsyncDisposable {
 
   /** Its instance closes with it, which returns all its memory to the system. */
   discard(): void {
-    this.#isSpoiled = true
+    this.#isDiscarded = true
   }
 
   /** Sets the time zone, and binds the values of the parameters. */
-  async adopt({ timeZone, values }: QuerySettings): Promise<void> {
+  async applySettings({ timeZone, values }: QuerySettings): Promise<void> {
     await this.set('TimeZone', timeZone)
     for (const [name, given] of decodeRows<[string, unknown]>(values)) {
       const { value, type } = boundValue(this.library, name, given)
-      await this.#inTurn(() => this.#connection.run(`SET VARIABLE ${identifier(name)} = $1`, [value], [type]))
+      await this.#enqueue(() =>
+        this.#connection.run(`SET VARIABLE ${identifier(name)} = $1`, [value], [type]),
+      )
     }
   }
 
@@ -132,18 +134,20 @@ export class Database implements AsyncDisposable {
   async run(sql: string): Promise<number> {
     const connection = this.#connection
     return (
-      await this.#inTurn(() => (isMainThread ? connection.run(sql) : this.#stepwise(connection.start(sql))))
+      await this.#enqueue(() => (isMainThread ? connection.run(sql) : this.#stepwise(connection.start(sql))))
     ).rowsChanged
   }
 
   /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
   async isExpanded(sql: string): Promise<boolean> {
-    return /pivot/i.test(sql) && (await this.#inTurn(() => this.#connection.extractStatements(sql))).count > 1
+    return (
+      /pivot/i.test(sql) && (await this.#enqueue(() => this.#connection.extractStatements(sql))).count > 1
+    )
   }
 
   /** All rows of a small result. `Row` says what the caller's own query gives. */
   async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
-    const result = await this.#inTurn(() => this.#connection.run(sql))
+    const result = await this.#enqueue(() => this.#connection.run(sql))
     const rows: JS[][] = []
     for (let index = 0; index < result.chunkCount; index++)
       rows.push(...result.getChunk(index).convertRows(this.library.JSDuckDBValueConverter))
@@ -157,17 +161,17 @@ export class Database implements AsyncDisposable {
 
   /** Of the first column of a query without rows. */
   async typeOf(sql: string): Promise<DuckDBType> {
-    return (await this.#inTurn(() => this.#connection.run(sql))).columnType(0)
+    return (await this.#enqueue(() => this.#connection.run(sql))).columnType(0)
   }
 
   /** The result as DuckDB computes it, no faster than it is taken. */
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
     const connection = this.#connection
-    const result = await this.#inTurn(() =>
+    const result = await this.#enqueue(() =>
       isMainThread ? connection.stream(sql) : this.#stepwise(connection.startStream(sql)),
     )
     for (;;) {
-      const chunk = await this.#inTurn(() => result.fetchChunk())
+      const chunk = await this.#enqueue(() => result.fetchChunk())
       if (chunk === null || chunk.rowCount === 0) break
       yield chunk
     }
@@ -186,7 +190,7 @@ export class Database implements AsyncDisposable {
     return await pending.getResult()
   }
 
-  #inTurn<T>(call: () => Promise<T>): Promise<T> {
+  #enqueue<T>(call: () => Promise<T>): Promise<T> {
     const result = this.#last.then(() => this.#interruptible(call))
     this.#last = result.catch(() => undefined)
     return result
@@ -205,7 +209,7 @@ export class Database implements AsyncDisposable {
     } catch (cause) {
       signal?.throwIfAborted()
       const error = new DuckError(cause)
-      this.#isSpoiled ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
+      this.#isDiscarded ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
       throw error
     } finally {
       signal?.removeEventListener('abort', interrupt)
@@ -225,8 +229,8 @@ export class Database implements AsyncDisposable {
     this.#connection.closeSync()
     const waiting = idle.get(this.#prefix) ?? []
     // An instance that has spilled counts on its directory to stay.
-    const isKept = !this.#isSpoiled && waiting.length < IDLE_MAX && !existsSync(join(directory, SPILL))
-    if (isKept) idle.set(this.#prefix, [...waiting, this.#instance])
+    const isReusable = !this.#isDiscarded && waiting.length < IDLE_MAX && !existsSync(join(directory, SPILL))
+    if (isReusable) idle.set(this.#prefix, [...waiting, this.#instance])
     else duckdb.closeSync()
     if (this.#files > 0) rmSync(directory, { recursive: true, force: true })
   }
@@ -243,7 +247,7 @@ async function lockedInstance({ DuckDBInstance }: Library, directory: string): P
   await connection.run(
     `SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
       `SET GLOBAL partitioned_write_max_open_files = 512; SET GLOBAL Calendar = 'gregorian'; ` +
-      `SET enable_external_access = false; SET allowed_configs = ${literalList(OPEN_SETTINGS)}; SET lock_configuration = true`,
+      `SET enable_external_access = false; SET allowed_configs = ${literalList(UNLOCKED_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
   return { duckdb, directory, settings: new Map() }

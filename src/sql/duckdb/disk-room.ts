@@ -11,7 +11,7 @@ export function spareBytesIn(directory: string, { native }: FragmentHost): numbe
 }
 
 /** A query that runs whole brings all its inputs to one disk. Small ones may use the reserve. @throws DISK_FULL */
-export function checkRoom(bytes: number, directory: string, host: FragmentHost): void {
+export function checkFreeSpace(bytes: number, directory: string, host: FragmentHost): void {
   if (bytes < MIB) return
   const spareBytes = spareBytesIn(directory, host)
   if (bytes <= spareBytes) return

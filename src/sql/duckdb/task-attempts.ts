@@ -31,22 +31,22 @@ export async function* attemptsOf(
   const { kind } = fragment.output
   const isAlone = host.partitions === 1
   // The least that DuckDB gets is more than a share here. That is harmless unless tasks use it all, so these take turns.
-  if (isOverbooked(host) && fillsMemory(fragment, host) && !isAlone && !isStreamed(fragment)) {
-    if (readsOnlyFiles(fragment) && !host.reserve(turnBytes(host), true))
+  if (isOvercommitted(host) && fillsMemory(fragment, host) && !isAlone && !isStreamed(fragment)) {
+    if (readsOnlyFiles(fragment) && !host.reserve(minimumGrantBytes(host), true))
       yield { way: 'trial', bytes: TRIAL_BYTES, threads: 1 }
-    await awaitTurn(host, signal)
+    await awaitGrant(host, signal)
     yield { way: 'plain', bytes: FRAGMENT_BYTES_MIN, threads: 1 }
   } else {
     const bytes = granted(host, isAlone ? tasksBytes : tasksBytes / workers)
     // One thread writes the same bytes each time. If an exchange differs, as after a split, its readers start again.
     const threads = isAlone && kind !== 'exchange' ? Math.min(workers, Math.floor(bytes / THREAD_BYTES)) : 1
     yield { way: 'plain', bytes, threads: Math.max(1, threads) }
-    await awaitTurn(host, signal)
+    await awaitGrant(host, signal)
   }
-  yield { way: 'frugal', bytes: granted(host, tasksBytes, turnBytes(host)), threads: 1 }
+  yield { way: 'frugal', bytes: granted(host, tasksBytes, minimumGrantBytes(host)), threads: 1 }
 }
 
-export function isOverbooked({ native }: FragmentHost): boolean {
+export function isOvercommitted({ native }: FragmentHost): boolean {
   return native.tasksBytes / native.workers < FRAGMENT_BYTES_MIN
 }
 
@@ -80,14 +80,14 @@ function granted(host: FragmentHost, wantedBytes: number, heldBytes = 0): number
 }
 
 /** A peer can always grant half of its memory for tasks, once the others have ended. */
-function turnBytes({ native }: FragmentHost): number {
+function minimumGrantBytes({ native }: FragmentHost): number {
   return Math.min(FRAGMENT_BYTES_MIN, GRANT_BYTES * Math.floor(native.tasksBytes / 2 / GRANT_BYTES))
 }
 
-async function awaitTurn(host: FragmentHost, signal: AbortSignal): Promise<void> {
+async function awaitGrant(host: FragmentHost, signal: AbortSignal): Promise<void> {
   for (
     let waitedMs = 0;
-    waitedMs < WAIT.maxMs && !host.reserve(turnBytes(host), true);
+    waitedMs < WAIT.maxMs && !host.reserve(minimumGrantBytes(host), true);
     waitedMs += WAIT.everyMs
   ) {
     host.reserve(0)

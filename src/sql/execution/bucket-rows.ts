@@ -4,8 +4,8 @@ import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import type { WrittenExchange } from './written-files.ts'
 
 /** The rows that a task has written for each bucket. The footers tell them, so no row is read again. */
-export async function bucketRowsOf({ rows, files, uncutRows }: WrittenExchange): Promise<BucketRows> {
-  if (uncutRows !== undefined) return uncutRows
+export async function bucketRowsOf({ rows, files, unpartitionedRows }: WrittenExchange): Promise<BucketRows> {
+  if (unpartitionedRows !== undefined) return unpartitionedRows
   const counts: BucketRows = []
   for (const { bucket, path } of files) counts.push([bucket, files.length === 1 ? rows : await rowsIn(path)])
   return counts

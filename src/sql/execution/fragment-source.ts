@@ -12,7 +12,7 @@ import type { TaskContext } from '../../rdd/engine/task-context.ts'
 import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
 
 /** The rest of a task's memory is left to the operators behind a fragment. */
-const CHARGED_SHARE_MAX = 3 / 4
+const CHARGED_FRACTION_MAX = 3 / 4
 
 /** V8 lets 64 MiB of dead buffers and more pile up. A task that is short of memory collects them after so many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 2 ** 20
@@ -58,7 +58,7 @@ export function fragmentSource(
       isEconomizing = true
       // Rows may go to a function of the user's, which cannot use the disk instead.
       if (node.fragment.output.kind !== 'rows')
-        held.hold(Math.min(totalBytes, CHARGED_SHARE_MAX * held.limitBytes) - held.bytes)
+        held.hold(Math.min(totalBytes, CHARGED_FRACTION_MAX * held.limitBytes) - held.bytes)
     },
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),

@@ -11,7 +11,7 @@ import {
   type Scan,
   type ScannedRange,
 } from '../../rdd/plan/fragment.ts'
-import { unpacked } from '../duckdb/carried-types.ts'
+import { decodedColumn } from '../duckdb/carried-types.ts'
 import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
 import type { Database } from '../duckdb/database.ts'
 import { fileError } from '../sources/files/file-errors.ts'
@@ -25,7 +25,7 @@ import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
-import { TableSchema } from '../sources/parquet/table-schema.ts'
+import { SchemaAdapter } from '../sources/parquet/table-schema.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
@@ -76,7 +76,7 @@ export class InputViews {
   }
 
   /** DuckDB's error as one about a stored file. Undefined if no file is to blame. */
-  async blame(error: DuckError): Promise<ShoalError | undefined> {
+  async asFileError(error: DuckError): Promise<ShoalError | undefined> {
     for (const scan of this.#scans) {
       const fault = await scan.blame(error, this.#database)
       if (fault !== undefined) return fault
@@ -101,7 +101,7 @@ export class InputViews {
     }
     return paths.length === 0
       ? []
-      : [`SELECT ${columns.map(unpacked).join(', ')} FROM ${reader('parquet', paths, [])}`]
+      : [`SELECT ${columns.map(decodedColumn).join(', ')} FROM ${reader('parquet', paths, [])}`]
   }
 
   /** One SELECT for each run of ranges that are read in the same way. */
@@ -110,7 +110,7 @@ export class InputViews {
     const stored = columns.filter(({ name }) => !scan.constants.includes(name))
     const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
     const unsure: Staged[] = []
-    const schema = scan.table && new TableSchema(this.#database, stored)
+    const schema = scan.table && new SchemaAdapter(this.#database, stored)
     const own = ofPart(ranges, this.#host.partition)
     // A query fails at the first open quote that it reads, but its filters may skip all files of a kind.
     const failing = new Set<string>()
@@ -120,7 +120,7 @@ export class InputViews {
       const index = scan.files[first]!.reading
       const reading = scan.readings[index]!
       for (const staging of await this.#stage(group, scan, wanted)) {
-        const fitted = await schema?.fit(staging)
+        const fitted = await schema?.adapt(staging)
         const names = fitted?.names ?? reading.names
         // A column of that name hides the number by which one reader tells its files apart.
         const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')

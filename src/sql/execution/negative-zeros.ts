@@ -1,5 +1,5 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
-import { fitsTable, keepingZeros } from '../duckdb/carried-types.ts'
+import { fitsTable, negativeZeroOptions } from '../duckdb/carried-types.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import { withLists, type SqlType } from '../duckdb/sql-types.ts'
@@ -16,7 +16,7 @@ export async function withNegativeZeros<T>(
   columns: readonly Column[],
   write: (sql: string, options: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const options = keepingZeros(columns)
+  const options = negativeZeroOptions(columns)
   if (options.length === 0) return await write(sql, [])
   if (columns.some(({ type }) => !fitsTable(type) || type.includes('UNION(')))
     return await write(sql, options)

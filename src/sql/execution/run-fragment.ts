@@ -1,7 +1,7 @@
 import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
 import { bucketRowsOf } from './bucket-rows.ts'
 import { Database } from '../duckdb/database.ts'
-import { checkRoom, diskFull, spareBytesIn } from '../duckdb/disk-room.ts'
+import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-room.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { InputViews } from './input-views.ts'
 import { loadLibrary } from '../duckdb/library.ts'
@@ -11,7 +11,7 @@ import { savedFiles } from './saved-files.ts'
 import { DuckError, sqlFailed } from '../duckdb/sql-errors.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { withinMemory } from './within-memory.ts'
-import { exchangePairs, writeExchange, type Buffers } from './written-files.ts'
+import { exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 
 const MIB = 2 ** 20
 /** Copies of Parquet columns wait for the next query in this part of the spare disk, and in no more than so much. */
@@ -31,10 +31,10 @@ export async function* runFragment(
   const views = new InputViews(database, fragment, host, signal)
   try {
     const spareBytes = spareBytesIn(database.directory(), host)
-    checkRoom(fragment.fetchedBytes, database.directory(), host)
+    checkFreeSpace(fragment.fetchedBytes, database.directory(), host)
     // Rounded, it seldom changes from task to task.
     const spillBytes = Number(spareBytes.toPrecision(2))
-    await database.adopt(settings)
+    await database.applySettings(settings)
     if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
     const stage = (): Promise<void> =>
       views.create().finally(() => {
@@ -59,7 +59,7 @@ export async function* runFragment(
     )
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
-    throw (await views.blame(error)) ?? sqlFailed(error.reason)
+    throw (await views.asFileError(error)) ?? sqlFailed(error.reason)
   }
 }
 
@@ -67,7 +67,7 @@ async function* outputOf(
   database: Database,
   { sql, columns, output }: Fragment,
   host: FragmentHost,
-  buffers: Buffers | undefined,
+  buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly unknown[], void> {
   switch (output.kind) {
     case 'rows':

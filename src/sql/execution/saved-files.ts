@@ -5,7 +5,7 @@ import type { Database } from '../duckdb/database.ts'
 import { withNegativeZeros } from './negative-zeros.ts'
 import { fileStatistics } from '../duckdb/parquet/file-statistics.ts'
 import { identifier, renamed } from '../duckdb/sql-text.ts'
-import { takePieces, writeSaved, type Buffers } from './written-files.ts'
+import { takePieces, writeSaved, type WriteBuffers } from './written-files.ts'
 
 /** The rows of one file, and its values of the partition columns. */
 interface FileRows {
@@ -23,7 +23,7 @@ export async function* savedFiles(
   sql: string,
   columns: readonly Column[],
   { options, partitionBy = [], statistics = false }: Extract<FragmentOutput, { kind: 'file' }>,
-  buffers: Buffers | undefined,
+  buffers: WriteBuffers | undefined,
 ): AsyncGenerator<readonly [Uint8Array | FolderStart], number> {
   const stored = columns.slice(0, columns.length - partitionBy.length)
   const write = (query: string, more: readonly string[]): ReturnType<typeof writeSaved> =>

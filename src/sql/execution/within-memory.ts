@@ -4,9 +4,15 @@ import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { inputTooLarge, isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { attemptsOf, fillsMemory, isOverbooked, isStreamed, type Attempt } from '../duckdb/task-attempts.ts'
+import {
+  attemptsOf,
+  fillsMemory,
+  isOvercommitted,
+  isStreamed,
+  type Attempt,
+} from '../duckdb/task-attempts.ts'
 import { computeInSlices } from './task-slices.ts'
-import type { Buffers } from './written-files.ts'
+import type { WriteBuffers } from './written-files.ts'
 
 /** Runs the task of a fragment in ever more frugal ways until one fits. */
 
@@ -14,13 +20,13 @@ const MIB = 2 ** 20
 /** An idle DuckDB retains what it has used. Where workers are short of memory, it is closed after a task that took more. */
 const IDLE_BYTES_MAX = 64 * MIB
 /** Freed memory returns to the system from so much on. That costs time, so only tasks that will fill theirs do it early. */
-const RETURNED = { early: '16MiB', late: '512MiB' } as const
+const ALLOCATOR_FLUSH = { early: '16MiB', late: '512MiB' } as const
 /** Of writers in large steps. Those of exchanges are the same on all peers, so that plain attempts write the same bytes. */
-const BUFFERS = { exchangeBytes: 32 * MIB, dealtRows: 65_536 } as const
+const BUFFERS = { exchangeBytes: 32 * MIB, flushRows: 65_536 } as const
 /** A row group of a saved file has this part of the task's memory at most, so that such a task can read it again. */
-const SAVED_SHARE = 1 / 16
+const SAVED_GROUP_FRACTION = 1 / 16
 /** Only a last resort: the writer holds a description of each row group, and narrow rows would make too many. */
-const WIDE_ROW_BUFFERS = { exchangeBytes: 4 * MIB, dealtRows: 2_048 } as const
+const WIDE_ROW_BUFFERS = { exchangeBytes: 4 * MIB, flushRows: 2_048 } as const
 
 export interface FragmentTask {
   database: Database
@@ -32,7 +38,7 @@ export interface FragmentTask {
   /** Fetches the inputs. That takes memory too, so it waits for the first grant. */
   stage(): Promise<void>
   /** Gives the task's elements of the rows of a query. */
-  outputOf(sql: string, buffers: Buffers | undefined): AsyncIterable<readonly unknown[]>
+  outputOf(sql: string, buffers: WriteBuffers | undefined): AsyncIterable<readonly unknown[]>
 }
 
 /** @throws TASK_MEMORY */
@@ -44,7 +50,7 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
   const residentBytes = process.memoryUsage.rss()
   let staging: Promise<void> | undefined
   let failed = { limitBytes: 0, isComputed: false }
-  let hasGiven = false
+  let hasEmitted = false
   for await (const attempt of attemptsOf(fragment, host, signal)) {
     const isFrugal = attempt.way === 'frugal'
     const isTight = isFrugal || fillsMemory(fragment, host)
@@ -60,17 +66,18 @@ export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly
       if (splitBy.length > 0 && (isFrugal || isAtRisk))
         sql = await computeInSlices(database, fragment, isFrugal)
       for await (const elements of outputOf(task, sql, attempt)) {
-        hasGiven = true
+        hasEmitted = true
         yield elements
       }
-      if (isOverbooked(host) && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX) database.discard()
+      if (isOvercommitted(host) && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX)
+        database.discard()
       return
     } catch (error) {
       const wantsDisk =
         attempt.way === 'trial' && error instanceof DuckError && error.kind === 'Out of Memory'
       if (!wantsDisk && !isOutOfMemory(error)) throw error
       failed = { limitBytes: attempt.bytes, isComputed: sql !== fragment.sql }
-      if (hasGiven) break
+      if (hasEmitted) break
     }
   }
   database.discard()
@@ -82,7 +89,10 @@ async function configure(
   { way, bytes, threads }: Attempt,
   isTight: boolean,
 ): Promise<void> {
-  await database.set('allocator_bulk_deallocation_flush_threshold', isTight ? RETURNED.early : RETURNED.late)
+  await database.set(
+    'allocator_bulk_deallocation_flush_threshold',
+    isTight ? ALLOCATOR_FLUSH.early : ALLOCATOR_FLUSH.late,
+  )
   await database.set('max_temp_directory_size', `${way === 'trial' ? 0 : spillBytes}B`)
   await database.set('preserve_insertion_order', 'true')
   await database.set('threads', String(threads))
@@ -98,7 +108,7 @@ async function* outputOf(
   const isFrugal = way === 'frugal'
   if (threads > 1 || (!isFrugal && weightBytes <= FRAGMENT_BYTES_MIN))
     return yield* task.outputOf(sql, undefined)
-  const buffers = { ...BUFFERS, savedBytes: SAVED_SHARE * bytes, isFrugal }
+  const buffers = { ...BUFFERS, savedBytes: SAVED_GROUP_FRACTION * bytes, isFrugal }
   try {
     yield* task.outputOf(sql, buffers)
   } catch (error) {

@@ -8,7 +8,7 @@ import {
   type Cut,
   type ExchangeSizes,
 } from '../../rdd/plan/fragment.ts'
-import { keepingZeros, packed } from '../duckdb/carried-types.ts'
+import { negativeZeroOptions, encodedColumn } from '../duckdb/carried-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
 
@@ -22,20 +22,20 @@ const EXCHANGE_FORMAT = [
   'write_bloom_filter false',
 ]
 /** DuckDB holds a row group for each bucket: so many rows of all together, within its own default for one. */
-const HELD_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
+const BUFFERED_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
 
 /** A file of one bucket has row groups of this part of the buffers, so that its readers need little memory too. */
-const UNCUT_GROUPS = 4
+const SINGLE_BUCKET_GROUPS = 4
 /** DuckDB's default of the rows that it collects before it deals them out to the files of buckets. */
-const DEALT_ROWS = 524_288
+const FLUSH_ROWS = 524_288
 
 /** Bounds of what a writer holds. Without them DuckDB counts only rows, however wide they are. They need a single thread. */
-export interface Buffers {
+export interface WriteBuffers {
   /** One row group of a saved file. */
   savedBytes: number
   /** The row groups of all buckets of an exchange. */
   exchangeBytes: number
-  dealtRows: number
+  flushRows: number
   /** The task has run out of memory before, so its rows are not copied to count them. It may have run in slices. */
   isFrugal: boolean
 }
@@ -46,7 +46,7 @@ export interface WrittenExchange {
   /** The buckets that any attempt of this task may fill. Readers are planned once, and skip the others. */
   filled: number[]
   /** Of rows that were too few to cut: how many belong to each bucket. */
-  uncutRows?: BucketRows
+  unpartitionedRows?: BucketRows
 }
 
 /** @param groupBytes The most that a row group of Parquet has. */
@@ -77,7 +77,7 @@ export async function writeSaved(
   database: Database,
   sql: string,
   options: readonly string[],
-  buffers: Buffers | undefined,
+  buffers: WriteBuffers | undefined,
 ): Promise<{ path: string; rows: number }> {
   const isBounded = options.includes(`format 'parquet'`) && !namesGroupRows(options)
   return await writeFile(database, sql, options, isBounded ? buffers?.savedBytes : undefined)
@@ -94,22 +94,22 @@ export async function writeExchange(
   columns: readonly Column[],
   cut: Cut,
   partition: number,
-  buffers: Buffers | undefined,
+  buffers: WriteBuffers | undefined,
 ): Promise<WrittenExchange> {
-  const items = columns.map(packed).join(', ')
-  const format = [...EXCHANGE_FORMAT, ...keepingZeros(columns)]
-  const uncut = async (source: string, bucket: number): Promise<WrittenExchange> => {
+  const items = columns.map(encodedColumn).join(', ')
+  const format = [...EXCHANGE_FORMAT, ...negativeZeroOptions(columns)]
+  const singleBucket = async (source: string, bucket: number): Promise<WrittenExchange> => {
     const { path, rows } = await writeFile(
       database,
       `SELECT ${items} FROM ${source}`,
       format,
-      buffers && buffers.exchangeBytes / UNCUT_GROUPS,
+      buffers && buffers.exchangeBytes / SINGLE_BUCKET_GROUPS,
     )
     return rows === 0
       ? { rows, files: [], filled: [] }
       : { rows, files: [{ bucket, path }], filled: [bucket] }
   }
-  if (cut.by === 'nothing' || cut.by === 'part') return uncut(from, cut.by === 'part' ? partition : 0)
+  if (cut.by === 'nothing' || cut.by === 'part') return singleBucket(from, cut.by === 'part' ? partition : 0)
   let source = from
   let mayFill: number[] | undefined
   if (cut.by === 'hash' && cut.rowsMin > 0) {
@@ -118,29 +118,32 @@ export async function writeExchange(
       source = '__counted'
       await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
     }
-    const uncutRows = await database.rows<BucketRows[number]>(
+    const unpartitionedRows = await database.rows<BucketRows[number]>(
       `SELECT (${cut.hash} % ${cut.buckets})::INTEGER, count(*)::DOUBLE ` +
         `FROM (FROM ${source} LIMIT ${cut.rowsMin}) GROUP BY 1 ORDER BY 1`,
     )
-    const count = uncutRows.reduce((sum, [, rows]) => sum + rows, 0)
+    const count = unpartitionedRows.reduce((sum, [, rows]) => sum + rows, 0)
     // Each slice may repeat a partial group, so one attempt may cut the rows that another leaves uncut.
     if ((isFrugal || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
       mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
     if (count < cut.rowsMin) {
-      const written = await uncut(source, cut.buckets)
-      return { ...written, filled: mayFill ?? written.filled, uncutRows }
+      const written = await singleBucket(source, cut.buckets)
+      return { ...written, filled: mayFill ?? written.filled, unpartitionedRows }
     }
   }
   const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
   const bucket = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
   if (cut.by === 'range') source = `(SELECT *, ${cut.key} AS __sort_key FROM ${source})`
-  await database.set('partitioned_write_flush_threshold', String(buffers?.dealtRows ?? DEALT_ROWS))
-  const groupRows = Math.min(HELD_ROWS.max, Math.max(HELD_ROWS.min, Math.floor(HELD_ROWS.all / buckets)))
+  await database.set('partitioned_write_flush_threshold', String(buffers?.flushRows ?? FLUSH_ROWS))
+  const groupRows = Math.min(
+    BUFFERED_ROWS.max,
+    Math.max(BUFFERED_ROWS.min, Math.floor(BUFFERED_ROWS.all / buckets)),
+  )
   const { path, rows } = await writeFile(
     database,
     `SELECT (${bucket})::INTEGER AS __bucket, ${items} FROM ${source}`,
     [...format, 'partition_by (__bucket)', `row_group_size ${groupRows}`],
-    buffers && buffers.exchangeBytes / Math.max(UNCUT_GROUPS, buckets),
+    buffers && buffers.exchangeBytes / Math.max(SINGLE_BUCKET_GROUPS, buckets),
   )
   const files = Array.from({ length: buckets }, (_, number) => {
     const folder = join(path, `__bucket=${number}`)

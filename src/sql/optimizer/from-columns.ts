@@ -1,5 +1,5 @@
 import { folded } from '../duckdb/sql-text.ts'
-import type { Planning } from '../planner/planning.ts'
+import type { PlannerContext } from '../planner/planning.ts'
 import { column, select, signature, star } from '../parser/nodes.ts'
 import {
   copied,
@@ -11,7 +11,7 @@ import {
   type Join,
   type Select,
 } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/unproven.ts'
 import { named, qualified } from './trees.ts'
 
 /** A column that `*` gives. */
@@ -80,18 +80,18 @@ export class FromColumns {
   }
 
   /** Changes the tree: each leaf gets an alias, and NATURAL becomes USING. @throws Unproven */
-  static async of(from: From, { binder, catalog }: Planning): Promise<FromColumns> {
+  static async of(from: From, { binder, catalog }: PlannerContext): Promise<FromColumns> {
     const leaves = leavesOf(from)
     for (const leaf of leaves) leaf.alias ||= catalog.freshName('f')
     if (new Set(leaves.map(({ alias }) => folded(alias))).size < leaves.length)
-      throw new Unproven('two of its tables have one alias')
+      throw new NotDistributable('two of its tables have one alias')
     const names = new Map<From, string[]>()
     for (const leaf of leaves) {
       const isPlain = leaf.type === 'BASE_TABLE' && leaf.column_name_alias.length === 0
       const columns =
         (isPlain ? catalog.relations.get(leaf.table_name)?.columns : undefined) ??
         (await binder.describe(select([star()], leaf)).catch((error: unknown) => {
-          if (!(error instanceof Unproven)) throw error
+          if (!(error instanceof NotDistributable)) throw error
           // It is lateral.
           return binder.describe(select([{ ...star(), relation_name: leaf.alias }], from))
         }))
@@ -121,7 +121,7 @@ export class FromColumns {
     const right = this.starOf(from.right)
     for (const name of from.using_columns) {
       const [a, b] = [meantBy(name, left), meantBy(name, right)]
-      if (a === undefined || b === undefined) throw new Unproven(`${name} may mean two things`)
+      if (a === undefined || b === undefined) throw new NotDistributable(`${name} may mean two things`)
       right.splice(right.indexOf(b), 1)
       a.leaf = from.join_type === 'FULL' ? undefined : from.join_type === 'RIGHT' ? b.leaf : a.leaf
       a.isMerged = true
@@ -142,14 +142,14 @@ function meantBy(name: string, columns: readonly FromColumn[]): FromColumn | und
 }
 
 /** A copy whose select list names each column. @throws Unproven for COLUMNS, RENAME, `#1` and the like */
-export async function withoutStars(query: Select, planning: Planning): Promise<Select> {
+export async function withoutStars(query: Select, planning: PlannerContext): Promise<Select> {
   const copy = copied(query)
   await expandStars(copy, planning)
   return copy
 }
 
 /** As `withoutStars`, but it changes the tree. */
-export async function expandStars(query: Select, planning: Planning): Promise<void> {
+export async function expandStars(query: Select, planning: PlannerContext): Promise<void> {
   const { from_table: from } = query
   const items: Expression[] = []
   for (const item of query.select_list) {
@@ -160,7 +160,7 @@ export async function expandStars(query: Select, planning: Planning): Promise<vo
     const expanded = expansionOf(item, from, await FromColumns.of(from, planning))
     const wanted = await planning.binder.describe(select([item], from))
     if (signature(await planning.binder.describe(select(expanded, from))) !== signature(wanted))
-      throw new Unproven('the columns of its * are in doubt')
+      throw new NotDistributable('the columns of its * are in doubt')
     items.push(...expanded)
   }
   query.select_list = items
@@ -171,7 +171,7 @@ export async function expandStars(query: Select, planning: Planning): Promise<vo
       each => each.class === 'POSITIONAL_REFERENCE' || (each.class === 'STAR' && each.expr),
     )
   )
-    throw new Unproven('it has COLUMNS or #1')
+    throw new NotDistributable('it has COLUMNS or #1')
 }
 
 interface Star extends Expression {
@@ -184,11 +184,11 @@ function expansionOf(item: Star, from: From, columns: FromColumns): Expression[]
   const { relation_name: alias = '', exclude_list: excluded = [], replace_list: replaced = [] } = item
   const source = alias === '' ? from : leavesOf(from).find(leaf => folded(leaf.alias) === folded(alias))
   if (source === undefined || item.columns === true || item.alias !== '' || item.rename_list?.length)
-    throw new Unproven('it has COLUMNS, RENAME or the fields of a struct')
+    throw new NotDistributable('it has COLUMNS, RENAME or the fields of a struct')
   return columns.starOf(source).flatMap(({ name, leaf, isMerged }) => {
     const is = (other: string): boolean => folded(other) === folded(name)
     const tables = (item.qualified_exclude_list ?? []).filter(each => is(each.column))
-    if (isMerged && tables.length > 0) throw new Unproven('it excludes one side of a USING column')
+    if (isMerged && tables.length > 0) throw new NotDistributable('it excludes one side of a USING column')
     if (excluded.some(is) || tables.some(each => folded(each.table) === folded(leaf!.alias))) return []
     const replacement = replaced.find(({ key }) => is(key))
     if (replacement !== undefined) return [named(copied(replacement.value), replacement.key)]

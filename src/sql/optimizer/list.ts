@@ -1,12 +1,12 @@
 import { EXPANSIONS } from './expansions/index.ts'
 import { JOIN_REWRITES } from './joins/index.ts'
 import { seededRandom } from './random/seeded-random.ts'
-import type { Rewrite } from './rewrite.ts'
+import type { OptimizerRule } from './rewrite.ts'
 import { SUBQUERY_REWRITES } from './subqueries/index.ts'
 import { WINDOW_REWRITES } from './windows/index.ts'
 
 /** Within a stage, the first rule that matches wins. Order of the folders: expansions, subqueries, windows, groups, joins. */
-export const REWRITES: readonly Rewrite[] = [
+export const OPTIMIZER_RULES: readonly OptimizerRule[] = [
   seededRandom,
   ...EXPANSIONS,
   ...SUBQUERY_REWRITES,

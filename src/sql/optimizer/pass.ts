@@ -1,14 +1,14 @@
 import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { haveSameTypes } from '../planner/aggregation.ts'
-import { Facts } from '../planner/facts.ts'
+import { QueryAnalysis } from '../planner/facts.ts'
 import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
-import { isLargeInput, partsOfTables, type Planning } from '../planner/planning.ts'
+import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planning.ts'
 import type { Step } from '../planner/steps/step.ts'
 import { table } from '../parser/nodes.ts'
 import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../parser/unproven.ts'
-import { REWRITES } from './list.ts'
-import type { Rewrite, RewriteContext } from './rewrite.ts'
+import { NotDistributable, withFallback } from '../parser/unproven.ts'
+import { OPTIMIZER_RULES } from './list.ts'
+import type { OptimizerRule, RuleContext } from './rewrite.ts'
 
 const REWRITTEN_BY = '; rewritten by '
 
@@ -16,23 +16,23 @@ const REWRITTEN_BY = '; rewritten by '
  * Tries the rules of a stage, and plans the first valid tree that one of them gives. Undefined if none does.
  * @param plan Plans a query from the top, so that further rules apply to it.
  */
-export async function planRewritten(
-  stage: Rewrite['stage'],
+export async function planOptimized(
+  stage: OptimizerRule['stage'],
   query: Query,
-  planning: Planning,
+  planning: PlannerContext,
   plan: (query: Query) => Promise<Step>,
 ): Promise<Step | undefined> {
   const { binder, catalog } = planning
   const columns = await binder.describe(query)
   const planOther = async (other: Query): Promise<Step> => await plan(await normalized(other, planning))
-  const context: RewriteContext = {
+  const context: RuleContext = {
     ...planning,
     columns,
     plan: planOther,
     run: async other => table(await catalog.add(await resultOf(await planOther(other), planning))),
   }
-  for (const rule of REWRITES.filter(each => each.stage === stage)) {
-    const tree = await unlessUnproven(
+  for (const rule of OPTIMIZER_RULES.filter(each => each.stage === stage)) {
+    const tree = await withFallback(
       async () => {
         const made = await applied(rule, copied(query), context)
         return made && (await checked(await normalized(made, planning), context))
@@ -48,22 +48,22 @@ export async function planRewritten(
   return undefined
 }
 
-async function applied(rule: Rewrite, query: Query, context: RewriteContext): Promise<Query | undefined> {
-  if (rule.stage !== 'settled') return await rule.apply(query, context)
+async function applied(rule: OptimizerRule, query: Query, context: RuleContext): Promise<Query | undefined> {
+  if (rule.stage !== 'select') return await rule.apply(query, context)
   if (query.type !== 'SELECT_NODE') return undefined
-  let facts: Facts | undefined
-  const factsOf = (): Facts => (facts ??= new Facts(query, context))
+  let analysis: QueryAnalysis | undefined
+  const analysisOf = (): QueryAnalysis => (analysis ??= new QueryAnalysis(query, context))
   return await rule.apply(query, {
     ...context,
-    get facts() {
-      return factsOf()
+    get analysis() {
+      return analysisOf()
     },
-    isLarge: input => isLargeInput(input, partsOfTables(factsOf().occurrences, context), context),
+    isLarge: input => isLargeInput(input, partsOfTables(analysisOf().occurrences, context), context),
   })
 }
 
 /** A copy in the form that the parser gives, in which no two places read a table under one name. */
-async function normalized(query: Query, { catalog }: Planning): Promise<Query> {
+async function normalized(query: Query, { catalog }: PlannerContext): Promise<Query> {
   const tree = copied(query)
   for (const node of nodesIn(tree, isExpression).toReversed()) {
     if (node.class === 'CONJUNCTION')
@@ -79,9 +79,9 @@ async function normalized(query: Query, { catalog }: Planning): Promise<Query> {
 }
 
 /** @throws Unproven */
-async function checked(query: Query, context: RewriteContext): Promise<Query> {
+async function checked(query: Query, context: RuleContext): Promise<Query> {
   if (!haveSameTypes(await context.binder.describe(query), context.columns))
-    throw new Unproven('a rewrite would change its types')
+    throw new NotDistributable('a rewrite would change its types')
   // A fenced query that stayed in place would match the same rule again. One that reads a WITH binds only once that has run.
   const isOwn = (inner: Query): boolean =>
     tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))

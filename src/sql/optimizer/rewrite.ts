@@ -1,6 +1,6 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
-import type { Facts } from '../planner/facts.ts'
-import type { Planning } from '../planner/planning.ts'
+import type { QueryAnalysis } from '../planner/facts.ts'
+import type { PlannerContext } from '../planner/planning.ts'
 import type { ReadTable } from '../planner/steps/relation.ts'
 import type { Step } from '../planner/steps/step.ts'
 import type { BaseTable, Query, Select } from '../parser/tree.ts'
@@ -13,15 +13,15 @@ import type { BaseTable, Query, Select } from '../parser/tree.ts'
  * - 'inlined': its independent inner queries have run, no WITH is left, and all functions are stable.
  * - 'settled': the same, for a SELECT that is about to be partitioned.
  */
-export type Rewrite = { /** That of its file. */ name: string } & (
+export type OptimizerRule = { /** That of its file. */ name: string } & (
   | {
       stage: 'written' | 'inlined'
-      apply(query: Query, context: RewriteContext): Promise<Query | undefined>
+      apply(query: Query, context: RuleContext): Promise<Query | undefined>
     }
-  | { stage: 'settled'; apply(query: Select, context: SettledContext): Promise<Query | undefined> }
+  | { stage: 'select'; apply(query: Select, context: SelectRuleContext): Promise<Query | undefined> }
 )
 
-export interface RewriteContext extends Planning {
+export interface RuleContext extends PlannerContext {
   /** Of the query's result. Names may repeat. */
   columns: Column[]
   /** Runs all steps of another query but the last. */
@@ -30,9 +30,9 @@ export interface RewriteContext extends Planning {
   run: (query: Query) => Promise<BaseTable>
 }
 
-export interface SettledContext extends RewriteContext {
+export interface SelectRuleContext extends RuleContext {
   /** Of the rule's copy of the query, as it is when they are first read. */
-  readonly facts: Facts
+  readonly analysis: QueryAnalysis
   /** Whether it is too large to send to every task. Filters are not considered. */
   isLarge: (table: ReadTable) => boolean
 }

@@ -1,10 +1,10 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { sidesOf } from '../planner/facts.ts'
-import type { Planning } from '../planner/planning.ts'
+import type { PlannerContext } from '../planner/planning.ts'
 import { isMethodCall } from '../planner/scope.ts'
 import { bareName, column, conjuncts, constant, isPlainStar, select } from '../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   copied,
   isExpression,
   isFrom,
@@ -18,7 +18,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../parser/unproven.ts'
 import {
   expandStars,
   FromColumns,
@@ -51,7 +51,7 @@ interface StageOptions {
 }
 
 /** A copy of the query whose FROM and WHERE run first. Conjuncts that use aliases of its select list stay outside. @throws Unproven */
-export async function fromFirst(query: Select, planning: Planning): Promise<Select> {
+export async function fromFirst(query: Select, planning: PlannerContext): Promise<Select> {
   const copy = copied(query)
   await stage(copy, copy.from_table, planning)
   return copy
@@ -63,7 +63,7 @@ export function selectsIn(query: Query): Select[] {
 }
 
 /** Changes `EXISTS (SELECT * …)` to need no column, so that its FROM passes on none for the `*` when it is staged. */
-export function dropStarOfExists(holder: Select, query: Query, { functions }: Planning): void {
+export function dropStarOfExists(holder: Select, query: Query, { functions }: PlannerContext): void {
   const isExists = nodesIn(query, isExpression).some(
     each => each.subquery_type === 'EXISTS' && each.subquery?.node === holder,
   )
@@ -75,33 +75,33 @@ export function dropStarOfExists(holder: Select, query: Query, { functions }: Pl
 export async function stage(
   query: Select,
   part: From,
-  planning: Planning,
+  planning: PlannerContext,
   { moves = () => true, computed = [] }: StageOptions = {},
 ): Promise<Select> {
-  if (query.sample !== null) throw new Unproven('it draws a sample')
+  if (query.sample !== null) throw new NotDistributable('it draws a sample')
   await expandStars(query, planning)
   const columns = await FromColumns.of(query.from_table, planning)
   const inside: Expression[] = []
   const outside: Expression[] = []
   for (const conjunct of conjuncts(query.where_clause)) {
-    const isMoved = moves(conjunct) && (await canFilter(conjunct, query.from_table, part, planning))
+    const isMoved = moves(conjunct) && (await canPushDown(conjunct, query.from_table, part, planning))
     ;(isMoved ? inside : outside).push(conjunct)
   }
   query.where_clause = conjunction(outside)
-  const exposed = new Exposed(part, columns, planning)
+  const exposed = new ExposedColumns(part, columns, planning)
   for (const expression of computed) exposed.compute(expression)
   exposed.redirect(query)
   const inner = { ...select(exposed.items, { ...part }), where_clause: conjunction(inside) }
-  become(part, fenced(inner, exposed.alias))
+  replaceNode(part, fenced(inner, exposed.alias))
   return inner
 }
 
 /** Whether a conjunct of WHERE may be applied to a part of FROM instead. */
-async function canFilter(
+async function canPushDown(
   conjunct: Expression,
   from: From,
   part: From,
-  { binder }: Planning,
+  { binder }: PlannerContext,
 ): Promise<boolean> {
   // A name of USING has the value of the left side, or of the right one in a RIGHT join.
   const isSafe = joinsAbove(part, from).every(join => {
@@ -110,7 +110,7 @@ async function canFilter(
     return linear.includes(side) && (side === linear[0] || !namesUsing(conjunct, join))
   })
   if (!isSafe || isMergedBeside(conjunct, part, from)) return false
-  return await unlessUnproven(
+  return await withFallback(
     async () =>
       (await binder.describe({ ...select([constant(1)], part), where_clause: conjunct })).length > 0,
     () => false,
@@ -118,17 +118,17 @@ async function canFilter(
 }
 
 /** The columns that a staged part of FROM gives to the rest of its query. */
-class Exposed {
+class ExposedColumns {
   readonly alias: string
   readonly #part: From
   readonly #columns: FromColumns
-  readonly #planning: Planning
+  readonly #planning: PlannerContext
   /** By folded alias. */
   readonly #leaves: ReadonlyMap<string, From>
   /** By what they mean. */
   readonly #items = new Map<string, Expression>()
 
-  constructor(part: From, columns: FromColumns, planning: Planning) {
+  constructor(part: From, columns: FromColumns, planning: PlannerContext) {
     this.alias = planning.catalog.freshName('j')
     this.#part = part
     this.#columns = columns
@@ -143,7 +143,7 @@ class Exposed {
   compute(expression: Expression): void {
     const name = this.#planning.catalog.freshName('q')
     this.#items.set(name, named(expression, name))
-    become(expression, named(qualified(this.alias, name), expression.alias))
+    replaceNode(expression, named(qualified(this.alias, name), expression.alias))
   }
 
   /** Points the query's references to the part's tables at the derived table. */
@@ -184,11 +184,11 @@ class Exposed {
   #redirectIn(
     query: Query,
     hidden: ReadonlySet<string>,
-    doubtful: ReadonlySet<string>,
+    ambiguous: ReadonlySet<string>,
     results: readonly Expression[] = [],
   ): void {
     const parameters = ownExpressions(Object.values(query)).flatMap(parametersOf)
-    const unclear = new Set([...doubtful, ...parameters])
+    const unclear = new Set([...ambiguous, ...parameters])
     const items = query.type === 'SELECT_NODE' ? query.select_list : []
     walk(Object.values(query), node => {
       if (isQuery(node)) {
@@ -208,10 +208,11 @@ class Exposed {
       const name = leaf && this.#columns.namesOf(leaf).find(each => folded(each) === folded(second ?? ''))
       if (leaf === undefined || name === undefined) {
         const isColumn = this.#bare(first) || unclear.has(folded(first)) || results.includes(node)
-        if (leaf !== undefined && !isColumn) throw new Unproven(`it may use the whole row of ${first}`)
+        if (leaf !== undefined && !isColumn)
+          throw new NotDistributable(`it may use the whole row of ${first}`)
         return true
       }
-      if (unclear.has(folded(first))) throw new Unproven(`${first} may mean two things`)
+      if (unclear.has(folded(first))) throw new NotDistributable(`${first} may mean two things`)
       const exposed = this.#qualified(leaf, name)
       if (receiver !== undefined) Object.assign(node, { catalog: this.alias, schema: exposed })
       else {

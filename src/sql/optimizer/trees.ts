@@ -11,12 +11,12 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/unproven.ts'
 
 /** Builders of the trees that rewrites return. */
 
 /** What the bare columns and the tables of a template stand for. */
-type Holes = Record<string, Expression | Expression[] | Query | From>
+type Placeholders = Record<string, Expression | Expression[] | Query | From>
 
 /** A derived table that runs before the query around it, also if it is linear. */
 export function fenced(query: Query, alias: string, names: string[] = []): From {
@@ -25,7 +25,7 @@ export function fenced(query: Query, alias: string, names: string[] = []): From 
 }
 
 /** `WITH name AS (shared) query`. If the query reads it twice, it runs once. */
-export function withShared<Outer extends Query>(query: Outer, name: string, shared: Query): Outer {
+export function withCte<Outer extends Query>(query: Outer, name: string, shared: Query): Outer {
   const value = { aliases: [], query: { node: shared }, materialized: 'CTE_MATERIALIZE_DEFAULT' }
   return { ...query, cte_map: { map: [{ key: name, value }, ...query.cte_map.map] } }
 }
@@ -50,31 +50,40 @@ export function named(expression: Expression, alias: string): Expression {
 }
 
 /** As `selectOf`, for one expression. */
-export async function expressionOf(binder: Binder, template: string, holes: Holes): Promise<Expression> {
-  return (await selectOf(binder, `SELECT ${template}`, holes)).select_list[0]!
+export async function expressionOf(
+  binder: Binder,
+  template: string,
+  placeholders: Placeholders,
+): Promise<Expression> {
+  return (await selectOf(binder, `SELECT ${template}`, placeholders)).select_list[0]!
 }
 
 /**
  * Parses a template in which a bare column or a table `x` becomes a copy of `holes.x`, under the alias that the template gives.
  * An array is spliced into the list around it, and its items keep their aliases. What fills a hole is not searched for holes.
  */
-export async function selectOf(binder: Binder, template: string, holes: Holes): Promise<Select> {
+export async function selectOf(
+  binder: Binder,
+  template: string,
+  placeholders: Placeholders,
+): Promise<Select> {
   const query = await binder.parse(template)
-  if (query?.type !== 'SELECT_NODE') throw new Unproven(`${template} is no SELECT`)
-  const holeOf = (name: string | undefined): Holes[string] | undefined =>
-    name !== undefined && Object.hasOwn(holes, name) ? copied(holes[name]) : undefined
+  if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${template} is no SELECT`)
+  const substituteFor = (name: string | undefined): Placeholders[string] | undefined =>
+    name !== undefined && Object.hasOwn(placeholders, name) ? copied(placeholders[name]) : undefined
   const fill = (node: object): object | undefined => {
     if (isExpression(node)) {
-      const hole = holeOf(bareName(node))
-      if (hole !== undefined) return Array.isArray(hole) ? hole : { ...hole, alias: node.alias }
+      const substitute = substituteFor(bareName(node))
+      if (substitute !== undefined)
+        return Array.isArray(substitute) ? substitute : { ...substitute, alias: node.alias }
     }
     if (isFrom(node) && node.type === 'BASE_TABLE') {
-      const hole = holeOf(node.table_name)
+      const substitute = substituteFor(node.table_name)
       const { alias, column_name_alias: names } = node
-      if (hole !== undefined && isQuery(hole)) return derivedTable(hole, alias, names)
-      if (hole !== undefined && !Array.isArray(hole))
+      if (substitute !== undefined && isQuery(substitute)) return derivedTable(substitute, alias, names)
+      if (substitute !== undefined && !Array.isArray(substitute))
         return {
-          ...hole,
+          ...substitute,
           ...(alias !== '' && { alias }),
           ...(names.length > 0 && { column_name_alias: names }),
         }

@@ -4,10 +4,10 @@ import type { Database } from '../duckdb/database.ts'
 import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
-import { derivedTable, select, signature, star, truth, typed } from './nodes.ts'
+import { derivedTable, select, signature, star, trueLiteral, typed } from './nodes.ts'
 import { located } from './source-text.ts'
 import {
-  become,
+  replaceNode,
   copied,
   isExpression,
   isFrom,
@@ -17,7 +17,7 @@ import {
   type Query,
   type Select,
 } from './tree.ts'
-import { Unproven } from './unproven.ts'
+import { NotDistributable } from './unproven.ts'
 
 declare global {
   interface JSON {
@@ -68,7 +68,7 @@ export class Binder {
 
   async expression(sql: string): Promise<Expression> {
     const query = await this.parse(`SELECT ${sql}`)
-    if (query?.type !== 'SELECT_NODE') throw new Unproven(`${sql} is no expression`)
+    if (query?.type !== 'SELECT_NODE') throw new NotDistributable(`${sql} is no expression`)
     return query.select_list[0]!
   }
 
@@ -83,7 +83,7 @@ export class Binder {
     } catch (error) {
       if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
     }
-    throw new Unproven('DuckDB does not print its tree as the same query')
+    throw new NotDistributable('DuckDB does not print its tree as the same query')
   }
 
   async printExpression(expression: Expression): Promise<string> {
@@ -97,7 +97,7 @@ export class Binder {
       return await this.describeText(sql.startsWith('SUMMARIZE') ? `(${sql})` : sql)
     } catch (error) {
       if (error instanceof DuckError)
-        throw new Unproven('its parts do not stand on their own', { cause: error })
+        throw new NotDistributable('its parts do not stand on their own', { cause: error })
       throw error
     }
   }
@@ -137,10 +137,10 @@ function printable(query: Query): Query {
   walk(query, node => {
     if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {
       node.ref_type = 'REGULAR'
-      node.condition = truth()
+      node.condition = trueLiteral()
     }
     if (isExpression(node) && node.value?.type.id === 'DOUBLE')
-      become(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
+      replaceNode(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
     if (!isQuery(node) || node.type !== 'SELECT_NODE') return
     unwrapValues(node)
     if (node.group_sets.length > 1) sortKeys(node)

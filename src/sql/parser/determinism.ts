@@ -49,7 +49,7 @@ export async function isDeterministic(query: Query, binder: Binder): Promise<boo
   )
   if (calls.length > 0) {
     const functions = await Functions.of(binder.database)
-    if (calls.some(each => functions.isUnstable(each) || functions.isAggregate(each))) return false
+    if (calls.some(each => functions.isVolatile(each) || functions.isAggregate(each))) return false
   }
   return !expressions.some(each => SUMS.has(each.function_name ?? '')) || (await sumsAreExact(query, binder))
 }

@@ -3,7 +3,7 @@ import { ownExpressions, type Expression, type Query, type Select } from './tree
 
 type Listed = [name: string, type: string, stability: string | null, definition: string | null]
 
-const DRAWS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
+const RANDOM_FUNCTIONS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
 
 let known: Functions | undefined
 
@@ -11,7 +11,7 @@ let known: Functions | undefined
 export class Functions {
   readonly tableFunctions: ReadonlySet<string>
   readonly #aggregates: ReadonlySet<string>
-  readonly #unstable: ReadonlySet<string>
+  readonly #volatile: ReadonlySet<string>
 
   private constructor(listed: readonly Listed[]) {
     const named = (is: (row: Listed) => boolean): Set<string> =>
@@ -19,7 +19,7 @@ export class Functions {
     const macros = listed.filter(([, type]) => type === 'macro')
     const others = named(([, type]) => !type.startsWith('table'))
     this.tableFunctions = named(([name]) => !others.has(name))
-    this.#unstable = withCallers(
+    this.#volatile = withCallers(
       named(([, , stability]) => stability !== null && stability !== 'CONSISTENT').add('current_timestamp'),
       macros,
     )
@@ -40,8 +40,8 @@ export class Functions {
   }
 
   /** Two tasks may get different values of it. `age(x)` is counted from today. */
-  isUnstable({ function_name: name = '', children }: Expression): boolean {
-    return this.#unstable.has(name) || (name === 'age' && children?.length !== 2)
+  isVolatile({ function_name: name = '', children }: Expression): boolean {
+    return this.#volatile.has(name) || (name === 'age' && children?.length !== 2)
   }
 
   aggregatesIn(tree: unknown): Expression[] {
@@ -49,23 +49,23 @@ export class Functions {
   }
 
   isGrouped(query: Select): boolean {
-    const isSaid =
+    const isExplicit =
       query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING' || query.having !== null
-    return isSaid || this.aggregatesIn(resultsOf(query)).length > 0
+    return isExplicit || this.aggregatesIn(resultsOf(query)).length > 0
   }
 
   /** Each of its rows follows from one row of its FROM, and from nothing else. */
   isLinear(query: Query): boolean {
     if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
       return false
-    if (ownExpressions([query.select_list, query.where_clause]).some(isDraw)) return false
+    if (ownExpressions([query.select_list, query.where_clause]).some(isRandomCall)) return false
     return query.sample === null && !this.isGrouped(query) && windowsOf(query).length === 0
   }
 }
 
 /** A call that gives each row a random value of its own. */
-export function isDraw({ function_name: name = '', children, schema }: Expression): boolean {
-  return DRAWS.has(name) && children?.length === 0 && schema === ''
+export function isRandomCall({ function_name: name = '', children, schema }: Expression): boolean {
+  return RANDOM_FUNCTIONS.has(name) && children?.length === 0 && schema === ''
 }
 
 export function isUnnest({ function_name: name }: Expression): boolean {

@@ -23,7 +23,7 @@ export function typed(text: string, type: string): Expression {
   }
 }
 
-export function truth(): Expression {
+export function trueLiteral(): Expression {
   return typed('t', 'BOOLEAN')
 }
 

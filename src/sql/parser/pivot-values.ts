@@ -6,7 +6,7 @@ import { edited, editedAgain, type Edit } from './source-text.ts'
 import type { Statement } from './statement.ts'
 import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
 import { copied, isExpression, isFrom, isQuery, walk, type Query } from './tree.ts'
-import { Unproven } from './unproven.ts'
+import { NotDistributable } from './unproven.ts'
 
 /**
  * DuckDB has no tree for a PIVOT whose data decide its columns. So its values are found first, as DuckDB would find them.
@@ -59,7 +59,7 @@ export async function withPivotValues(
     return { ...statement, ...listed, tree: await binder.parse(listed.sql) }
   } catch (error) {
     // The query itself fails in the user's own words.
-    if (error instanceof Unproven || hasCode(error, 'SQL_INVALID') || hasCode(error, 'NOT_FOUND'))
+    if (error instanceof NotDistributable || hasCode(error, 'SQL_INVALID') || hasCode(error, 'NOT_FOUND'))
       return statement
     throw error
   }

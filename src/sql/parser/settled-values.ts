@@ -2,7 +2,7 @@ import { folded, literal } from '../duckdb/sql-text.ts'
 import type { Binder } from './binder.ts'
 import { bareName, derivedTable, select, star } from './nodes.ts'
 import {
-  become,
+  replaceNode,
   isExpression,
   isQuery,
   nodesIn,
@@ -31,14 +31,14 @@ const CLOCK_WORDS = new Set([
 ])
 
 /** A bare SUMMARIZE can take no LIMIT, so it becomes a derived table. */
-export function settleSummary(query: Query): void {
+export function wrapSummarize(query: Query): void {
   const from = query.type === 'SELECT_NODE' ? query.from_table : undefined
   if (from?.type === 'SHOW_REF' && from.show_type === 'SUMMARY')
-    become(query, select([star()], derivedTable({ ...query })))
+    replaceNode(query, select([star()], derivedTable({ ...query })))
 }
 
 /** Writes down the names that DuckDB would take from expressions, before the planner changes these. */
-export async function settleNames(query: Query, binder: Binder): Promise<void> {
+export async function pinColumnNames(query: Query, binder: Binder): Promise<void> {
   const willChange = (each: Expression): boolean =>
     each.class === 'SUBQUERY' || each.function_name === 'getvariable' || clockText(each) !== undefined
   for (const item of nodesIn(query, isQuery).flatMap(node =>
@@ -55,7 +55,11 @@ export async function settleNames(query: Query, binder: Binder): Promise<void> {
 }
 
 /** Reads the clock once, so that all tasks have the same `now()`. @param columns Folded names of those that tables have. */
-export async function settleClock(query: Query, columns: ReadonlySet<string>, binder: Binder): Promise<void> {
+export async function pinCurrentTime(
+  query: Query,
+  columns: ReadonlySet<string>,
+  binder: Binder,
+): Promise<void> {
   const all = nodesIn(query, isExpression)
   const aliases = new Set(all.filter(each => each.alias !== bareName(each)).map(({ alias }) => folded(alias)))
   const clocks = all.filter(each => {
@@ -67,7 +71,7 @@ export async function settleClock(query: Query, columns: ReadonlySet<string>, bi
   const [read] = await binder.database.rows<[string, string][]>(`SELECT ${items.join(', ')}`)
   for (const [index, clock] of clocks.entries()) {
     const [value, type] = read![index]!
-    become(clock, { ...(await binder.expression(`${literal(value)}::${type}`)), alias: clock.alias })
+    replaceNode(clock, { ...(await binder.expression(`${literal(value)}::${type}`)), alias: clock.alias })
   }
 }
 

@@ -65,7 +65,7 @@ export function namePosition(sql: string, name: string): number {
 }
 
 /** What may name a table in a query that has no tree: paths where a table begins, and known names. */
-export function guessedTables(
+export function candidateTables(
   sql: string,
   isKnown: (name: string, startsTable: boolean) => boolean,
 ): string[] {

@@ -228,7 +228,7 @@ export function rewritten<Tree>(
 }
 
 /** Makes a node another one, wherever it stands. */
-export function become(node: object, other: object): void {
+export function replaceNode(node: object, other: object): void {
   for (const key of Object.keys(node)) Reflect.deleteProperty(node, key)
   Object.assign(node, other)
 }

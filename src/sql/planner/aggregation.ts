@@ -1,15 +1,15 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { weightOfAll } from './steps/relation.ts'
-import { checkCarried } from './steps/step-runner.ts'
-import { allOf, isCut, type Step } from './steps/step.ts'
+import { checkExchangeable } from './steps/step-runner.ts'
+import { allOf, isPartitioned, type Step } from './steps/step.ts'
 import { windowsOf } from '../parser/functions.ts'
 import { table } from '../parser/nodes.ts'
 import { tablesIn, type Query, type Select } from '../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../parser/unproven.ts'
 import { Grouping } from './grouping.ts'
-import { phasesOf, type Passing, type Phases } from './phases.ts'
+import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from './placement.ts'
-import { bucketsFor, byKey, hashCut, isFew, type Planning } from './planning.ts'
+import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from './planning.ts'
 
 /** A SELECT with aggregates and without an ending, and where its tables are. */
 export interface Aggregation {
@@ -21,38 +21,38 @@ export interface Aggregation {
   prelude?: string
 }
 
-interface Proven extends Phases {
-  passing: Passing
+interface BoundPhases extends AggregationPhases {
+  mode: PartialMode
   /** The result of the first phase, as the second one reads it. */
   view: { name: string; columns: Column[] }
 }
 
 /** Runs the first phase. @returns the step that merges it @throws Unproven */
-export async function aggregated(aggregation: Aggregation, planning: Planning): Promise<Step> {
-  const phases = await unlessUnproven(
-    () => proven(aggregation, 'groups', planning),
-    () => proven(aggregation, 'rows', planning),
+export async function planAggregation(aggregation: Aggregation, planning: PlannerContext): Promise<Step> {
+  const phases = await withFallback(
+    () => bindPhases(aggregation, 'groups', planning),
+    () => bindPhases(aggregation, 'rows', planning),
   )
-  return await merging(aggregation, phases, planning)
+  return await planMerge(aggregation, phases, planning)
 }
 
 /** The second phase has to bind over the first alone, and to give the types of the query. */
-async function proven(
+async function bindPhases(
   { query, columns, grouping, placement }: Aggregation,
-  passing: Passing,
-  planning: Planning,
-): Promise<Proven> {
+  mode: PartialMode,
+  planning: PlannerContext,
+): Promise<BoundPhases> {
   const { binder, catalog } = planning
-  const phases = await phasesOf(query, grouping, passing, planning)
-  if (inputsOf(phases.second, placement).some(isCut))
-    throw new Unproven('a subquery beside its aggregates needs a table that is cut')
+  const phases = await phasesOf(query, grouping, mode, planning)
+  if (inputsOf(phases.second, placement).some(isPartitioned))
+    throw new NotDistributable('a subquery beside its aggregates needs a table that is cut')
   const passed = await binder.describe(phases.first)
-  checkCarried(passed)
+  checkExchangeable(passed)
   const view = { name: await catalog.declare(passed), columns: passed }
   phases.second.from_table = table(view.name)
   if (!haveSameTypes(await binder.describe(phases.second), columns))
-    throw new Unproven('its aggregates would change their types')
-  return { ...phases, passing, view }
+    throw new NotDistributable('its aggregates would change their types')
+  return { ...phases, mode, view }
 }
 
 /**
@@ -61,30 +61,34 @@ async function proven(
  */
 async function splitAgain(
   { columns, placement }: Aggregation,
-  { second: query, view, passing, arguments: values }: Proven,
-  planning: Planning,
-): Promise<(Aggregation & { phases: Proven }) | undefined> {
+  { second: query, view, mode, arguments: values }: BoundPhases,
+  planning: PlannerContext,
+): Promise<(Aggregation & { phases: BoundPhases }) | undefined> {
   const hasSets = query.group_sets.length > 1
-  if (passing === 'rows' || windowsOf(query).length > 0 || (!hasSets && values.length === 0)) return undefined
+  if (mode === 'rows' || windowsOf(query).length > 0 || (!hasSets && values.length === 0)) return undefined
   const leaf = {
     alias: '',
     columns: new Map(view.columns.map(({ name }) => [name, undefined])),
     isOpen: false,
   }
-  return await unlessUnproven(
+  return await withFallback(
     async () => {
       const grouping = await Grouping.of(query, { leaves: [leaf], merged: new Map() }, planning)
       const again = { query, columns, grouping, placement }
-      return { ...again, phases: await proven(again, hasSets ? 'sets' : 'distinct groups', planning) }
+      return { ...again, phases: await bindPhases(again, hasSets ? 'sets' : 'distinct groups', planning) }
     },
     () => undefined,
   )
 }
 
-async function merging(aggregation: Aggregation, phases: Proven, planning: Planning): Promise<Step> {
+async function planMerge(
+  aggregation: Aggregation,
+  phases: BoundPhases,
+  planning: PlannerContext,
+): Promise<Step> {
   const { binder, runner } = planning
   const { columns, placement, prelude } = aggregation
-  const { first, second, view, passing } = phases
+  const { first, second, view, mode } = phases
   const again = await splitAgain(aggregation, phases, planning)
   // A window needs all groups.
   const keys = again
@@ -99,9 +103,9 @@ async function merging(aggregation: Aggregation, phases: Proven, planning: Plann
           keys,
           bucketsFor(placement.parts, weightOfAll(placement.inputs), planning),
           planning,
-          passing !== 'rows',
+          mode !== 'rows',
         )
-  const what = `${passing === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
+  const what = `${mode === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
   const sql = await binder.print(first)
   const parts = await runner.exchange(
     {
@@ -122,12 +126,12 @@ async function merging(aggregation: Aggregation, phases: Proven, planning: Plann
     columns,
     inputs: [allOf(view, parts), ...others],
   }
-  if (cut.by !== 'hash' || parts.rows === 0 || isFew(parts, planning)) return inOnePlace
+  if (cut.by !== 'hash' || parts.rows === 0 || fitsOneMerge(parts, planning)) return inOnePlace
   const keyed = byKey([{ view, relation: parts }], placement.parts, planning)
   const byBucket: Step = { ...inOnePlace, ...keyed, inputs: [...keyed.inputs, ...others] }
   if (again === undefined) return byBucket
-  const of = again.phases.passing === 'sets' ? 'grouping sets' : 'distinct values'
-  return await merging(
+  const of = again.phases.mode === 'sets' ? 'grouping sets' : 'distinct values'
+  return await planMerge(
     { ...again, placement: { ...byBucket, what: of, isTogether: false } },
     again.phases,
     planning,

@@ -3,49 +3,49 @@ import { identifier, literalList, nameList } from '../duckdb/sql-text.ts'
 import type { Column, Cut } from '../../rdd/plan/fragment.ts'
 import { peersHolding } from './steps/locality.ts'
 import { bytesOf, weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
-import type { Shares } from './steps/shares.ts'
+import type { ScanAssignment } from './steps/shares.ts'
 import { allOf, type Input, type Step } from './steps/step.ts'
 import { broadcastBytes } from './steps/traffic.ts'
-import { truth } from '../parser/nodes.ts'
-import { become, ownExpressions } from '../parser/tree.ts'
-import type { Facts } from './facts.ts'
+import { trueLiteral } from '../parser/nodes.ts'
+import { replaceNode, ownExpressions } from '../parser/tree.ts'
+import type { QueryAnalysis } from './facts.ts'
 import { NeededColumns } from './needed-columns.ts'
-import { dealtOut, exceedsTask, isLargeInput, partsFor, type Planning } from './planning.ts'
-import type { Occurrence, Origin } from './scope.ts'
+import { partitionInPlace, exceedsTask, isLargeInput, partsFor, type PlannerContext } from './planning.ts'
+import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
 /** A table sifts another one by its keys when it is at most this part of it. */
-const SIEVE_SHARE = 1 / 2
+const REDUCER_FRACTION_MAX = 1 / 2
 /** A sieve that moves only this part of the sifted table is worth trying, whatever else the query moves. */
-const CHEAP_SIEVE_SHARE = 1 / 16
+const CHEAP_REDUCER_FRACTION = 1 / 16
 
 interface ScanOptions {
   keepsOrder?: boolean
   /** @default those of `dealtOut` */
-  shares?: Shares | undefined
+  assignment?: ScanAssignment | undefined
 }
 
-export function sizeOf({ relation, columns }: Occurrence): number {
+export function sizeOf({ relation, columns }: TableOccurrence): number {
   return bytesOf(relation, columns)
 }
 
 /** As people know it. */
-export function titleOf({ table }: Occurrence): string {
+export function titleOf({ table }: TableOccurrence): string {
   return /^(?:__[a-z]+\d+)?$/.test(table.alias) ? 'an inner result' : table.alias
 }
 
 /** Reads tables where they lie, and passes on no more rows and columns than their query needs. */
-export class Extractor {
-  readonly #facts: Facts
-  readonly #planning: Planning
+export class ScanPlanner {
+  readonly #analysis: QueryAnalysis
+  readonly #planning: PlannerContext
 
-  constructor(facts: Facts, planning: Planning) {
-    this.#facts = facts
+  constructor(analysis: QueryAnalysis, planning: PlannerContext) {
+    this.#analysis = analysis
     this.#planning = planning
   }
 
   /** Leaves out the files whose folders fail a condition. */
   async pruneFiles(): Promise<void> {
-    for (const occurrence of this.#facts.occurrences) {
+    for (const occurrence of this.#analysis.occurrences) {
       const { relation } = occurrence
       if (relation.kind !== 'stored') continue
       const { constants, files } = relation.scan
@@ -64,8 +64,11 @@ export class Extractor {
         const rows = await this.#planning.binder.database.rows<[number]>(
           `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`,
         )
-        const kept = new Set(rows.flat())
-        occurrence.relation = { ...relation, pieces: relation.pieces.filter(({ file }) => kept.has(file)) }
+        const matching = new Set(rows.flat())
+        occurrence.relation = {
+          ...relation,
+          pieces: relation.pieces.filter(({ file }) => matching.has(file)),
+        }
       } catch (error) {
         // The query itself fails, if it comes to a row of that file.
         if (!(error instanceof DuckError)) throw error
@@ -74,67 +77,76 @@ export class Extractor {
   }
 
   /** Whether a step of its own costs less than so many tasks that each read all of the table. */
-  isWorthIt(occurrence: Occurrence, readers: number): boolean {
+  isWorthPrescan(occurrence: TableOccurrence, readers: number): boolean {
     const { relation, conditions } = occurrence
-    const isText = relation.kind === 'stored' && relation.shares === undefined
+    const isText = relation.kind === 'stored' && relation.columnFractions === undefined
     const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
     const { catalog, tuning, workers } = this.#planning
     if (sparedBytes < tuning.wholeBytes || catalog.filtered.has(occurrence.name)) return false
     if (isText || conditions.length > 0) return true
-    const sieves = [...new Set(this.#sievesOf(occurrence).map(({ by }) => by.occurrence))]
-    if (sieves.length === 0) return false
+    const reducers = [...new Set(this.#reducersOf(occurrence).map(({ by }) => by.occurrence))]
+    if (reducers.length === 0) return false
     const weight = weightOfAll([occurrence])
     const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
     if (isLarge || readers === 1 || workers.overNetwork === true) return true
     // Each task of the step reads the sieves in full, which the readers of the table do again.
     const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
-    const sieveBytes = sieves.reduce((sum, sieve) => sum + sizeOf(sieve), 0)
-    return sparedBytes - tasks * sieveBytes >= tuning.wholeBytes
+    const reducerBytes = reducers.reduce((sum, reducer) => sum + sizeOf(reducer), 0)
+    return sparedBytes - tasks * reducerBytes >= tuning.wholeBytes
   }
 
   /** Whether the keys of a small table may leave few of its rows. */
-  hasSieve(occurrence: Occurrence): boolean {
-    return this.#sievesOf(occurrence).length > 0
+  hasReducer(occurrence: TableOccurrence): boolean {
+    return this.#reducersOf(occurrence).length > 0
   }
 
   /** The most that each of so many tasks would read of a table: a step of its own leaves out columns that only filter. */
-  leftOf(occurrence: Occurrence, readers: number): ReadTable {
-    if (!this.isWorthIt(occurrence, readers)) return occurrence
-    return { relation: occurrence.relation, columns: this.#carried(occurrence) }
+  afterPrescan(occurrence: TableOccurrence, readers: number): ReadTable {
+    if (!this.isWorthPrescan(occurrence, readers)) return occurrence
+    return { relation: occurrence.relation, columns: this.#projection(occurrence) }
   }
 
   /** The query may lose conditions by this: from now on it must read what comes out here. */
-  async extract(occurrence: Occurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
+  async prescan(occurrence: TableOccurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
     const step = await this.scan(occurrence, options)
-    this.adopt(occurrence, step)
+    this.dropPushedFilters(occurrence, step)
     return await this.#planning.runner.exchange(step, cut)
   }
 
   /** Removes the conditions from the query whose columns the scan leaves out. From now on it must read the rows of that scan. */
-  adopt({ columns, conditions }: Occurrence, scan: Step): void {
-    if (scan.columns !== columns) for (const { conjunct } of conditions) become(conjunct, truth())
+  dropPushedFilters({ columns, conditions }: TableOccurrence, scan: Step): void {
+    if (scan.columns !== columns) for (const { conjunct } of conditions) replaceNode(conjunct, trueLiteral())
   }
 
   /** The step that reads what the query needs of a table. */
-  async scan(occurrence: Occurrence, { keepsOrder = false, shares }: ScanOptions = {}): Promise<Step> {
-    const columns = this.#carried(occurrence)
-    const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder, shares)
-    const inputs = new Map<Occurrence, Input>([[occurrence, input]])
+  async scan(
+    occurrence: TableOccurrence,
+    { keepsOrder = false, assignment }: ScanOptions = {},
+  ): Promise<Step> {
+    const columns = this.#projection(occurrence)
+    const { input, parts } = partitionInPlace(
+      occurrence,
+      occurrence.relation,
+      this.#planning,
+      keepsOrder,
+      assignment,
+    )
+    const inputs = new Map<TableOccurrence, Input>([[occurrence, input]])
     const tests = await this.#printed(occurrence.conditions)
     for (const {
-      by: { occurrence: sieve, column: key },
+      by: { occurrence: reducer, column: key },
       column,
-    } of this.#sievesOf(occurrence)) {
-      inputs.set(sieve, allOf(sieve, sieve.relation))
+    } of this.#reducersOf(occurrence)) {
+      inputs.set(reducer, allOf(reducer, reducer.relation))
       tests.push(
-        `${identifier(column.name)} IN (SELECT ${identifier(key.name)} FROM ${sieve.name}${where(await this.#printed(sieve.conditions))})`,
+        `${identifier(column.name)} IN (SELECT ${identifier(key.name)} FROM ${reducer.name}${where(await this.#printed(reducer.conditions))})`,
       )
     }
-    const [, ...sieves] = inputs.keys()
+    const [, ...reducers] = inputs.keys()
     const what = [
       `${columns.length} of ${occurrence.relation.columns.length} columns of ${titleOf(occurrence)}`,
       ...(occurrence.conditions.length > 0 ? ['filtered'] : []),
-      ...sieves.map(sieve => `only keys of ${titleOf(sieve)}`),
+      ...reducers.map(reducer => `only keys of ${titleOf(reducer)}`),
     ].join(', ')
     const sql = `SELECT ${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
     return { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] }
@@ -144,19 +156,19 @@ export class Extractor {
    * Conditions stay in the query, because DuckDB orders its joins by them. They leave it only where there is one join at
    * most, and the columns that nothing else needs are most of what would travel.
    */
-  #carried(occurrence: Occurrence): Column[] {
+  #projection(occurrence: TableOccurrence): Column[] {
     const { table, relation, conditions, columns } = occurrence
-    if (this.#facts.occurrences.length > 2) return columns
+    if (this.#analysis.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
-    const rest = new NeededColumns(this.#facts.query, conjuncts).of(table, relation)
-    const isWorthIt = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
-    return isWorthIt && rest.every(each => columns.includes(each)) ? rest : columns
+    const rest = new NeededColumns(this.#analysis.query, conjuncts).of(table, relation)
+    const isWorthPrescan = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
+    return isWorthPrescan && rest.every(each => columns.includes(each)) ? rest : columns
   }
 
   /** Small tables, likely to have few of the keys, of which a column of this one needs a match. */
-  #sievesOf(occurrence: Occurrence): { by: Origin; column: Column }[] {
-    const bytesMax = Math.min(SIEVE_SHARE * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
-    return this.#facts.occurrences
+  #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: Column }[] {
+    const bytesMax = Math.min(REDUCER_FRACTION_MAX * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
+    return this.#analysis.occurrences
       .filter(
         other =>
           sizeOf(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
@@ -164,34 +176,37 @@ export class Extractor {
       .filter(other => !this.#outnumbers(other, occurrence) && this.#isAffordable(other, occurrence))
       .flatMap(other => other.columns.map(column => ({ occurrence: other, column })))
       .flatMap(by =>
-        this.#facts
+        this.#analysis
           .followersOf(by)
           .flatMap(each => (each.occurrence === occurrence ? [{ by, column: each.column }] : [])),
       )
   }
 
   /** A compact result may have few bytes, and yet more rows than the table that it would sift. */
-  #outnumbers(sieve: Occurrence, sifted: Occurrence): boolean {
-    if (sieve.relation.kind !== 'exchange' || sifted.relation.kind !== 'stored') return false
-    const siftedRows = sifted.relation.pieces.reduce((sum, { rows = Infinity }) => sum + rows, 0)
-    const tasks = partsFor(sizeOf(sifted), weightOfAll([sifted]), this.#planning)
-    return sieve.relation.rows > siftedRows && isLargeInput(sieve, tasks, this.#planning)
+  #outnumbers(reducer: TableOccurrence, target: TableOccurrence): boolean {
+    if (reducer.relation.kind !== 'exchange' || target.relation.kind !== 'stored') return false
+    const targetRows = target.relation.pieces.reduce((sum, { rows = Infinity }) => sum + rows, 0)
+    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
   }
 
   /** Every task of a scan reads its sieves in full, and they may turn out to sift nothing. */
-  #isAffordable(sieve: Occurrence, sifted: Occurrence): boolean {
+  #isAffordable(reducer: TableOccurrence, target: TableOccurrence): boolean {
     const { workers, budgetBytes } = this.#planning
     if (workers.overNetwork !== true) return true
-    const tasks = partsFor(sizeOf(sifted), weightOfAll([sifted]), this.#planning)
-    const bytes = broadcastBytes(sieve, peersHolding(new Map(), tasks, workers), workers)
-    const spareBytes = this.#facts.occurrences.reduce((spare, each) => spare - sizeOf(each), budgetBytes)
+    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    const bytes = broadcastBytes(reducer, peersHolding(new Map(), tasks, workers), workers)
+    const spareBytes = this.#analysis.occurrences.reduce((spare, each) => spare - sizeOf(each), budgetBytes)
     return (
       bytes <=
-      Math.max(CHEAP_SIEVE_SHARE * sizeOf(sifted), Math.min(SIEVE_SHARE * sizeOf(sifted), spareBytes))
+      Math.max(
+        CHEAP_REDUCER_FRACTION * sizeOf(target),
+        Math.min(REDUCER_FRACTION_MAX * sizeOf(target), spareBytes),
+      )
     )
   }
 
-  #printed(conditions: Occurrence['conditions']): Promise<string[]> {
+  #printed(conditions: TableOccurrence['conditions']): Promise<string[]> {
     return Promise.all(conditions.map(({ own }) => this.#planning.binder.printExpression(own)))
   }
 }

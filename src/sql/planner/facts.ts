@@ -18,7 +18,7 @@ import {
 } from '../parser/tree.ts'
 import { JoinGraph } from './join-graph.ts'
 import { NeededColumns } from './needed-columns.ts'
-import type { Planning } from './planning.ts'
+import type { PlannerContext } from './planning.ts'
 import {
   isOrigin,
   isPreserved,
@@ -27,14 +27,14 @@ import {
   overOneTable,
   termOf,
   type Leaf,
-  type Occurrence,
-  type Origin,
+  type TableOccurrence,
+  type ColumnOrigin,
   type Scope,
   type Term,
 } from './scope.ts'
 
 /** A row of `to` matters only if a row of `from` has an equal value. */
-export interface Link {
+export interface JoinLink {
   from: Term
   to: Term
   /** NULL equals NULL. */
@@ -42,11 +42,11 @@ export interface Link {
 }
 
 /** The rows of a FROM, or of a part of it. */
-export interface Rows extends Scope {
+export interface FromScope extends Scope {
   /** Each row comes from one row of such a table, whatever other rows it has: the rows of its parts add up to those of all. */
-  linear: readonly Occurrence[]
+  linear: readonly TableOccurrence[]
   /** The same holds for the two sides of a full join together, when both are cut by these keys. */
-  pairs: readonly Link[]
+  pairs: readonly JoinLink[]
 }
 
 type Side = 'left' | 'right'
@@ -60,22 +60,22 @@ const JOINS: Record<string, { linear: Side[]; filtered: Side[] }> = {
   ANTI: { linear: ['left'], filtered: ['right'] },
 }
 
-const NO_ROWS: Rows = { leaves: [], merged: new Map(), linear: [], pairs: [] }
+const NO_ROWS: FromScope = { leaves: [], merged: new Map(), linear: [], pairs: [] }
 
 /** What the text of a query proves about the rows that it needs of its tables. Where a name is in doubt, it proves nothing. */
-export class Facts {
+export class QueryAnalysis {
   readonly query: Query
   /** Of the outermost SELECT. */
-  readonly rows: Rows
+  readonly rows: FromScope
   /** A subquery may have an aggregate over the rows around it, which makes one group of them. */
   hasOuterAggregate = false
-  readonly links: Link[] = []
+  readonly links: JoinLink[] = []
   readonly graph = new JoinGraph()
-  readonly #occurrences = new Map<BaseTable, Occurrence>()
-  readonly #rowsOf = new Map<Query, Rows>()
+  readonly #occurrences = new Map<BaseTable, TableOccurrence>()
+  readonly #rowsOf = new Map<Query, FromScope>()
   readonly #functions: Functions
 
-  constructor(query: Query, { catalog, functions }: Pick<Planning, 'catalog' | 'functions'>) {
+  constructor(query: Query, { catalog, functions }: Pick<PlannerContext, 'catalog' | 'functions'>) {
     this.query = query
     this.#functions = functions
     const needed = new NeededColumns(query)
@@ -94,7 +94,7 @@ export class Facts {
     this.rows = this.#query(query)
   }
 
-  get occurrences(): Occurrence[] {
+  get occurrences(): TableOccurrence[] {
     return [...this.#occurrences.values()]
   }
 
@@ -102,20 +102,20 @@ export class Facts {
    * The key itself, and one column of each table that follows it. Where the key's table has only some values, the others
    * need only their rows with these values.
    */
-  followersOf(key: Origin): Origin[] {
-    const family = [key]
-    for (const member of family) {
+  followersOf(key: ColumnOrigin): ColumnOrigin[] {
+    const joinGroup = [key]
+    for (const member of joinGroup) {
       for (const { from, to, isNullSafe } of this.links) {
         if (isNullSafe || !isOrigin(from) || !isOrigin(to) || !isSameOrigin(from, member)) continue
-        const isNew = family.every(({ occurrence }) => occurrence !== to.occurrence)
-        if (isNew && keyType(from.column.type) === keyType(to.column.type)) family.push(to)
+        const isNew = joinGroup.every(({ occurrence }) => occurrence !== to.occurrence)
+        if (isNew && keyType(from.column.type) === keyType(to.column.type)) joinGroup.push(to)
       }
     }
-    return family
+    return joinGroup
   }
 
   /** What names mean in the WHERE of a SELECT within the query. */
-  scopeOf(query: Select): Rows {
+  scopeOf(query: Select): FromScope {
     return this.#rowsOf.get(query) ?? NO_ROWS
   }
 
@@ -124,7 +124,7 @@ export class Facts {
     return this.#itemsOf(query, this.scopeOf(query))?.some(([, term]) => term === undefined) ?? true
   }
 
-  #query(query: Query, outer?: Scope): Rows {
+  #query(query: Query, outer?: Scope): FromScope {
     if (query.type !== 'SELECT_NODE') {
       this.#within(Object.values(query))
       return NO_ROWS
@@ -138,7 +138,7 @@ export class Facts {
     // Grouping sets fill keys with NULL, as outer joins do.
     this.#within(query.select_list, query.group_sets.length > 1 ? { ...rows, linear: [] } : rows)
     this.#within([query.cte_map, query.group_expressions, query.having, query.qualify, query.modifiers])
-    for (const conjunct of conjuncts(query.where_clause)) this.#learn(conjunct, rows, rows.linear)
+    for (const conjunct of conjuncts(query.where_clause)) this.#analyzeConjunct(conjunct, rows, rows.linear)
     this.hasOuterAggregate ||= nodesIn(resultsOf(query), isQuery).some(inner =>
       this.#mayAggregateOuter(inner),
     )
@@ -161,7 +161,7 @@ export class Facts {
   }
 
   /** @param lateral What a derived table sees of the tables before it. */
-  #from(from: From, lateral?: Scope): Rows {
+  #from(from: From, lateral?: Scope): FromScope {
     if (from.type === 'EMPTY') return NO_ROWS
     const alias = folded(from.alias)
     const isPlain = from.sample === null
@@ -183,7 +183,10 @@ export class Facts {
     }
   }
 
-  #derived({ subquery: { node }, alias, column_name_alias: names }: DerivedTable, lateral?: Scope): Rows {
+  #derived(
+    { subquery: { node }, alias, column_name_alias: names }: DerivedTable,
+    lateral?: Scope,
+  ): FromScope {
     const inner = this.#query(node, lateral)
     if (node.type !== 'SELECT_NODE' || !this.#functions.isLinear(node) || this.hasOuterAggregate)
       return { ...NO_ROWS, leaves: [leafOf(folded(alias), undefined)] }
@@ -195,7 +198,7 @@ export class Facts {
     }
   }
 
-  #join(join: Join): Rows {
+  #join(join: Join): FromScope {
     const { linear, filtered } = sidesOf(join)
     const isAsOf = join.ref_type === 'ASOF'
     const left = this.#from(join.left)
@@ -208,7 +211,9 @@ export class Facts {
     }
     const filterable = filtered.flatMap(side => sides[side].linear)
     this.#within(join.condition)
-    const equal = conjuncts(join.condition).flatMap(conjunct => this.#learn(conjunct, both, filterable))
+    const equal = conjuncts(join.condition).flatMap(conjunct =>
+      this.#analyzeConjunct(conjunct, both, filterable),
+    )
     const using = join.ref_type === 'NATURAL' ? commonNames(left, right) : join.using_columns
     for (const [at, name] of (using ?? []).entries()) {
       // The last column of an ASOF join is its inequality.
@@ -222,7 +227,7 @@ export class Facts {
     if (using === undefined)
       for (const name of both.leaves.flatMap(leaf => [...leaf.columns.keys()]))
         both.merged.set(name, undefined)
-    const across = (from: Side, to: Side): Link[] =>
+    const across = (from: Side, to: Side): JoinLink[] =>
       equal.filter(
         link =>
           sides[from].linear.includes(link.from.occurrence) && sides[to].linear.includes(link.to.occurrence),
@@ -244,7 +249,7 @@ export class Facts {
    * @param filterable Tables whose rows vanish when they fail the conjunct.
    * @returns its links, if it is an equality: also those to other tables than these
    */
-  #learn(conjunct: Expression, scope: Scope, filterable: readonly Occurrence[]): Link[] {
+  #analyzeConjunct(conjunct: Expression, scope: Scope, filterable: readonly TableOccurrence[]): JoinLink[] {
     const single = overOneTable(conjunct, scope)
     if (single !== undefined && this.#isPerRow(conjunct) && filterable.includes(single.occurrence))
       single.occurrence.conditions.push({ conjunct, own: single.own })
@@ -277,17 +282,17 @@ export class Facts {
   }
 
   /** Both ways. */
-  #equal(a: Expression, scopeOfA: Scope, b: Expression, scopeOfB: Scope, isNullSafe: boolean): Link[] {
+  #equal(a: Expression, scopeOfA: Scope, b: Expression, scopeOfB: Scope, isNullSafe: boolean): JoinLink[] {
     this.graph.add(a, scopeOfA, b, scopeOfB)
     const [ofA, ofB] = [this.#termOf(a, scopeOfA), this.#termOf(b, scopeOfB)]
     if (ofA === undefined || ofB === undefined || ofA.occurrence === ofB.occurrence) return []
     // The NULL of an outer join comes from no row, and yet it would match.
-    const link = (from: Term, scope: Scope, to: Term): Link[] =>
+    const link = (from: Term, scope: Scope, to: Term): JoinLink[] =>
       isNullSafe && !isPreserved(from.occurrence, scope) ? [] : [{ from, to, isNullSafe }]
     return [...link(ofA, scopeOfA, ofB), ...link(ofB, scopeOfB, ofA)]
   }
 
-  #link(links: readonly Link[], filterable: readonly Occurrence[]): void {
+  #link(links: readonly JoinLink[], filterable: readonly TableOccurrence[]): void {
     this.links.push(...links.filter(({ to }) => filterable.includes(to.occurrence)))
   }
 
@@ -297,11 +302,11 @@ export class Facts {
 
   #isPerRow(expression: Expression): boolean {
     const functions = this.#functions
-    return !ownExpressions(expression).some(each => functions.isUnstable(each) || functions.isAggregate(each))
+    return !ownExpressions(expression).some(each => functions.isVolatile(each) || functions.isAggregate(each))
   }
 
   /** Undefined where the text does not tell how many there are. */
-  #itemsOf({ select_list: list }: Select, rows: Rows): Item[] | undefined {
+  #itemsOf({ select_list: list }: Select, rows: FromScope): Item[] | undefined {
     const [leaf, other] = rows.leaves
     const own = { ...rows, outer: undefined }
     const items: Item[] = []
@@ -327,7 +332,7 @@ export function sidesOf({ join_type: type, ref_type: kind }: Join): { linear: Si
 }
 
 /** The columns of a NATURAL join. Undefined where the text does not tell. */
-function commonNames(left: Rows, right: Rows): string[] | undefined {
+function commonNames(left: FromScope, right: FromScope): string[] | undefined {
   if ([...left.leaves, ...right.leaves].some(({ isOpen }) => isOpen)) return undefined
   const names = new Set(left.leaves.flatMap(leaf => [...leaf.columns.keys()]))
   return [...names].filter(name => right.leaves.some(leaf => leaf.columns.has(name)))

@@ -1,8 +1,8 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { bareName, column, positionOf, select, signature, star } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Select } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
-import type { Planning } from './planning.ts'
+import { NotDistributable } from '../parser/unproven.ts'
+import type { PlannerContext } from './planning.ts'
 import { isMethodCall, originOf, type Scope } from './scope.ts'
 
 /** The groups of a SELECT as expressions over its FROM, however it names them: by number, by alias, or ALL. */
@@ -15,7 +15,12 @@ export class Grouping {
   /** Folded names of the columns of FROM. */
   readonly #columns: ReadonlySet<string>
 
-  private constructor(query: Select, scope: Scope, columns: ReadonlySet<string>, { functions }: Planning) {
+  private constructor(
+    query: Select,
+    scope: Scope,
+    columns: ReadonlySet<string>,
+    { functions }: PlannerContext,
+  ) {
     this.#items = query.select_list
     this.#scope = scope
     this.#columns = columns
@@ -27,18 +32,19 @@ export class Grouping {
     }
     const plain = items.filter(item => functions.aggregatesIn(item).length === 0)
     if (ownExpressions(plain).some(each => each.class === 'SUBQUERY' || each.class === 'WINDOW'))
-      throw new Unproven('it has GROUP BY ALL beside a subquery or a window')
+      throw new NotDistributable('it has GROUP BY ALL beside a subquery or a window')
     this.keys = plain.filter(item => !isConstant(item))
     this.sets = this.keys.length === 0 ? [] : [[...this.keys.keys()]]
-    if (this.keys.length === 0 && plain.length === items.length) throw new Unproven('it groups by constants')
+    if (this.keys.length === 0 && plain.length === items.length)
+      throw new NotDistributable('it groups by constants')
   }
 
   /** @throws Unproven */
-  static async of(query: Select, scope: Scope, planning: Planning): Promise<Grouping> {
+  static async of(query: Select, scope: Scope, planning: PlannerContext): Promise<Grouping> {
     const isOdd = (each: Expression): boolean =>
       each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'
     if (ownExpressions([query.select_list, query.group_expressions, query.having]).some(isOdd))
-      throw new Unproven('it has * or COLUMNS beside aggregates')
+      throw new NotDistributable('it has * or COLUMNS beside aggregates')
     const columns = scope.leaves.some(({ isOpen }) => isOpen)
       ? (await planning.binder.describe(select([star()], query.from_table))).map(({ name }) => folded(name))
       : scope.leaves.flatMap(leaf => [...leaf.columns.keys()])
@@ -58,7 +64,7 @@ export class Grouping {
       const item = this.#columns.has(name) ? undefined : this.aliased(each)
       if (item === undefined) return undefined
       if (open.includes(item) || this.#scope.leaves.some(({ alias }) => alias === name))
-        throw new Unproven(`${name} may mean two things`)
+        throw new NotDistributable(`${name} may mean two things`)
       return this.withoutAliases(item, [...open, item])
     })
   }
@@ -69,7 +75,7 @@ export class Grouping {
     const [item, other] = this.#items.filter(
       ({ alias }) => name !== undefined && folded(alias) === folded(name),
     )
-    if (other !== undefined) throw new Unproven(`it has two columns named ${name}`)
+    if (other !== undefined) throw new NotDistributable(`it has two columns named ${name}`)
     return item
   }
 

@@ -1,9 +1,9 @@
 import type { Exchange } from './steps/relation.ts'
-import { checkCarried } from './steps/step-runner.ts'
+import { checkExchangeable } from './steps/step-runner.ts'
 import { allOf, type Step } from './steps/step.ts'
 import { constant, derivedTable, limit, select, signature } from '../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   copied,
   isExpression,
   isFrom,
@@ -13,26 +13,26 @@ import {
   type Modifier,
   type Query,
 } from '../parser/tree.ts'
-import { unlessUnproven } from '../parser/unproven.ts'
+import { withFallback } from '../parser/unproven.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
-import type { Planning } from './planning.ts'
+import type { PlannerContext } from './planning.ts'
 
 /** A small result in more buckets than this is put into one, or each of its readers would ask for each of them. */
 const SCATTERED_BUCKETS = 8
 
 /** Runs the queries within a query that bind on their own, and so see nothing of it. Their results take their places. */
 export class InnerQueries {
-  readonly #planning: Planning
+  readonly #planning: PlannerContext
   readonly #plan: (query: Query) => Promise<Step>
 
-  constructor(planning: Planning, plan: (query: Query) => Promise<Step>) {
+  constructor(planning: PlannerContext, plan: (query: Query) => Promise<Step>) {
     this.#planning = planning
     this.#plan = plan
   }
 
   /** Changes the tree. The sides of a set operation are left to whoever plans it. */
-  async settle(query: Query): Promise<void> {
-    await this.#settleCtes(query)
+  async materialize(query: Query): Promise<void> {
+    await this.#materializeCtes(query)
     const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
     walk(Object.values(query), node => {
       if (isExpression(node) && node.subquery !== undefined)
@@ -49,7 +49,7 @@ export class InnerQueries {
       const asked = isExists ? anyRowOf(node) : node
       const result = stays ? undefined : await this.#result(asked)
       if (result === undefined) {
-        await this.settle(node)
+        await this.materialize(node)
         continue
       }
       const name = await this.#planning.catalog.add(result)
@@ -67,14 +67,14 @@ export class InnerQueries {
   }
 
   /** One that is named once becomes a derived table. One that is named more often runs once. */
-  async #settleCtes(query: Query): Promise<void> {
+  async #materializeCtes(query: Query): Promise<void> {
     for (const entry of query.cte_map.map) {
       const {
         aliases,
         query: { node },
       } = entry.value
       const uses = tablesIn(query).filter(each => each.table_name === entry.key)
-      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#standsAlone(node))) continue
+      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#isUncorrelated(node))) continue
       const result = uses.length > 1 ? await this.#result(node) : undefined
       if (uses.length > 1 && result === undefined) continue
       const { length } = await this.#planning.binder.describe(node)
@@ -85,15 +85,15 @@ export class InnerQueries {
           Object.assign(use, { table_name: name, column_name_alias: names })
         else {
           const rows = name === undefined ? node : await standInFor(node, name, this.#planning)
-          become(use, { ...derivedTable(rows, use.alias, names), sample: use.sample })
+          replaceNode(use, { ...derivedTable(rows, use.alias, names), sample: use.sample })
         }
       }
       query.cte_map.map = query.cte_map.map.filter(each => each !== entry)
     }
   }
 
-  #standsAlone(query: Query): Promise<boolean> {
-    return unlessUnproven(
+  #isUncorrelated(query: Query): Promise<boolean> {
+    return withFallback(
       async () => (await this.#planning.binder.describe(query)).length > 0,
       () => false,
     )
@@ -101,8 +101,8 @@ export class InnerQueries {
 
   /** Undefined for a query that has to stay where it is. */
   async #result(query: Query): Promise<Exchange | undefined> {
-    if (!(await this.#standsAlone(query))) return undefined
-    return await unlessUnproven<Exchange | undefined>(
+    if (!(await this.#isUncorrelated(query))) return undefined
+    return await withFallback<Exchange | undefined>(
       async () => resultOf(await this.#plan(unfenced(query)), this.#planning),
       () => undefined,
     )
@@ -123,14 +123,14 @@ export function unfenced(query: Query): Query {
 }
 
 /** @throws Unproven for an inner query that would stay where it is */
-export async function checkRunsFirst(query: Query, { binder }: Planning): Promise<void> {
-  checkCarried(await binder.describe(query))
+export async function checkRunsFirst(query: Query, { binder }: PlannerContext): Promise<void> {
+  checkExchangeable(await binder.describe(query))
 }
 
 /** Runs a step, so that other queries can read its rows in their order. */
 export async function resultOf(
   step: Step,
-  { runner, tuning }: Pick<Planning, 'runner' | 'tuning'>,
+  { runner, tuning }: Pick<PlannerContext, 'runner' | 'tuning'>,
 ): Promise<Exchange> {
   const result = await runner.exchange(step, { by: 'part' })
   if (step.parts <= SCATTERED_BUCKETS || result.bytes >= tuning.wholeBytes || result.rows > tuning.mergeRows)

@@ -1,10 +1,10 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { bareName } from '../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../parser/tree.ts'
-import { termOf, type Occurrence, type Scope } from './scope.ts'
+import { termOf, type TableOccurrence, type Scope } from './scope.ts'
 
 /** A table, or undefined for a column whose table is not known, such as one of `unnest`. */
-type Vertex = Occurrence | undefined
+type Vertex = TableOccurrence | undefined
 
 /** Which tables an equality joins, however loosely. It proves nothing: it tells joins by a key from cross products. */
 export class JoinGraph {
@@ -24,7 +24,7 @@ export class JoinGraph {
     return [...(this.#neighbours.get(table) ?? [])]
   }
 
-  isKeyed(table: Occurrence): boolean {
+  isKeyed(table: TableOccurrence): boolean {
     return this.#neighbours.has(table)
   }
 

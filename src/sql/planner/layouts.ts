@@ -1,28 +1,35 @@
-import { heldBytes, heldOfTables, peersFor, peersHolding, type Held } from './steps/locality.ts'
-import { bytesOf, bytesOfPieces, shareOf, weightOf, weightOfAll, type Exchange } from './steps/relation.ts'
-import { replicaShares } from './steps/replica-shares.ts'
+import { heldBytes, heldOfTables, peersFor, peersHolding, type BytesByPeer } from './steps/locality.ts'
+import {
+  bytesOf,
+  bytesOfPieces,
+  readFractionOf,
+  weightOf,
+  weightOfAll,
+  type Exchange,
+} from './steps/relation.ts'
+import { assignToReplicas } from './steps/replica-shares.ts'
 import { type Input, type Step } from './steps/step.ts'
-import { fromOthers, narrowed, scanBytes, shuffleBytes, type Width } from './steps/traffic.ts'
-import type { Extractor } from './extractor.ts'
-import type { Facts } from './facts.ts'
-import type { Family } from './keys/hash-keys.ts'
+import { remoteBytes, narrowed, scanBytes, shuffleBytes, type Parallelism } from './steps/traffic.ts'
+import type { ScanPlanner } from './extractor.ts'
+import type { QueryAnalysis } from './facts.ts'
+import type { CoPartitionGroup } from './keys/hash-keys.ts'
 import { inputsByRange, rangesOf } from './keys/key-ranges.ts'
-import { shuffled } from './keys/keyed-scan.ts'
+import { shuffleByKeys } from './keys/keyed-scan.ts'
 import {
   bucketsFor,
   byKey,
-  dealtOut,
+  partitionInPlace,
   exceedsTask,
   hashCut,
   isLargeInput,
   largest,
   partsFor,
-  type Planning,
+  type PlannerContext,
 } from './planning.ts'
-import { isSameOrigin, type Occurrence, type Origin } from './scope.ts'
+import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
 
 /** The tables of a SELECT that are cut, and the rows that each task gets of them. */
-export interface Cutting extends Pick<Step, 'how' | 'parts' | 'inputs'> {
+export interface PartitionedInputs extends Pick<Step, 'how' | 'parts' | 'inputs'> {
   /** What people are told that they are cut by. */
   key?: string
   /** Rows that are equal in the columns that were wished together are in one task. */
@@ -33,34 +40,34 @@ export interface Cutting extends Pick<Step, 'how' | 'parts' | 'inputs'> {
 export interface Layout {
   how: Step['how']
   /** Names of the tables that it cuts. */
-  cut: string[]
+  partitioned: string[]
   /** Where each task would run. */
   peers: string[]
   /** What the cut tables would move between peers. */
   bytes: number
-  run(): Promise<Cutting>
+  run(): Promise<PartitionedInputs>
 }
 
 /** A shuffle is worth scanning all replicas if it would move this part of the query's budget, and they save so much of that. */
-const REPLICAS = { budgetShareMin: 0.7, savedMin: 1 / 6 } as const
+const REPLICAS = { budgetFractionMin: 0.7, savedMin: 1 / 6 } as const
 
 /** Makes the layouts of one SELECT: for all of the mesh, or for the part of it that a `width` leaves. */
 export class Layouts {
-  readonly #facts: Facts
-  readonly #extractor: Extractor
-  readonly #planning: Planning
+  readonly #analysis: QueryAnalysis
+  readonly #scanPlanner: ScanPlanner
+  readonly #planning: PlannerContext
 
-  constructor(facts: Facts, extractor: Extractor, planning: Planning) {
-    this.#facts = facts
-    this.#extractor = extractor
+  constructor(analysis: QueryAnalysis, scanPlanner: ScanPlanner, planning: PlannerContext) {
+    this.#analysis = analysis
+    this.#scanPlanner = scanPlanner
     this.#planning = planning
   }
 
   /** Each task gets a part of the table as it lies. */
-  inPlace(driving: Occurrence, keepsOrder: boolean, width?: Width): Layout {
-    const others = this.#facts.occurrences.filter(each => each !== driving)
-    const planning = this.#on(width, others, driving)
-    const { input, parts } = dealtOut(driving, driving.relation, planning, keepsOrder)
+  inPlace(driving: TableOccurrence, keepsOrder: boolean, parallelism?: Parallelism): Layout {
+    const others = this.#analysis.occurrences.filter(each => each !== driving)
+    const planning = this.#on(parallelism, others, driving)
+    const { input, parts } = partitionInPlace(driving, driving.relation, planning, keepsOrder)
     const isTogether = parts === 1 && !exceedsTask(weightOf(driving.relation, driving.columns), planning)
     const peers = input.peers ?? peersHolding(heldOfTables(others), parts, planning.workers)
     return this.#scanning({ how: 'in place', parts, inputs: [input], isTogether }, peers)
@@ -72,28 +79,28 @@ export class Layouts {
    * @param accepts Whether it will do to cut only the tables with these names.
    */
   byRange(
-    families: readonly Origin[][],
-    together: readonly Origin[],
+    keyGroups: readonly ColumnOrigin[][],
+    together: readonly ColumnOrigin[],
     bytesMin: number,
-    width?: Width,
+    parallelism?: Parallelism,
     accepts: (cut: string[]) => boolean = () => true,
   ): Layout | undefined {
-    const planning = this.#on(width, this.#facts.occurrences)
-    const choices = families.flatMap(family => {
-      const isTogether = this.isTogether(family, together)
-      if (!planning.tuning.ranges || (family.length === 1 && !isTogether)) return []
+    const planning = this.#on(parallelism, this.#analysis.occurrences)
+    const choices = keyGroups.flatMap(joinGroup => {
+      const isTogether = this.isTogether(joinGroup, together)
+      if (!planning.tuning.ranges || (joinGroup.length === 1 && !isTogether)) return []
       const ranges = rangesOf(
-        largest(family, ({ occurrence }) => bytesOf(occurrence.relation, occurrence.columns))!,
-        partsOfKeys(family, planning),
+        largest(joinGroup, ({ occurrence }) => bytesOf(occurrence.relation, occurrence.columns))!,
+        partsOfKeys(joinGroup, planning),
       )
       if (ranges === undefined) return []
-      const all = inputsByRange(family, ranges, isTogether)
+      const all = inputsByRange(joinGroup, ranges, isTogether)
       // The ranges are those of the largest table. All rows of another one may lie in a few of them.
       const inputs = all.filter(input => isEven(input) || !isLargeInput(input, ranges.length, planning))
       if (inputs[0] !== all[0] || !accepts(inputs.map(({ name }) => name))) return []
       const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
       return bytes >= bytesMin && inputs.length > (isTogether ? 0 : 1)
-        ? [{ key: family[0]!.column.name, inputs, bytes, isTogether, parts: ranges.length }]
+        ? [{ key: joinGroup[0]!.column.name, inputs, bytes, isTogether, parts: ranges.length }]
         : []
     })
     const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
@@ -112,15 +119,15 @@ export class Layouts {
    * @param shrunk Tables that are in those buckets already.
    */
   byKey(
-    keys: Family,
-    told: Pick<Cutting, 'key' | 'isTogether'>,
+    keys: CoPartitionGroup,
+    properties: Pick<PartitionedInputs, 'key' | 'isTogether'>,
     sizes: { parts: number; buckets: number },
-    shrunk: ReadonlyMap<Occurrence, Exchange>,
-    width?: Width,
+    shrunk: ReadonlyMap<TableOccurrence, Exchange>,
+    parallelism?: Parallelism,
   ): Layout {
-    const { occurrences } = this.#facts
+    const { occurrences } = this.#analysis
     const mesh = this.#planning.workers
-    const planning = this.#on(width, occurrences)
+    const planning = this.#on(parallelism, occurrences)
     const isNarrow = planning.workers !== mesh
     const wanted = isNarrow ? partsOfKeys(keys, planning) : sizes.parts
     const buckets =
@@ -129,7 +136,8 @@ export class Layouts {
     const peers = peersHolding(heldOfTables(occurrences), parts, planning.workers)
     const plainBytes = keys.reduce((sum, { occurrence }) => sum + shuffleBytes(occurrence, mesh), 0)
     const mayUseReplicas =
-      mesh.overNetwork === true && (isNarrow || plainBytes > REPLICAS.budgetShareMin * planning.budgetBytes)
+      mesh.overNetwork === true &&
+      (isNarrow || plainBytes > REPLICAS.budgetFractionMin * planning.budgetBytes)
     const tables = keys.map(member => {
       const { occurrence } = member
       const { relation, columns } = occurrence
@@ -140,36 +148,38 @@ export class Layouts {
         false,
       )
       const ready = shrunk.get(occurrence)
-      if (ready !== undefined) return { member, cut, bytes: fromOthers(ready.bytes, mesh) }
+      if (ready !== undefined) return { member, cut, bytes: remoteBytes(ready.bytes, mesh) }
       const plain = { member, cut, bytes: shuffleBytes(occurrence, mesh) }
       // To parse text several times costs more than to send it.
-      if (!mayUseReplicas || relation.kind !== 'stored' || relation.shares === undefined) return plain
-      const share = shareOf(relation, columns)
-      const shares = replicaShares(relation.pieces, cut, peers, mesh, share)
-      const bytes = share * (shares?.movedBytes ?? Infinity)
-      return bytes < (1 - REPLICAS.savedMin) * plain.bytes ? { member, cut, bytes, shares } : plain
+      if (!mayUseReplicas || relation.kind !== 'stored' || relation.columnFractions === undefined)
+        return plain
+      const fraction = readFractionOf(relation, columns)
+      const assignment = assignToReplicas(relation.pieces, cut, peers, mesh, fraction)
+      const bytes = fraction * (assignment?.movedBytes ?? Infinity)
+      return bytes < (1 - REPLICAS.savedMin) * plain.bytes ? { member, cut, bytes, assignment } : plain
     })
-    const run = async (): Promise<Cutting> => {
+    const run = async (): Promise<PartitionedInputs> => {
       const exchanges = await Promise.all(
         tables.map(async table => {
           const { member, cut } = table
           const { occurrence } = member
-          const shares = 'shares' in table ? table.shares : undefined
+          const assignment = 'assignment' in table ? table.assignment : undefined
           const relation =
-            shrunk.get(occurrence) ?? (await shuffled(member, cut, this.#extractor, this.#planning, shares))
+            shrunk.get(occurrence) ??
+            (await shuffleByKeys(member, cut, this.#scanPlanner, this.#planning, assignment))
           return { view: { name: occurrence.name, columns: relation.columns }, relation }
         }),
       )
       const keyed = byKey(exchanges, parts, planning)
-      if (mesh.overNetwork !== true) return { ...keyed, ...told }
+      if (mesh.overNetwork !== true) return { ...keyed, ...properties }
       // If the rows need more tasks, one for each bucket lets all buckets be read where they were planned to be.
       const aligned = keyed.parts === parts ? keyed : byKey(exchanges, buckets, planning)
       const readers = Array.from({ length: aligned.parts }, (_, task) => peers[task % parts]!)
-      return { ...this.#at(readers, aligned), ...told }
+      return { ...this.#at(readers, aligned), ...properties }
     }
     return {
       how: 'by key',
-      cut: keys.map(({ occurrence }) => occurrence.name),
+      partitioned: keys.map(({ occurrence }) => occurrence.name),
       peers,
       bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
       run,
@@ -177,21 +187,21 @@ export class Layouts {
   }
 
   /** A follower that an outer join fills with NULL has that value in every task. */
-  isTogether(family: readonly Origin[], together: readonly Origin[]): boolean {
-    return family.some(
+  isTogether(joinGroup: readonly ColumnOrigin[], together: readonly ColumnOrigin[]): boolean {
+    return joinGroup.some(
       key =>
-        this.#facts.rows.linear.includes(key.occurrence) && together.some(each => isSameOrigin(each, key)),
+        this.#analysis.rows.linear.includes(key.occurrence) && together.some(each => isSameOrigin(each, key)),
     )
   }
 
-  #scanning(cutting: Cutting, peers: string[]): Layout {
-    const { how, inputs } = cutting
+  #scanning(partitioned: PartitionedInputs, peers: string[]): Layout {
+    const { how, inputs } = partitioned
     return {
       how,
-      cut: inputs.map(({ name }) => name),
+      partitioned: inputs.map(({ name }) => name),
       peers,
       bytes: inputs.reduce((sum, input) => sum + scanBytes(input, peers, this.#planning.workers), 0),
-      run: async () => this.#at(peers, cutting),
+      run: async () => this.#at(peers, partitioned),
     }
   }
 
@@ -200,9 +210,15 @@ export class Layouts {
     return { ...some, inputs: some.inputs.map(input => ({ ...input, peers })) }
   }
 
-  #on(width: Width | undefined, wanted: readonly Occurrence[], dealt?: Occurrence): Planning {
+  #on(
+    parallelism: Parallelism | undefined,
+    wanted: readonly TableOccurrence[],
+    scanned?: TableOccurrence,
+  ): PlannerContext {
     const planning = this.#planning
-    return width ? { ...planning, workers: narrowed(planning.workers, width, wanted, dealt) } : planning
+    return parallelism
+      ? { ...planning, workers: narrowed(planning.workers, parallelism, wanted, scanned) }
+      : planning
   }
 }
 
@@ -216,14 +232,14 @@ function isEven(input: Input): boolean {
   return pieces.every(own => own.length <= 2 || bytesOfPieces(own) <= bytesMax)
 }
 
-function heldOfPart(inputs: readonly Input[], part: number): Held {
-  const held: Held = new Map()
+function heldOfPart(inputs: readonly Input[], part: number): BytesByPeer {
+  const held: BytesByPeer = new Map()
   for (const input of inputs)
-    if ('pieces' in input) heldBytes(input.pieces[part]!, shareOf(input.relation, input.columns), held)
+    if ('pieces' in input) heldBytes(input.pieces[part]!, readFractionOf(input.relation, input.columns), held)
   return held
 }
 
-type Keys = readonly Pick<Origin, 'occurrence'>[]
+type Keys = readonly Pick<ColumnOrigin, 'occurrence'>[]
 
 export function bytesOfKeys(keys: Keys): number {
   return keys.reduce((sum, { occurrence }) => sum + bytesOf(occurrence.relation, occurrence.columns), 0)
@@ -233,6 +249,6 @@ export function weightOfKeys(keys: Keys): number {
   return weightOfAll(keys.map(({ occurrence }) => occurrence))
 }
 
-export function partsOfKeys(keys: Keys, planning: Planning): number {
+export function partsOfKeys(keys: Keys, planning: PlannerContext): number {
   return partsFor(bytesOfKeys(keys), weightOfKeys(keys), planning)
 }

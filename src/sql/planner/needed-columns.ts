@@ -17,7 +17,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import type { Catalog } from './planning.ts'
+import type { QueryCatalog } from './planning.ts'
 
 /**
  * Finds the columns that a query needs of its tables: those whose names it mentions anywhere. That may be too many, but since
@@ -50,7 +50,7 @@ export class NeededColumns {
         this.#passing.add(node.subquery!.node)
       return true
     })
-    for (const node of nodesIn(query, isQuery)) if (node.type === 'SELECT_NODE') this.#lookAt(node)
+    for (const node of nodesIn(query, isQuery)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)
   }
 
   /** One at least, for the number of rows. */
@@ -58,9 +58,9 @@ export class NeededColumns {
     const { columns } = relation
     const needed = columns.filter(({ name }) => this.#entire.has(table) || this.#names.has(folded(name)))
     if (needed.length > 0) return needed
-    const shareOf = ({ name }: Column): number =>
-      relation.kind === 'stored' ? (relation.shares?.get(folded(name)) ?? 0) : 0
-    return [columns.reduce((least, each) => (shareOf(each) < shareOf(least) ? each : least))]
+    const fractionOf = ({ name }: Column): number =>
+      relation.kind === 'stored' ? (relation.columnFractions?.get(folded(name)) ?? 0) : 0
+    return [columns.reduce((least, each) => (fractionOf(each) < fractionOf(least) ? each : least))]
   }
 
   /** Whether the query may use a value nested in a column. `item.price` uses no other field of `item`. */
@@ -80,16 +80,16 @@ export class NeededColumns {
     if (names.length > 0) this.#paths.push(names)
   }
 
-  #lookAt(query: Select): void {
+  #visitSelect(query: Select): void {
     const { select_list: items, modifiers, ...rest } = query
     // ORDER BY ALL is a star, too, but over the result.
     const orders = modifiers.flatMap((each): unknown[] =>
       each.type === 'ORDER_MODIFIER' && isOrderByAll(each.orders) ? [] : [each],
     )
-    const looked = [this.#passing.has(query) ? [] : items, orders, Object.values(rest)]
+    const visited = [this.#passing.has(query) ? [] : items, orders, Object.values(rest)]
     this.#mark(
       query.from_table,
-      ownExpressions(looked).some(each => each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'),
+      ownExpressions(visited).some(each => each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'),
     )
   }
 
@@ -116,7 +116,7 @@ function isStarOnly(query: Query): boolean {
 }
 
 /** All rows of each table of a query, with the columns that it needs. */
-export function plainInputs(query: Query, { relations }: Catalog): Input[] {
+export function plainInputs(query: Query, { relations }: QueryCatalog): Input[] {
   const needed = new NeededColumns(query)
   const inputs = new Map<string, Input>()
   for (const table of tablesIn(query)) {

@@ -1,7 +1,7 @@
 import type { Binder } from '../parser/binder.ts'
 import { column, select, star, table } from '../parser/nodes.ts'
 import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
-import type { Planning } from './planning.ts'
+import type { PlannerContext } from './planning.ts'
 
 /**
  * A column of bare NULLs takes any type from the query around it, but is an INTEGER once it has been written down. So whoever
@@ -16,7 +16,7 @@ import type { Planning } from './planning.ts'
 export async function standInFor(
   query: Query,
   result: string,
-  { binder, catalog }: Planning,
+  { binder, catalog }: PlannerContext,
 ): Promise<Select> {
   const types = hasBareNull(query) ? await boundTypes(query, binder) : []
   if (!types.includes('"NULL"')) return select([star()], table(result))

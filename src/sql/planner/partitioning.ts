@@ -1,88 +1,93 @@
-import type { Width } from './steps/traffic.ts'
-import { sizeOf, type Extractor } from './extractor.ts'
-import type { Facts } from './facts.ts'
-import { HashKeys, type Family } from './keys/hash-keys.ts'
+import type { Parallelism } from './steps/traffic.ts'
+import { sizeOf, type ScanPlanner } from './extractor.ts'
+import type { QueryAnalysis } from './facts.ts'
+import { HashKeys, type CoPartitionGroup } from './keys/hash-keys.ts'
 import { bytesOfKeys, type Layout, type Layouts } from './layouts.ts'
-import { isLargeInput, largest, partsOfTables, type Planning } from './planning.ts'
-import type { Occurrence, Origin } from './scope.ts'
+import { isLargeInput, largest, partsOfTables, type PlannerContext } from './planning.ts'
+import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
 /** The tables of a SELECT that can be cut alike, chosen by how much of the large ones that cuts. Nothing has run for it. */
 export type Partitioning = {
   /** Those that it can cut. */
-  cut: Occurrence[]
+  partitioned: TableOccurrence[]
   /** Large ones that would go to every task. */
-  uncut: Occurrence[]
+  broadcast: TableOccurrence[]
 } & (
   | { by: 'nothing' }
-  | { by: 'full join'; family: Family }
+  | { by: 'full join'; joinGroup: CoPartitionGroup }
   /** The family is empty where no table follows another. @param main The largest one that the SELECT is linear in. */
-  | { by: 'hash'; family: Family; main: Occurrence }
-  | { by: 'range'; driving: Occurrence; ranged: Layout; layoutOn: (width: Width) => Layout | undefined }
+  | { by: 'hash'; joinGroup: CoPartitionGroup; main: TableOccurrence }
+  | {
+      by: 'range'
+      driving: TableOccurrence
+      ranged: Layout
+      layoutOn: (parallelism: Parallelism) => Layout | undefined
+    }
 )
 
 /** @param together It helps when rows are in one task that are equal in any one of these. */
 export async function partitioningOf(
-  facts: Facts,
-  { extractor, layouts }: { extractor: Extractor; layouts: Layouts },
-  together: readonly Origin[],
-  planning: Planning,
+  analysis: QueryAnalysis,
+  { scanPlanner, layouts }: { scanPlanner: ScanPlanner; layouts: Layouts },
+  together: readonly ColumnOrigin[],
+  planning: PlannerContext,
 ): Promise<Partitioning> {
-  const { occurrences, rows } = facts
+  const { occurrences, rows } = analysis
   const parts = partsOfTables(occurrences, planning)
   const large = occurrences.filter(each => isLargeInput(each, parts, planning))
-  const cutting = (cut: Occurrence[]): Pick<Partitioning, 'cut' | 'uncut'> => ({
-    cut,
-    uncut: large.filter(each => !cut.includes(each)),
+  const partitioning = (partitioned: TableOccurrence[]): Pick<Partitioning, 'partitioned' | 'broadcast'> => ({
+    partitioned,
+    broadcast: large.filter(each => !partitioned.includes(each)),
   })
   const main = largest(rows.linear, sizeOf)
   const pair = largest((await HashKeys.of(rows.pairs, planning.binder)).pairs(), bytesOfKeys)
   if (pair !== undefined && (main === undefined || bytesOfKeys(pair) > sizeOf(main)))
-    return { by: 'full join', family: pair, ...cutting(tablesOf(pair)) }
-  if (main === undefined) return { by: 'nothing', ...cutting([]) }
+    return { by: 'full join', joinGroup: pair, ...partitioning(tablesOf(pair)) }
+  if (main === undefined) return { by: 'nothing', ...partitioning([]) }
 
-  const family = bestFamily(main, rows.linear, large, await HashKeys.of(facts.links, planning.binder))
-  const hashed = cutting(family.length > 0 ? tablesOf(family) : [main])
-  const driving = hashed.cut[0]!
-  const families = driving.columns.map(column => facts.followersOf({ occurrence: driving, column }))
-  const cutBy = (names: readonly string[]): Occurrence[] =>
+  const joinGroup = bestGroup(main, rows.linear, large, await HashKeys.of(analysis.links, planning.binder))
+  const hashed = partitioning(joinGroup.length > 0 ? tablesOf(joinGroup) : [main])
+  const driving = hashed.partitioned[0]!
+  const keyGroups = driving.columns.map(column => analysis.followersOf({ occurrence: driving, column }))
+  const tablesNamed = (names: readonly string[]): TableOccurrence[] =>
     occurrences.filter(({ name }) => names.includes(name))
   // Ranges need no shuffle. They are taken unless they leave most of what a hash could cut to every task, or one more large
   // table. One that a filter has yet to shrink does not count.
-  const bytesMin = bytesOfKeys(hashed.cut.map(occurrence => ({ occurrence }))) / 2
+  const bytesMin = bytesOfKeys(hashed.partitioned.map(occurrence => ({ occurrence }))) / 2
   const isNoWorse = (names: readonly string[]): boolean => {
-    const { uncut } = cutting(cutBy(names))
+    const { broadcast } = partitioning(tablesNamed(names))
     return (
-      hashed.uncut.some(each => !uncut.includes(each)) ||
-      uncut.every(each => hashed.uncut.includes(each) || extractor.isWorthIt(each, parts))
+      hashed.broadcast.some(each => !broadcast.includes(each)) ||
+      broadcast.every(each => hashed.broadcast.includes(each) || scanPlanner.isWorthPrescan(each, parts))
     )
   }
-  const forJoins = layouts.byRange(families, [], bytesMin, undefined, isNoWorse)
+  const forJoins = layouts.byRange(keyGroups, [], bytesMin, undefined, isNoWorse)
   // The rewrites have made do with what the joins alone would leave uncut.
-  const { uncut } = forJoins === undefined ? hashed : cutting(cutBy(forJoins.cut))
-  const layoutOn = (width?: Width): Layout | undefined =>
-    layouts.byRange(families, together, bytesMin, width, names =>
-      cutting(cutBy(names)).uncut.every(each => uncut.includes(each)),
+  const { broadcast } = forJoins === undefined ? hashed : partitioning(tablesNamed(forJoins.partitioned))
+  const layoutOn = (parallelism?: Parallelism): Layout | undefined =>
+    layouts.byRange(keyGroups, together, bytesMin, parallelism, names =>
+      partitioning(tablesNamed(names)).broadcast.every(each => broadcast.includes(each)),
     )
   const ranged = together.length === 0 ? forJoins : layoutOn()
-  if (ranged === undefined) return { by: 'hash', family, main, ...hashed }
-  return { by: 'range', driving, ranged, layoutOn, ...cutting(cutBy(ranged.cut)) }
+  if (ranged === undefined) return { by: 'hash', joinGroup, main, ...hashed }
+  return { by: 'range', driving, ranged, layoutOn, ...partitioning(tablesNamed(ranged.partitioned)) }
 }
 
 /** That of the largest linear table, unless that of another one cuts more of the large tables. */
-function bestFamily(
-  main: Occurrence,
-  linear: readonly Occurrence[],
-  large: readonly Occurrence[],
+function bestGroup(
+  main: TableOccurrence,
+  linear: readonly TableOccurrence[],
+  large: readonly TableOccurrence[],
   keys: HashKeys,
-): Family {
-  const largeBytes = (tables: readonly Occurrence[]): number =>
+): CoPartitionGroup {
+  const largeBytes = (tables: readonly TableOccurrence[]): number =>
     large.reduce((sum, each) => sum + (tables.includes(each) ? sizeOf(each) : 0), 0)
   // A small table of tenants must not have large tables hashed by the tenant alone.
-  const outranks = (follower: Occurrence, family: Family): boolean =>
-    large.includes(follower) || largest(tablesOf(family).slice(1), sizeOf) === follower
-  const bestOf = (driving: Occurrence): Family =>
+  const outranks = (follower: TableOccurrence, joinGroup: CoPartitionGroup): boolean =>
+    large.includes(follower) || largest(tablesOf(joinGroup).slice(1), sizeOf) === follower
+  const bestOf = (driving: TableOccurrence): CoPartitionGroup =>
     keys
-      .familiesOf(driving, outranks)
+      .groupsOf(driving, outranks)
       .toSorted(
         (a, b) => largeBytes(tablesOf(b)) - largeBytes(tablesOf(a)) || bytesOfKeys(b) - bytesOfKeys(a),
       )[0] ?? []
@@ -93,6 +98,6 @@ function bestFamily(
   return other !== undefined && largeBytes(tablesOf(other)) > ownBytes ? other : own
 }
 
-function tablesOf(family: Family): Occurrence[] {
-  return family.map(({ occurrence }) => occurrence)
+function tablesOf(joinGroup: CoPartitionGroup): TableOccurrence[] {
+  return joinGroup.map(({ occurrence }) => occurrence)
 }

@@ -3,14 +3,14 @@ import type { Binder } from '../parser/binder.ts'
 import { resultsOf } from '../parser/functions.ts'
 import { bareName, column, constant, derivedTable, select } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Select } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/unproven.ts'
 import { distinctValue, inSetOf, withFieldNames } from './aggregates/distinct-aggregates.ts'
 import { foldOver, isFold } from './aggregates/folds.ts'
 import { copyNumber, distinctSets, groupedBySets, groupingOf } from './aggregates/grouping-sets.ts'
 import { DISTINCT_COUNT, knowsDistinctCount } from './aggregates/sketches.ts'
 import { isConstant, type Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
-import type { Planning } from './planning.ts'
+import type { PlannerContext } from './planning.ts'
 import { isMethodCall } from './scope.ts'
 
 /**
@@ -22,9 +22,9 @@ import { isMethodCall } from './scope.ts'
  * - `sets`: like `groups`, but for each grouping set.
  * - `distinct groups`: partial results of DISTINCT aggregates too, for no two tasks have the same argument in one group.
  */
-export type Passing = 'groups' | 'rows' | 'sets' | 'distinct groups'
+export type PartialMode = 'groups' | 'rows' | 'sets' | 'distinct groups'
 
-export interface Phases {
+export interface AggregationPhases {
   /** Its columns are the keys `__g0…` and `__s0…`, the arguments `__d0…` and the partial results `__a0…`. */
   first: Select
   /** Over these columns. It has no FROM yet. */
@@ -36,7 +36,7 @@ export interface Phases {
 }
 
 /** Expressions that the first phase computes, each once. */
-class Passed {
+class PartialColumns {
   readonly items: Expression[] = []
   readonly #names = new Map<string, string>()
   readonly #prefix: string
@@ -72,19 +72,19 @@ class Passed {
 export async function phasesOf(
   query: Select,
   grouping: Grouping,
-  passing: Passing,
-  { binder, functions }: Planning,
-): Promise<Phases> {
-  const keys = new Passed('__g', grouping)
-  const setKeys = new Passed('__s', grouping)
-  const values = new Passed('__d', grouping)
-  const partials = new Passed('__a', grouping)
+  mode: PartialMode,
+  { binder, functions }: PlannerContext,
+): Promise<AggregationPhases> {
+  const keys = new PartialColumns('__g', grouping)
+  const setKeys = new PartialColumns('__s', grouping)
+  const values = new PartialColumns('__d', grouping)
+  const partials = new PartialColumns('__a', grouping)
   const keyNames = grouping.keys.map(key => keys.add(key))
   const hasSets = grouping.sets.length > 1
   if (hasSets && (keys.items.length < keyNames.length || grouping.keys.some(isConstant)))
-    throw new Unproven('its grouping sets have a key twice, or a constant')
-  if (passing === 'sets') {
-    if (keyNames.length === 0) throw new Unproven('its grouping sets have no keys')
+    throw new NotDistributable('its grouping sets have a key twice, or a constant')
+  if (mode === 'sets') {
+    if (keyNames.length === 0) throw new NotDistributable('its grouping sets have no keys')
     setKeys.add(groupingOf(keyNames))
     const copy = copyNumber(keyNames, grouping.sets)
     if (copy !== undefined) setKeys.add(await binder.expression(copy))
@@ -92,11 +92,11 @@ export async function phasesOf(
   const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
   const aggregates = functions.aggregatesIn(resultsOf(query))
   const formulas = await formulasOf(aggregates, binder)
-  const passesValues = passing === 'groups' || passing === 'sets'
+  const passesValues = mode === 'groups' || mode === 'sets'
   const hasSetForEachValue =
     passesValues && aggregates.every(each => !each.distinct || formulas.has(formulaOf(each)))
 
-  const over = (passed: Passed, aggregate: Expression): Expression =>
+  const over = (passed: PartialColumns, aggregate: Expression): Expression =>
     rewritten(aggregate, each =>
       each === aggregate ? undefined : isConstant(each) ? each : column(passed.add(each)),
     )
@@ -104,14 +104,14 @@ export async function phasesOf(
   const merged = (aggregate: Expression): Expression => {
     const { function_name: name, children = [], filter = null, distinct = false } = aggregate
     if (isMethodCall(aggregate) || aggregate.export_state === true)
-      throw new Unproven(`of the way it calls ${name}()`)
-    if (passing === 'rows') return over(values, aggregate)
+      throw new NotDistributable(`of the way it calls ${name}()`)
+    if (mode === 'rows') return over(values, aggregate)
     if (distinct && hasSetForEachValue)
       return { ...aggregate, children: [column(values.add(distinctValue(aggregate)))], filter: null }
     if (distinct && passesValues && !children.every(isConstant)) return over(values, aggregate)
     const formula = formulas.get(formulaOf(aggregate))
     if (formula === undefined || (distinct && passesValues))
-      throw new Unproven(`${name}() needs all its rows`)
+      throw new NotDistributable(`${name}() needs all its rows`)
     const overArguments = (inner: Expression): Expression => ({
       ...rewritten(inner, part => children[['x', 'y'].indexOf(bareName(part) ?? '')]),
       filter,
@@ -132,14 +132,14 @@ export async function phasesOf(
   const overGroups = <Tree>(tree: Tree, mayBeAlias: boolean): Tree =>
     rewritten(tree, each => {
       if (functions.isAggregate(each)) return merged(withFieldNames(each))
-      if ((passing === 'sets' || passing === 'distinct groups') && isFold(each))
+      if ((mode === 'sets' || mode === 'distinct groups') && isFold(each))
         return foldOver(each, column(partials.add(each)))
-      if (passing === 'sets' && each.type === 'GROUPING_FUNCTION')
+      if (mode === 'sets' && each.type === 'GROUPING_FUNCTION')
         return column(setKeys.add({ ...each, children: overGroups(each.children!, false) }))
       const key = isConstant(each) ? undefined : keys.find(each)
       if (key !== undefined) return column(key)
       if (each.class === 'LAMBDA' && functions.aggregatesIn(each).length > 0)
-        throw new Unproven('a lambda has an aggregate')
+        throw new NotDistributable('a lambda has an aggregate')
       if (each.class === 'LAMBDA') return each
       // A column that is not grouped cannot be meant here: `sum(a) AS a … HAVING a > 1`.
       const item =
@@ -155,25 +155,26 @@ export async function phasesOf(
   const second: Select = {
     ...select(results.items.map((item, index) => ({ ...item, alias: `__r${index}` }))),
     ...groupedBy(allKeys.map(column)),
-    ...(passing !== 'sets' && (hasSets || keyNames.length === 0) && { group_sets: grouping.sets }),
+    ...(mode !== 'sets' && (hasSets || keyNames.length === 0) && { group_sets: grouping.sets }),
     having: results.having,
     qualify: results.qualify,
   }
   const byRow = [...keys.items, ...values.items]
-  if (byRow.length + partials.items.length === 0) throw new Unproven('it aggregates nothing but constants')
+  if (byRow.length + partials.items.length === 0)
+    throw new NotDistributable('it aggregates nothing but constants')
   const overRows = (items: Expression[]): Select => ({
     ...select([...byRow, ...items], query.from_table),
     where_clause: grouping.withoutAliases(query.where_clause),
   })
   const keySets =
-    passing === 'sets' ? distinctSets(grouping.sets).map(set => set.map(at => keyNames[at]!)) : [keys.names]
+    mode === 'sets' ? distinctSets(grouping.sets).map(set => set.map(at => keyNames[at]!)) : [keys.names]
   const valueSets =
     hasSetForEachValue && values.names.length > 1 ? values.names.map(name => [name]) : [values.names]
   const sets = keySets.flatMap(some => valueSets.map(others => [...some, ...others]))
 
   /** Over a derived table, for DuckDB takes a key and an argument that are written alike for one. */
   const bySets = (): Select => {
-    const inputs = new Passed('__v', grouping)
+    const inputs = new PartialColumns('__v', grouping)
     const items = partials.items
       .map(partial => withAggregates(partial, aggregate => over(inputs, aggregate)))
       .map(partial => (valueSets.length > 1 ? inSetOf(values.names[0]!, partial) : partial))
@@ -182,13 +183,13 @@ export async function phasesOf(
   }
 
   const first =
-    passing === 'sets' || sets.length > 1
+    mode === 'sets' || sets.length > 1
       ? bySets()
       : {
           ...overRows(partials.items),
-          ...(passing !== 'rows' && groupedBy(byRow.map((_, index) => constant(index + 1)))),
+          ...(mode !== 'rows' && groupedBy(byRow.map((_, index) => constant(index + 1)))),
         }
-  const commonKeys = passing === 'sets' ? allKeys : grouping.commonKeys.map(key => keys.add(key))
+  const commonKeys = mode === 'sets' ? allKeys : grouping.commonKeys.map(key => keys.add(key))
   return { first, second, keys: allKeys, commonKeys, arguments: values.names }
 }
 

@@ -9,15 +9,15 @@ import {
   type Relation,
 } from './steps/relation.ts'
 import { countOf, type Workers } from './steps/locality.ts'
-import { evenRuns, sharesOf, type Shares } from './steps/shares.ts'
+import { evenRuns, assignPieces, type ScanAssignment } from './steps/shares.ts'
 import type { StepRunner } from './steps/step-runner.ts'
 import { bucketOf, hashOf, type Input, type Step, type View } from './steps/step.ts'
-import { BUCKET_BYTES, BUCKETS_MAX, CUT_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
+import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Functions } from '../parser/functions.ts'
 
 /** The tables of one query. Each place that reads one has a name of its own, so that it can be given its own rows and columns. */
-export class Catalog {
+export class QueryCatalog {
   readonly relations = new Map<string, Relation>()
   /** Tables that stand in for a subquery that has run. */
   readonly results = new Set<string>()
@@ -58,10 +58,10 @@ export class Catalog {
 }
 
 /** What all rules work with. */
-export interface Planning {
+export interface PlannerContext {
   binder: Binder
   functions: Functions
-  catalog: Catalog
+  catalog: QueryCatalog
   runner: StepRunner
   tuning: SqlTuning
   workers: Workers
@@ -70,10 +70,10 @@ export interface Planning {
 }
 
 /** Where the workers are not known yet, tasks are taken to have the least memory. */
-export type Sizing = Pick<Planning, 'tuning'> & Partial<Pick<Planning, 'workers'>>
+export type Sizing = Pick<PlannerContext, 'tuning'> & Partial<Pick<PlannerContext, 'workers'>>
 
 /** Rows that a task holds are to weigh this part of its memory. The rest is for hash tables, sort keys, readers and writers. */
-const FILL = 1 / 2
+const MEMORY_FILL_FACTOR = 1 / 2
 /** However little memory a task has. */
 const BUCKETS_MIN = 4
 
@@ -88,7 +88,7 @@ export function exceedsTask(weight: number, sizing: Sizing): boolean {
 
 /** The weight of the rows that one task is to hold. */
 export function fitBytes(sizing: Sizing): number {
-  return FILL * taskBytesOf(sizing)
+  return MEMORY_FILL_FACTOR * taskBytesOf(sizing)
 }
 
 /** Buckets that a task has the memory to write at once. */
@@ -97,13 +97,13 @@ export function bucketsMax(sizing: Sizing): number {
 }
 
 /** Buckets for rows of this weight: one for each of so many tasks, or more where these could not hold them. */
-export function bucketsFor(parts: number, weight: number, planning: Planning): number {
+export function bucketsFor(parts: number, weight: number, planning: PlannerContext): number {
   const needed = Math.min(Math.ceil(weight / fitBytes(planning)), bucketsMax(planning))
   return Math.min(BUCKETS_MAX, Math.max(parts, planning.tuning.parts ?? needed))
 }
 
 /** Tasks for so many stored bytes: one for each worker where that is worth it, or as many rounds as it takes. */
-export function partsFor(bytes: number, weight: number, planning: Planning): number {
+export function partsFor(bytes: number, weight: number, planning: PlannerContext): number {
   const { tuning, workers } = planning
   const all = Math.max(1, countOf(workers))
   const rounds = Math.ceil(bytes / Math.min(PART_BYTES.max, taskBytesOf(planning)) / all)
@@ -116,7 +116,7 @@ export function bytesOfAll(tables: readonly ReadTable[]): number {
   return tables.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
 }
 
-export function partsOfTables(tables: readonly ReadTable[], planning: Planning): number {
+export function partsOfTables(tables: readonly ReadTable[], planning: PlannerContext): number {
   return partsFor(bytesOfAll(tables), weightOfAll(tables), planning)
 }
 
@@ -124,7 +124,7 @@ export function partsOfTables(tables: readonly ReadTable[], planning: Planning):
 const ROW_BYTES_MIN = 16
 
 /** Whether a table is too large to send to each of so many tasks. A few tasks read it for less than a shuffle costs. */
-export function isLargeInput(table: ReadTable, parts: number, planning: Planning): boolean {
+export function isLargeInput(table: ReadTable, parts: number, planning: PlannerContext): boolean {
   const { relation, columns } = table
   const bytes = bytesOf(relation, columns)
   const weight = weightOf(relation, columns)
@@ -133,7 +133,7 @@ export function isLargeInput(table: ReadTable, parts: number, planning: Planning
       ? Math.max(weight, ROW_BYTES_MIN * relation.rows)
       : Math.max(bytes, ROW_BYTES_MIN * relation.pieces.reduce((sum, { rows = 0 }) => sum + rows, 0))
   return (
-    (parts > CUT_COST ? load : (bytes * (parts - 1)) / CUT_COST) > planning.tuning.broadcastBytes ||
+    (parts > SHUFFLE_COST ? load : (bytes * (parts - 1)) / SHUFFLE_COST) > planning.tuning.broadcastBytes ||
     exceedsTask(weight, planning)
   )
 }
@@ -145,7 +145,7 @@ export function isLargeInput(table: ReadTable, parts: number, planning: Planning
 export function hashCut(
   keys: readonly string[],
   buckets: number,
-  { tuning }: Planning,
+  { tuning }: PlannerContext,
   mayBeFew: boolean,
 ): Cut & { by: 'hash' } {
   // With few buckets, small files cost less than counting.
@@ -154,12 +154,12 @@ export function hashCut(
 }
 
 /** Deals a relation out to tasks as it lies. @param given Its shares, where they are known. */
-export function dealtOut(
+export function partitionInPlace(
   { name, columns }: View,
   relation: Relation,
-  planning: Planning,
+  planning: PlannerContext,
   keepsOrder: boolean,
-  given?: Shares,
+  given?: ScanAssignment,
 ): { input: Input; parts: number } {
   const count = partsFor(bytesOf(relation, columns), weightOf(relation, columns), planning)
   const view = {
@@ -167,16 +167,16 @@ export function dealtOut(
     columns,
     ...(!keepsOrder && { hash: hashOf(columns.map(each => identifier(each.name))) }),
   }
-  const atLeastOne = <T>(shares: T[][]): T[][] => (shares.length === 0 ? [[]] : shares)
+  const atLeastOne = <T>(assignment: T[][]): T[][] => (assignment.length === 0 ? [[]] : assignment)
   if (relation.kind === 'exchange') {
     const buckets = atLeastOne(evenRuns(relation.filled, count, () => 1))
     return { input: { ...view, relation, buckets }, parts: buckets.length }
   }
-  const shares = given ?? sharesOf(relation.pieces, count, planning.workers, keepsOrder)
-  const pieces = atLeastOne(shares.pieces)
-  const isPlaced = planning.workers.overNetwork === true && shares.peers.length > 0
+  const assignment = given ?? assignPieces(relation.pieces, count, planning.workers, keepsOrder)
+  const pieces = atLeastOne(assignment.pieces)
+  const isPlaced = planning.workers.overNetwork === true && assignment.peers.length > 0
   return {
-    input: { ...view, relation, pieces, ...(isPlaced && { peers: shares.peers }) },
+    input: { ...view, relation, pieces, ...(isPlaced && { peers: assignment.peers }) },
     parts: pieces.length,
   }
 }
@@ -188,7 +188,7 @@ export function dealtOut(
 export function byKey(
   cut: readonly { view: View; relation: Exchange }[],
   partsMin: number,
-  planning: Planning,
+  planning: PlannerContext,
 ): Pick<Step, 'how' | 'parts' | 'inputs'> {
   const weight = cut.reduce((sum, { relation }) => sum + weightOf(relation, relation.columns), 0)
   const buckets = cut.map(({ relation }) => (relation.cut.by === 'hash' ? relation.cut.buckets : 1))
@@ -197,7 +197,7 @@ export function byKey(
 }
 
 /** Whether one task is to merge all these partial results. */
-export function isFew(parts: Exchange, planning: Planning): boolean {
+export function fitsOneMerge(parts: Exchange, planning: PlannerContext): boolean {
   return parts.rows <= planning.tuning.mergeRows && weightOf(parts, parts.columns) <= fitBytes(planning)
 }
 

@@ -2,9 +2,9 @@ import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/s
 import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
 import { bytesOfPieces, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
 import { evenPieces, evenRuns } from './steps/shares.ts'
-import { checkCarried } from './steps/step-runner.ts'
+import { checkExchangeable } from './steps/step-runner.ts'
 import type { Input, Step } from './steps/step.ts'
-import { bucketsMax, exceedsTask, fitBytes, partsFor, type Planning } from './planning.ts'
+import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planning.ts'
 
 /**
  * Cuts rows by ranges of a key, with bounds from a sample. The key is a BLOB whose bytes compare as the rows are ordered, so
@@ -27,7 +27,7 @@ const PRETEST = { stride: 8, piecesMin: 12, margin: 1.5 } as const
 /** Its multiples, modulo 1, follow no period that the layout of files may have. */
 const GOLDEN_RATIO = 0.618034
 
-export interface Drawn {
+export interface SampledRow {
   /** In hexadecimal digits. */
   key: string
   /** A hash. */
@@ -42,7 +42,7 @@ export interface Sample {
   source: Step
   key: string
   /** By ascending key. */
-  drawn: Drawn[]
+  sampled: SampledRow[]
   /** Of all rows, and of those of the most frequent group. */
   weight: number
   groupWeight: number
@@ -69,12 +69,12 @@ export interface KeyRange {
 export const ABOVE_KEYS = blobLiteral('FF')
 
 /** Whether rows of this weight are worth further steps that spread them over tasks. */
-export function isHeavy(weight: number, planning: Planning): boolean {
+export function isHeavy(weight: number, planning: PlannerContext): boolean {
   return weight > planning.tuning.broadcastBytes || exceedsTask(weight, planning)
 }
 
 /** Whether a hash of the groups would overload the task that gets the most frequent one. */
-export function isSkewed(sample: Sample, planning: Planning): boolean {
+export function isSkewed(sample: Sample, planning: PlannerContext): boolean {
   const { weight, groupWeight } = sample
   return (
     groupWeight > fitBytes(planning) ||
@@ -117,32 +117,32 @@ export function tieBreaker(columns: readonly Column[]): string {
 export async function sampleOf(
   source: Step,
   key: string,
-  planning: Planning,
+  planning: PlannerContext,
   options: SampleOptions = {},
 ): Promise<Sample> {
-  checkCarried(source.columns)
-  const guessed = weightOfAll(source.inputs)
+  checkExchangeable(source.columns)
+  const estimated = weightOfAll(source.inputs)
   const wanted = Math.max(options.rows ?? SAMPLED.min, SAMPLED.perTask * source.parts)
-  const widestBytes = Math.max(fitBytes(planning) / SAMPLED.perTask, guessed / SAMPLED.max)
-  let strideBytes = Math.max(1, guessed / SAMPLED.max, Math.min(widestBytes, guessed / wanted))
-  let drawn = await draw(source, key, Math.ceil(strideBytes), options, planning)
+  const widestBytes = Math.max(fitBytes(planning) / SAMPLED.perTask, estimated / SAMPLED.max)
+  let strideBytes = Math.max(1, estimated / SAMPLED.max, Math.min(widestBytes, estimated / wanted))
+  let sampled = await runSample(source, key, Math.ceil(strideBytes), options, planning)
   // The rows weigh more than was guessed, and a task may have stopped at its LIMIT.
-  while (drawn !== undefined && drawn.length >= SAMPLED.max && strideBytes < widestBytes) {
+  while (sampled !== undefined && sampled.length >= SAMPLED.max && strideBytes < widestBytes) {
     strideBytes = Math.min(widestBytes, THINNING * strideBytes)
-    drawn = await draw(source, key, Math.ceil(strideBytes), options, planning)
+    sampled = await runSample(source, key, Math.ceil(strideBytes), options, planning)
   }
-  if (drawn === undefined) {
-    const madeUp = Array.from({ length: RANGES_MAX }, (_, at) => String(at).padStart(4, '0'))
-    drawn = madeUp.map(each => ({ key: each, group: each, shown: null, bytes: 0 }))
-    return { source, key, drawn, weight: guessed, groupWeight: 0 }
+  if (sampled === undefined) {
+    const placeholders = Array.from({ length: RANGES_MAX }, (_, at) => String(at).padStart(4, '0'))
+    sampled = placeholders.map(each => ({ key: each, group: each, shown: null, bytes: 0 }))
+    return { source, key, sampled, weight: estimated, groupWeight: 0 }
   }
-  const groups = Map.groupBy(drawn, each => each.group).values()
+  const groups = Map.groupBy(sampled, each => each.group).values()
   return {
     source,
     key,
-    drawn: drawn.sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key)),
-    weight: weightOfDrawn(drawn),
-    groupWeight: groups.reduce((most, some) => Math.max(most, weightOfDrawn(some)), 0),
+    sampled: sampled.sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key)),
+    weight: weightOfSampled(sampled),
+    groupWeight: groups.reduce((most, some) => Math.max(most, weightOfSampled(some)), 0),
   }
 }
 
@@ -151,7 +151,7 @@ export async function skewedSampleOf(
   source: Step,
   key: string,
   group: string,
-  planning: Planning,
+  planning: PlannerContext,
 ): Promise<Sample | undefined> {
   if (!(await mayBeSkewed(source, group, planning))) return undefined
   const sample = await sampleOf(source, key, planning, { group })
@@ -159,18 +159,18 @@ export async function skewedSampleOf(
 }
 
 /** False if a few pieces of the scanned table show no frequent group. @throws Unproven */
-export async function mayBeSkewed(scan: Step, group: string, planning: Planning): Promise<boolean> {
+export async function mayBeSkewed(scan: Step, group: string, planning: PlannerContext): Promise<boolean> {
   const thin = thinned(scan)
   if (thin === undefined) return true
   const some = await sampleOf(thin.step, blobLiteral(''), planning, { group })
-  const weight = some.weight / thin.share
-  const groupWeight = (PRETEST.margin * some.groupWeight) / thin.share
+  const weight = some.weight / thin.fraction
+  const groupWeight = (PRETEST.margin * some.groupWeight) / thin.fraction
   // A filter may have left nothing of these pieces, and much of others.
-  return some.drawn.length === 0 || isSkewed({ ...some, weight, groupWeight }, planning)
+  return some.sampled.length === 0 || isSkewed({ ...some, weight, groupWeight }, planning)
 }
 
 /** A scan of some pieces of each task, and their part of the bytes. Undefined where that would save little. */
-function thinned(scan: Step): { step: Step; share: number } | undefined {
+function thinned(scan: Step): { step: Step; fraction: number } | undefined {
   const [table, ...others] = scan.inputs
   if (table === undefined || !('pieces' in table)) return undefined
   const all = table.pieces.flat()
@@ -181,28 +181,28 @@ function thinned(scan: Step): { step: Step; share: number } | undefined {
       run => run[Math.floor(run.length * ((++picked * GOLDEN_RATIO) % 1))]!,
     ),
   )
-  const share = bytesOfPieces(pieces.flat()) / bytesOfPieces(all)
-  if (!(share <= 1 / 2)) return undefined
+  const fraction = bytesOfPieces(pieces.flat()) / bytesOfPieces(all)
+  if (!(fraction <= 1 / 2)) return undefined
   // The weight of a scan is guessed from its relation.
   const input = { ...table, relation: { ...table.relation, pieces: pieces.flat() }, pieces }
-  return { step: { ...scan, what: `some parts of ${scan.what}`, inputs: [input, ...others] }, share }
+  return { step: { ...scan, what: `some parts of ${scan.what}`, inputs: [input, ...others] }, fraction }
 }
 
-function weightOfDrawn(drawn: readonly Drawn[]): number {
-  return drawn.reduce((sum, { bytes }) => sum + bytes, 0)
+function weightOfSampled(sampled: readonly SampledRow[]): number {
+  return sampled.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
 /** About one row for each `strideBytes`. Undefined where nothing runs. */
-function draw(
+function runSample(
   source: Step,
   key: string,
   strideBytes: number,
   { group = '0', shown = 'NULL' }: SampleOptions,
-  { runner }: Planning,
-): Promise<Drawn[] | undefined> {
+  { runner }: PlannerContext,
+): Promise<SampledRow[] | undefined> {
   const rows = `SELECT *, row_number() OVER () AS __drawn FROM ${renamed(source.sql, source.columns)}`
   const bytes = source.columns.map(bytesText).join(' + ')
-  return runner.rowsOf<Drawn>({
+  return runner.rowsOf<SampledRow>({
     ...source,
     what: `a sample of ${source.what}`,
     columns: [
@@ -218,7 +218,7 @@ function draw(
   })
 }
 
-function rangesFor({ source, weight }: Sample, planning: Planning): number {
+function rangesFor({ source, weight }: Sample, planning: PlannerContext): number {
   const fitting = planning.tuning.parts ?? Math.ceil(weight / fitBytes(planning))
   return Math.min(RANGES_MAX, Math.max(fitting, source.parts, partsFor(weight, weight, planning)))
 }
@@ -235,10 +235,10 @@ function bytesText({ name, type }: Column): string {
  * Runs the source of the sample into an exchange. Each task of the input gets one range, in their order. Where there are more
  * ranges than buckets can be written at once, several tasks read a bucket and filter it.
  */
-export async function cutByRanges(
+export async function partitionByRange(
   name: string,
   sample: Sample,
-  planning: Planning,
+  planning: PlannerContext,
 ): Promise<{ input: Input; ranges: KeyRange[] }> {
   const { source, key, bounds = boundsOf(sample, planning) } = sample
   const ranges = ['', ...bounds].map((from, at) => ({
@@ -263,10 +263,10 @@ export async function cutByRanges(
 }
 
 /** Spreads the rows of each frequent key over ranges that hold no other key. Undefined if no key is frequent. */
-export function withFrequentKeysSplit(sample: Sample, planning: Planning): Sample | undefined {
-  const { source, key, drawn } = sample
-  const perRange = drawn.length / rangesFor(sample, planning)
-  const groups = [...Map.groupBy(drawn, each => each.key)]
+export function withFrequentKeysSplit(sample: Sample, planning: PlannerContext): Sample | undefined {
+  const { source, key, sampled } = sample
+  const perRange = sampled.length / rangesFor(sample, planning)
+  const groups = [...Map.groupBy(sampled, each => each.key)]
   const even = new Set(boundsOf(sample, planning))
   const added: string[] = []
   for (const [at, [frequent, { length }]] of groups.entries()) {
@@ -287,8 +287,8 @@ export function withFrequentKeysSplit(sample: Sample, planning: Planning): Sampl
 }
 
 /** Between runs of about as many keys, the shortest texts that part them. */
-function boundsOf(sample: Sample, planning: Planning): string[] {
-  const keys = sample.drawn.map(each => each.key)
+function boundsOf(sample: Sample, planning: PlannerContext): string[] {
+  const keys = sample.sampled.map(each => each.key)
   const firsts = new Set(evenRuns(keys, rangesFor(sample, planning), () => 1).map(([first]) => first!))
   return [...firsts].slice(1).map(first => {
     const before = keys[keys.indexOf(first) - 1]!

@@ -6,7 +6,7 @@ import { column } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
 
 /** One place in a query that reads a table. */
-export interface Occurrence extends View {
+export interface TableOccurrence extends View {
   table: BaseTable
   relation: Relation
   /** Rows that fail one of these do not matter to the query. `own` names the columns as the table does. */
@@ -14,18 +14,18 @@ export interface Occurrence extends View {
 }
 
 /** A column of a table, from which values come unchanged or as NULL. */
-export interface Origin {
-  occurrence: Occurrence
+export interface ColumnOrigin {
+  occurrence: TableOccurrence
   column: Column
 }
 
 /** An expression over one row of a table, whose values come unchanged or as NULL. It names the columns as the table does. */
 interface Computed {
-  occurrence: Occurrence
+  occurrence: TableOccurrence
   own: Expression
 }
 
-export type Term = Origin | Computed
+export type Term = ColumnOrigin | Computed
 
 /** An item of FROM that is no join. */
 export interface Leaf {
@@ -42,17 +42,17 @@ export interface Scope {
   /** Columns of USING, which two leaves share. */
   merged: ReadonlyMap<string, Term | undefined>
   /** Tables that no outer join has filled with NULL, among others. */
-  linear?: readonly Occurrence[]
+  linear?: readonly TableOccurrence[]
   /** Names that a SELECT has given, and that hide those further out. */
   aliases?: ReadonlySet<string>
   outer?: Scope | undefined
 }
 
-export function isSameOrigin(a: Origin | undefined, b: Origin | undefined): boolean {
+export function isSameOrigin(a: ColumnOrigin | undefined, b: ColumnOrigin | undefined): boolean {
   return a !== undefined && a.occurrence === b?.occurrence && a.column.name === b.column.name
 }
 
-export function isOrigin(term: Term | undefined): term is Origin {
+export function isOrigin(term: Term | undefined): term is ColumnOrigin {
   return term !== undefined && 'column' in term
 }
 
@@ -60,7 +60,7 @@ export function isOrigin(term: Term | undefined): term is Origin {
 export function originOf(
   expression: Expression | null | undefined,
   scope: Scope | undefined,
-): Origin | undefined {
+): ColumnOrigin | undefined {
   const term = resolved(expression?.column_names ?? [], scope)
   return isOrigin(term) ? term : undefined
 }
@@ -91,7 +91,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
 }
 
 /** Whether no outer join has filled the table with NULL. */
-export function isPreserved(occurrence: Occurrence, scope: Scope | undefined): boolean {
+export function isPreserved(occurrence: TableOccurrence, scope: Scope | undefined): boolean {
   return (
     scope !== undefined &&
     (scope.linear?.includes(occurrence) === true || isPreserved(occurrence, scope.outer))
@@ -152,7 +152,7 @@ export function isMethodCall({ schema = '' }: Expression): boolean {
 export function overOneTable(
   expression: Expression,
   scope: Scope,
-): { occurrence: Occurrence; own: Expression } | undefined {
+): { occurrence: TableOccurrence; own: Expression } | undefined {
   const parts = ownExpressions(expression)
   if (parts.some(each => !PLAIN_CLASSES.has(each.class) || isMethodCall(each))) return undefined
   const owners = new Set(

@@ -2,80 +2,83 @@ import { withUniqueNames } from '../duckdb/sql-text.ts'
 import { allOf, type Step } from './steps/step.ts'
 import { resultsOf, windowsOf } from '../parser/functions.ts'
 import { tablesIn, type Expression, type Select } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
-import { aggregated } from './aggregation.ts'
-import { ended, endingOf, type Ending } from './ending.ts'
-import { Extractor, titleOf } from './extractor.ts'
-import { Facts } from './facts.ts'
+import { NotDistributable } from '../parser/unproven.ts'
+import { planAggregation } from './aggregation.ts'
+import { planModifiers, resultModifiersOf, type ResultModifiers } from './ending.ts'
+import { ScanPlanner, titleOf } from './extractor.ts'
+import { QueryAnalysis } from './facts.ts'
 import { Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
 import { Placer, type Placement } from './placement.ts'
-import type { Planning } from './planning.ts'
+import type { PlannerContext } from './planning.ts'
 import { originOf } from './scope.ts'
 import { rangedWindows } from './windows/ranged-windows.ts'
 import { commonKeysOf } from './windows/window-keys.ts'
 
 /** A LIMIT up to this is looked for in the first piece of a table before all tasks begin. */
-const GLANCE_ROWS_MAX = 100_000n
+const LIMIT_PROBE_ROWS_MAX = 100_000n
 
 /** Cuts one SELECT whose independent inner queries have run. It changes the tree. @throws Unproven */
-export async function cutSelect(query: Select, planning: Planning): Promise<Step> {
+export async function planSelect(query: Select, planning: PlannerContext): Promise<Step> {
   const { binder, functions } = planning
-  const facts = new Facts(query, planning)
-  if (query.sample !== null) throw new Unproven('it draws a sample')
-  if (facts.hasOuterAggregate) throw new Unproven('a subquery may aggregate the rows around it')
-  const ending = await endingOf(query, binder)
-  const body: Select = { ...query, select_list: [...query.select_list, ...ending.hidden], modifiers: [] }
-  const columns = ending.hidden.length === 0 ? ending.columns : withUniqueNames(await binder.describe(body))
-  const extractor = new Extractor(facts, planning)
-  await extractor.pruneFiles()
-  const placer = new Placer(facts, extractor, planning)
-  const asItIs = async (placement: Placement, isScan = false): Promise<Step> =>
-    ended({ ...placement, sql: await binder.print(body), columns }, ending, planning, isScan)
+  const analysis = new QueryAnalysis(query, planning)
+  if (query.sample !== null) throw new NotDistributable('it draws a sample')
+  if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
+  const modifiers = await resultModifiersOf(query, binder)
+  const body: Select = { ...query, select_list: [...query.select_list, ...modifiers.hidden], modifiers: [] }
+  const columns =
+    modifiers.hidden.length === 0 ? modifiers.columns : withUniqueNames(await binder.describe(body))
+  const scanPlanner = new ScanPlanner(analysis, planning)
+  await scanPlanner.pruneFiles()
+  const placer = new Placer(analysis, scanPlanner, planning)
+  const singlePhase = async (placement: Placement, isScan = false): Promise<Step> =>
+    planModifiers({ ...placement, sql: await binder.print(body), columns }, modifiers, planning, isScan)
   const windows = windowsOf(query)
   if (functions.isGrouped(query)) {
-    const grouping = await Grouping.of(query, facts.rows, planning)
+    const grouping = await Grouping.of(query, analysis.rows, planning)
     const together =
-      windows.length > 0 ? [] : grouping.commonKeys.flatMap(key => originOf(key, facts.rows) ?? [])
+      windows.length > 0 ? [] : grouping.commonKeys.flatMap(key => originOf(key, analysis.rows) ?? [])
     // People expect list() and first() to follow the files, though SQL does not promise it.
     const keepsOrder = functions.aggregatesIn(resultsOf(query)).some(each => formulaOf(each) === undefined)
     const inAggregates = tablesIn(functions.aggregatesIn(resultsOf(query)))
     const early = new Set([...inAggregates, ...tablesIn(grouping.keys)].map(each => each.table_name))
     const afterGroups = tablesIn(resultsOf(query)).filter(each => !early.has(each.table_name))
     const placement = await placer.place({ together, keepsOrder, afterGroups })
-    if (placement.isTogether) return await asItIs(placement)
+    if (placement.isTogether) return await singlePhase(placement)
     // Placing may have taken conditions out of subqueries among the keys.
-    const placed = await Grouping.of(query, facts.rows, planning)
-    return await ended(
-      await aggregated({ query: body, columns, grouping: placed, placement }, planning),
-      ending,
+    const placed = await Grouping.of(query, analysis.rows, planning)
+    return await planModifiers(
+      await planAggregation({ query: body, columns, grouping: placed, placement }, planning),
+      modifiers,
       planning,
     )
   }
   if (windows.length > 0) {
-    const ranged = await rangedWindows({ body, columns, ending, facts, extractor, placer }, planning)
-    return ranged ?? (await asItIs(await placeWindows(windows, facts, placer, planning)))
+    const ranged = await rangedWindows({ body, columns, modifiers, analysis, scanPlanner, placer }, planning)
+    return ranged ?? (await singlePhase(await placeWindows(windows, analysis, placer, planning)))
   }
   const isScan =
-    query.from_table.type === 'BASE_TABLE' && facts.occurrences.length === 1 && query.where_clause === null
-  const keepsOrder = facts.rows.leaves.length === 1 && ending.orders.length === 0 && !ending.isDistinct
-  const glance = keepsOrder ? await fromFirstPiece(facts, ending, planning) : undefined
-  return glance ?? (await asItIs(await placer.place({ together: [], keepsOrder }), isScan))
+    query.from_table.type === 'BASE_TABLE' && analysis.occurrences.length === 1 && query.where_clause === null
+  const keepsOrder =
+    analysis.rows.leaves.length === 1 && modifiers.orders.length === 0 && !modifiers.isDistinct
+  const probed = keepsOrder ? await fromFirstPiece(analysis, modifiers, planning) : undefined
+  return probed ?? (await singlePhase(await placer.place({ together: [], keepsOrder }), isScan))
 }
 
 /** Cuts a table by what all windows are partitioned by, so that each partition is in one task. */
 async function placeWindows(
   windows: readonly Expression[],
-  facts: Facts,
+  analysis: QueryAnalysis,
   placer: Placer,
-  { binder }: Planning,
+  { binder }: PlannerContext,
 ): Promise<Placement> {
-  const common = commonKeysOf(windows, facts)
-  if (common === undefined) throw new Unproven('its windows have no common PARTITION BY over one table')
+  const common = commonKeysOf(windows, analysis)
+  if (common === undefined)
+    throw new NotDistributable('its windows have no common PARTITION BY over one table')
   const { driving, keys } = common
-  const origins = keys.flatMap(({ key }) => originOf(key, facts.rows) ?? [])
+  const origins = keys.flatMap(({ key }) => originOf(key, analysis.rows) ?? [])
   const ranged = await placer.byRange(
-    origins.map(origin => facts.followersOf(origin)),
+    origins.map(origin => analysis.followersOf(origin)),
     origins,
   )
   if (ranged !== undefined) return ranged
@@ -85,14 +88,14 @@ async function placeWindows(
 
 /** Answers `FROM t LIMIT 10` from the first piece of the table. Undefined when that has too few rows. */
 async function fromFirstPiece(
-  { query, occurrences, rows }: Facts,
-  { limit, columns }: Ending,
-  { binder, runner }: Planning,
+  { query, occurrences, rows }: QueryAnalysis,
+  { limit, columns }: ResultModifiers,
+  { binder, runner }: PlannerContext,
 ): Promise<Step | undefined> {
   const [only] = rows.linear
   if (
     limit === undefined ||
-    limit > GLANCE_ROWS_MAX ||
+    limit > LIMIT_PROBE_ROWS_MAX ||
     only?.relation.kind !== 'stored' ||
     occurrences.length > 1
   )

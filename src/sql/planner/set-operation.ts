@@ -3,20 +3,20 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { weightOfAll } from './steps/relation.ts'
 import { keyText, type Input, type Step } from './steps/step.ts'
 import type { Query, SetOperation } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
-import { ended, endingOf } from './ending.ts'
-import { bucketsFor, byKey, hashCut, type Planning } from './planning.ts'
+import { NotDistributable } from '../parser/unproven.ts'
+import { planModifiers, resultModifiersOf } from './ending.ts'
+import { bucketsFor, byKey, hashCut, type PlannerContext } from './planning.ts'
 
 /** Plans each side by itself. UNION ALL puts their parts one after the other; the others cut both by the hash of whole rows. */
-export async function cutSetOperation(
+export async function planSetOperation(
   query: SetOperation,
-  planning: Planning,
+  planning: PlannerContext,
   plan: (query: Query) => Promise<Step>,
 ): Promise<Step> {
   const { binder, runner } = planning
-  if (query.setop_type === 'UNION_BY_NAME') throw new Unproven('it has UNION BY NAME')
-  const ending = await endingOf(query, binder)
-  const { columns } = ending
+  if (query.setop_type === 'UNION_BY_NAME') throw new NotDistributable('it has UNION BY NAME')
+  const modifiers = await resultModifiersOf(query, binder)
+  const { columns } = modifiers
   const operator = query.setop_type + (query.setop_all ? ' ALL' : '')
   const sides: Step[] = []
   for (const side of sidesOf(query, query)) sides.push(asSide(await plan(side), columns, !query.setop_all))
@@ -33,7 +33,7 @@ export async function cutSetOperation(
     const exchanges = await Promise.all(
       sides.map(async (side, index) => ({ view: views[index]!, relation: await runner.exchange(side, cut) })),
     )
-    return await ended({ ...common, ...byKey(exchanges, parts, planning) }, ending, planning)
+    return await planModifiers({ ...common, ...byKey(exchanges, parts, planning) }, modifiers, planning)
   }
   const results = await Promise.all(sides.map(side => runner.exchange(side, { by: 'part' })))
   const inputs = results.map((relation, index): Input => ({
@@ -41,9 +41,9 @@ export async function cutSetOperation(
     relation,
     buckets: results.flatMap(each => each.filled.map(bucket => (each === relation ? [bucket] : []))),
   }))
-  return await ended(
+  return await planModifiers(
     { ...common, how: 'in place', parts: sides.reduce((sum, { parts }) => sum + parts, 0), inputs },
-    ending,
+    modifiers,
     planning,
   )
 }

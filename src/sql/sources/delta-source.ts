@@ -5,7 +5,7 @@ import { duckTypeOf, fieldNamed } from '../delta/log/schema.ts'
 import type { Snapshot } from '../delta/log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../delta/read/data-files.ts'
 import { rowCountOf } from '../delta/read/statistics.ts'
-import { despiteVacuum } from '../delta/read/vacuumed-files.ts'
+import { withTrashFallback } from '../delta/read/vacuumed-files.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
@@ -14,8 +14,8 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
 import type { Piece, StoredTable } from '../planner/steps/relation.ts'
-import { lookedFiles, ofEachFile, SMALL_FILE_BYTES } from './files/file-look.ts'
-import { filesMeeting } from './file-skipping.ts'
+import { inspectedFiles, ofEachFile, SMALL_FILE_BYTES } from './files/file-look.ts'
+import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from './files/reader-options.ts'
 import { RowGroups } from './parquet/row-groups.ts'
 import type { TableSource } from './table-source.ts'
@@ -67,7 +67,7 @@ export async function deltaSource(
       steps: [],
     }),
     skipping: async (conditions, binder, { options: { signal } }) =>
-      await relationOf(table, await filesMeeting(snapshot, conditions, binder), { signal }),
+      await relationOf(table, await filesMatching(snapshot, conditions, binder), { signal }),
   }
 }
 
@@ -92,7 +92,7 @@ async function relationOf(
       ? { name: '', type: '' }
       : { name: folded(field.name), type: duckTypeOf(field.type) }
   }
-  const opened = await despiteVacuum(resolver, snapshot, { ...options, isLatest }, async trashed => {
+  const opened = await withTrashFallback(resolver, snapshot, { ...options, isLatest }, async trashed => {
     const placed = found.map((file, index) => {
       const moved = trashed.get(live[index]!.path)
       return moved === undefined ? file : { ...file, path: moved }
@@ -157,7 +157,7 @@ async function footersOf(
     if (footer === undefined) unknown.push(file)
     else opened.set(file, footer)
   }
-  const read = await ofEachFile(lookedFiles(unknown, resolver, options), SMALL_FILE_BYTES, file =>
+  const read = await ofEachFile(inspectedFiles(unknown, resolver, options), SMALL_FILE_BYTES, file =>
     ParquetFooter.read(file),
   )
   for (const [index, file] of unknown.entries()) {

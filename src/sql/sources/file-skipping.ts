@@ -7,12 +7,12 @@ import { identifier, literalList } from '../duckdb/sql-text.ts'
 import type { Binder } from '../parser/binder.ts'
 import { bareName, select } from '../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../parser/tree.ts'
-import { Unproven } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/unproven.ts'
 
 /** Skips the files of a Delta table whose partition values or statistics prove that none of their rows meets a condition. */
 
 /** False only for a file in which the condition is true of no row. */
-type Test = (file: DataFile) => boolean
+type FilePredicate = (file: DataFile) => boolean
 type Operator = '=' | '<' | '<=' | '>' | '>='
 
 /** A constant, cast to the type of a column. */
@@ -23,7 +23,7 @@ interface Constant {
   isExact: boolean
 }
 
-const ANY: Test = () => true
+const ANY: FilePredicate = () => true
 /** With the column on the left, and on the right. */
 const OPERATORS = new Map<string, [Operator, Operator]>([
   ['COMPARE_EQUAL', ['=', '=']],
@@ -39,20 +39,20 @@ const TIME = /^(?:DATE|TIMESTAMP[A-Z_ ]*)$/
 const ZONE_SLACK_MS = 86_400_000
 
 /** @param conditions Over the table's columns by their own names, without volatile functions. */
-export async function filesMeeting(
+export async function filesMatching(
   snapshot: Snapshot,
   conditions: readonly Expression[],
   binder: Binder,
 ): Promise<readonly DataFile[]> {
   let files = dataFilesOf(snapshot)
   for (const condition of conditions) {
-    const test = await new Tests(snapshot, files, binder).of(condition)
+    const test = await new PredicateBuilder(snapshot, files, binder).of(condition)
     if (test !== ANY) files = files.filter(test)
   }
   return files
 }
 
-class Tests {
+class PredicateBuilder {
   readonly #fields: readonly Field[]
   readonly #partitions: readonly Field[]
   readonly #files: readonly DataFile[]
@@ -65,7 +65,7 @@ class Tests {
     this.#binder = binder
   }
 
-  async of(condition: Expression): Promise<Test> {
+  async of(condition: Expression): Promise<FilePredicate> {
     try {
       const names = columnsIn(condition)
       const used = this.#partitions.filter(({ name }) => names.has(name))
@@ -74,13 +74,13 @@ class Tests {
         : await this.#byStatistics(condition)
     } catch (error) {
       // The query itself fails, if it comes to evaluate this.
-      if (error instanceof DuckError || error instanceof Unproven) return ANY
+      if (error instanceof DuckError || error instanceof NotDistributable) return ANY
       throw error
     }
   }
 
   /** DuckDB evaluates the condition once for each combination of values. */
-  async #byPartition(condition: Expression, used: readonly Field[]): Promise<Test> {
+  async #byPartition(condition: Expression, used: readonly Field[]): Promise<FilePredicate> {
     const places = used.map(field => this.#partitions.indexOf(field))
     const keyOf = ({ values }: DataFile): string | null =>
       places.length === 1 ? values[places[0]!]! : JSON.stringify(places.map(at => values[at]))
@@ -96,15 +96,15 @@ class Tests {
     const rows = await this.#binder.database.rows<[number]>(
       `SELECT ${number} FROM (${all}) WHERE ${await this.#binder.printExpression(condition)}`,
     )
-    const kept = new Set(rows.map(([index]) => keyOf(examples[index]!)))
-    return file => kept.has(keyOf(file))
+    const matching = new Set(rows.map(([index]) => keyOf(examples[index]!)))
+    return file => matching.has(keyOf(file))
   }
 
-  async #byStatistics(condition: Expression): Promise<Test> {
+  async #byStatistics(condition: Expression): Promise<FilePredicate> {
     const { type, left, right, input, lower, upper, children = [] } = condition
     const [first, second] = children
     if (type === 'CONJUNCTION_AND' || type === 'CONJUNCTION_OR') {
-      const tests: Test[] = []
+      const tests: FilePredicate[] = []
       for (const child of children) tests.push(await this.of(child))
       return type === 'CONJUNCTION_AND'
         ? file => tests.every(test => test(file))
@@ -135,7 +135,7 @@ class Tests {
     column: Expression | undefined,
     given: readonly Expression[],
     how: readonly Operator[] | 'among' | 'in list',
-  ): Promise<Test> {
+  ): Promise<FilePredicate> {
     const field = this.#fieldOf(column)
     if (field === undefined || given.length > CONSTANTS_MAX || columnsIn(given).size > 0) return ANY
     const query = await this.#binder.print(select(given.map(each => ({ ...each, alias: '' }))))

@@ -17,7 +17,7 @@ import { withoutWorkbooks } from './workbook/workbook-files.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta-source.ts'
 import { fileConstants } from './files/file-constants.ts'
-import { lookedFiles, type FileLook } from './files/file-look.ts'
+import { inspectedFiles, type FileLook } from './files/file-look.ts'
 import { jsonTable } from './json/json-table.ts'
 import { parquetTable } from './parquet/parquet-table.ts'
 import { checkOptionsFor, readerOptions } from './files/reader-options.ts'
@@ -43,7 +43,7 @@ export interface TableLookup extends AbortOptions {
 }
 
 const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
-const ENDINGS = [
+const EXTENSIONS = [
   ['parquet', /\.(?:parquet|pq)$/i],
   ['csv', /\.[ct]sv(?:\.gz|\.zst)?$/i],
   ['json', /\.(?:json|jsonl|ndjson)(?:\.gz|\.zst)?$/i],
@@ -53,7 +53,7 @@ const ENDINGS = [
 const WARNINGS_MAX = 20
 
 /** By the versions of their files; weighed by pieces times columns. */
-const known = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
+const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
@@ -103,10 +103,10 @@ async function storedTable(
     warn,
   })
   if (directories !== undefined) await warnOfTableFormats(found, directories, warn, { signal })
-  const look = async (): Promise<StoredTable> =>
+  const inspect = async (): Promise<StoredTable> =>
     tableOf(
       {
-        ...lookedFiles(found, resolver, { signal }),
+        ...inspectedFiles(found, resolver, { signal }),
         database,
         options: await readerOptions(options, database),
       },
@@ -117,26 +117,26 @@ async function storedTable(
     .digest('hex')
   // The text of a parameter does not tell its value.
   const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
-  const table = known.get(key) ?? (await look())
+  const table = tableCache.get(key) ?? (await inspect())
   if (isCacheable)
-    known.set(key, table, { size: (table.pieces.length + found.length) * table.columns.length + 1 })
+    tableCache.set(key, table, { size: (table.pieces.length + found.length) * table.columns.length + 1 })
   for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
   return found === listed ? { ...table, scan: { ...table.scan, paths: shown } } : table
 }
 
-async function tableOf(look: FileLook, named: Scan['format'] | undefined): Promise<StoredTable> {
-  const format = named ?? (await formatOf(look))
-  checkOptionsFor(format, look.options)
-  const { columns: stored, readings, readingOf, ...layout } = await TABLES[format](look)
-  const constants = await fileConstants(look)
+async function tableOf(inspection: FileLook, named: Scan['format'] | undefined): Promise<StoredTable> {
+  const format = named ?? (await formatOf(inspection))
+  checkOptionsFor(format, inspection.options)
+  const { columns: stored, readings, readingOf, ...layout } = await TABLES[format](inspection)
+  const constants = await fileConstants(inspection)
   const columns = new Map(stored.map(column => [folded(column.name), column]))
-  const { filename, encoding } = look.options
+  const { filename, encoding } = inspection.options
   if (filename !== undefined && columns.has(folded(filename)))
     throw sqlInvalid(
-      `${look.files[0]!.path} has a column "${filename}" of its own: name another, as in filename = 'path'`,
+      `${inspection.files[0]!.path} has a column "${filename}" of its own: name another, as in filename = 'path'`,
     )
   for (const { name, type } of constants) columns.set(folded(name), { name, type })
-  const files = look.files.map(({ path, fileId, blocks }, index) => ({
+  const files = inspection.files.map(({ path, fileId, blocks }, index) => ({
     path,
     fileId,
     blocks,
@@ -173,7 +173,7 @@ async function formatOf({ files }: FileLook): Promise<Scan['format']> {
 }
 
 function formatByName(path: string): Scan['format'] | undefined {
-  return ENDINGS.find(([, ending]) => ending.test(path))?.[0]
+  return EXTENSIONS.find(([, extension]) => extension.test(path))?.[0]
 }
 
 function refuseScheme(path: string): void {

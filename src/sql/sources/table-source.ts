@@ -1,14 +1,14 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Relation } from '../planner/steps/relation.ts'
-import type { Occasion } from '../planner/steps/step-runner.ts'
+import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
 
 /** What a query can read. Its columns are known before its rows are computed. */
 export interface TableSource {
-  columns(occasion: Occasion): Promise<Column[]>
-  relation(occasion: Occasion): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
+  columns(action: ActionContext): Promise<Column[]>
+  relation(action: ActionContext): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
   /** The table without files that have no row which meets all conditions. These name its columns without an alias. */
-  skipping?(conditions: readonly Expression[], binder: Binder, occasion: Occasion): Promise<Relation>
+  skipping?(conditions: readonly Expression[], binder: Binder, action: ActionContext): Promise<Relation>
 }

@@ -30,7 +30,7 @@ export class ChangedTable {
     this.#snapshot = snapshot
     this.name = this.text(written)
     const hasAlias =
-      cursor.takes('as') || (cursor.next !== undefined && !isWord(cursor.next, 'set', 'using', 'where'))
+      cursor.accept('as') || (cursor.next !== undefined && !isWord(cursor.next, 'set', 'using', 'where'))
     this.alias = identifier(hasAlias ? cursor.name('an alias') : defaultAlias(written[0]!.value))
     this.from = hasAlias ? `${this.name} AS ${this.alias}` : this.name
     this.columns = snapshot?.fields.map(({ name }) => name) ?? []

@@ -68,7 +68,7 @@ export function parseCopy(cursor: Cursor): ParsedStatement {
         'for a local file, use `shoal sql --format csv > FILE`',
     )
   cursor.skip()
-  cursor.takes('with')
+  cursor.accept('with')
   const options = new CopyOptions(cursor)
   cursor.end()
   const other = options.has('format') ? undefined : OTHER_FORMATS.exec(path)?.[1]
@@ -128,7 +128,7 @@ function parseSource(cursor: Cursor): EditedText {
   const table = cursor.rest.slice(0, 1)
   cursor.name('a table, or a query in parentheses')
   const names = cursor.columnNames()
-  if (cursor.sees('from'))
+  if (cursor.peek('from'))
     throw cursor.refused(
       `COPY … FROM is not supported: write INSERT INTO ${script.excerpt(table).sql} BY NAME FROM '/path'`,
     )
@@ -139,18 +139,19 @@ function parseSource(cursor: Cursor): EditedText {
 }
 
 function savedFormat(path: string, options: CopyOptions): SavedFormat {
-  const [, ending = '', packed] = /(?:\.(?!gz|zst)(\w+))?(?:\.(gz|zst))?\/?$/.exec(path.toLowerCase()) ?? []
-  const format = options.choice('format', FORMATS) ?? FORMATS.get(ending) ?? 'csv'
+  const [, extension = '', compression] =
+    /(?:\.(?!gz|zst)(\w+))?(?:\.(gz|zst))?\/?$/.exec(path.toLowerCase()) ?? []
+  const format = options.choice('format', FORMATS) ?? FORMATS.get(extension) ?? 'csv'
   options.allow(format)
   if (format === 'parquet') {
     const codec = options.choice('compression', PARQUET_CODECS)
     const rowGroupRows = options.count('row_group_size')
     return { format, ...(codec && { codec }), ...(rowGroupRows !== undefined && { rowGroupRows }) }
   }
-  const implied = packed === undefined ? undefined : packed === 'gz' ? 'gzip' : 'zstd'
+  const implied = compression === undefined ? undefined : compression === 'gz' ? 'gzip' : 'zstd'
   const codec = options.has('compression') ? options.choice('compression', TEXT_CODECS) : implied
   if (format === 'json') return { format, ...(codec && { codec }) }
-  const isTabbed = options.text('format')?.toLowerCase() === 'tsv' || ending === 'tsv'
+  const isTabbed = options.text('format')?.toLowerCase() === 'tsv' || extension === 'tsv'
   return {
     format,
     ...(codec && { codec }),

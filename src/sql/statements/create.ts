@@ -33,15 +33,15 @@ const COLUMN_CLAUSES = [
 /** CREATE TABLE and CREATE VIEW. */
 export function parseCreate(cursor: Cursor): ParsedStatement {
   cursor.expect('create')
-  const isReplace = cursor.takes('or', 'replace')
+  const isReplace = cursor.accept('or', 'replace')
   if (isWord(cursor.next, 'temp', 'temporary', 'local', 'global'))
     throw cursor.refused('there are no temporary tables or views: use WITH, or registerTable() in a program')
-  const isView = cursor.takes('view')
-  if (!isView && !cursor.takes('table'))
+  const isView = cursor.accept('view')
+  if (!isView && !cursor.accept('table'))
     throw cursor.refused('CREATE makes a TABLE or a VIEW, and nothing else')
-  if (isReplace && cursor.sees('if', 'not', 'exists'))
+  if (isReplace && cursor.peek('if', 'not', 'exists'))
     throw cursor.script.invalid(cursor.position, 'OR REPLACE and IF NOT EXISTS exclude each other')
-  const mode = isReplace ? 'overwrite' : cursor.takes('if', 'not', 'exists') ? 'ignore' : 'errorIfExists'
+  const mode = isReplace ? 'overwrite' : cursor.accept('if', 'not', 'exists') ? 'ignore' : 'errorIfExists'
   return (isView ? parseView : parseTable)(cursor, new Target(cursor), mode)
 }
 
@@ -81,16 +81,16 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
   const columns = list && itemsOf(list).map(item => parseColumn(cursor.over(item)))
   const names = columns?.map(({ name }) => name)
   if (names !== undefined) cursor.checkColumns(position, names)
-  if (cursor.takes('using') && !cursor.takes('delta'))
+  if (cursor.accept('using') && !cursor.accept('delta'))
     throw cursor.refused('tables are Delta tables; COPY … TO writes other formats')
-  const isPartitioned = cursor.takes('partitioned', 'by') || cursor.takes('partition', 'by')
+  const isPartitioned = cursor.accept('partitioned', 'by') || cursor.accept('partition', 'by')
   const partitions = isPartitioned ? cursor.columnNames() : []
   if (partitions === undefined) throw cursor.expected('the names of columns in parentheses')
-  if (cursor.sees('location'))
+  if (cursor.peek('location'))
     throw cursor.refused(
       `LOCATION is not supported: write CREATE TABLE '/path' …, and name it with CREATE VIEW`,
     )
-  const hasQuery = cursor.takes('as')
+  const hasQuery = cursor.accept('as')
   if (!hasQuery && (columns === undefined || cursor.next !== undefined))
     throw cursor.expected(
       columns === undefined ? 'a list of columns, or AS and a query' : 'AS, or the end of the statement',
@@ -140,14 +140,14 @@ function parseColumn(cursor: Cursor): ColumnDefinition {
   const { position } = cursor
   const refuseClause = (words: readonly string[]): void => {
     if (!isWord(cursor.next, ...words)) return
-    const clause = cursor.sees('as') ? 'a generated column' : cursor.next!.value.toUpperCase()
+    const clause = cursor.peek('as') ? 'a generated column' : cursor.next!.value.toUpperCase()
     throw cursor.refused(`${clause} is not supported: a column has a name, a type, and perhaps NOT NULL`)
   }
   refuseClause(TABLE_CONSTRAINTS)
   const name = cursor.name('the name of a column')
   const type = cursor.skip(indexOfWord(cursor.rest, 'not', 'null', ...COLUMN_CLAUSES))
-  const isNotNull = cursor.takes('not', 'null')
-  if (!isNotNull) cursor.takes('null')
+  const isNotNull = cursor.accept('not', 'null')
+  if (!isNotNull) cursor.accept('null')
   refuseClause(COLUMN_CLAUSES)
   if (cursor.next !== undefined) throw cursor.expected('a comma or a closing parenthesis')
   return { name, type, isNotNull, position }

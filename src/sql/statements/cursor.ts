@@ -39,19 +39,19 @@ export class Cursor {
   }
 
   /** Whether these words come next. */
-  sees(...words: string[]): boolean {
+  peek(...words: string[]): boolean {
     return words.every((word, index) => isWord(this.tokens[this.#at + index], word))
   }
 
   /** Passes these words if they come next. */
-  takes(...words: string[]): boolean {
-    if (!this.sees(...words)) return false
+  accept(...words: string[]): boolean {
+    if (!this.peek(...words)) return false
     this.#at += words.length
     return true
   }
 
   expect(...words: string[]): void {
-    if (!this.takes(...words)) throw this.expected(words.join(' ').toUpperCase())
+    if (!this.accept(...words)) throw this.expected(words.join(' ').toUpperCase())
   }
 
   end(): void {

@@ -14,18 +14,18 @@ const TO_REPLACE = `CREATE OR REPLACE TABLE replaces rows, and saveAsTable() wit
 export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
   const { script } = cursor
   cursor.expect('insert')
-  if (cursor.sees('or') || cursor.sees('overwrite'))
+  if (cursor.peek('or') || cursor.peek('overwrite'))
     throw cursor.refused(`INSERT only appends rows: ${TO_REPLACE}`)
   cursor.expect('into')
-  cursor.takes('table')
+  cursor.accept('table')
   const target = new Target(cursor)
-  const isByName = cursor.takes('by', 'name')
-  if (!isByName) cursor.takes('by', 'position')
+  const isByName = cursor.accept('by', 'name')
+  if (!isByName) cursor.accept('by', 'position')
   const { position } = cursor
   const inner = cursor.over(cursor.rest).parenthesized()
   const names = inner && itemsOf(inner).every(({ length }) => length <= 1) ? cursor.columnNames() : undefined
   if (isByName && names !== undefined) throw script.invalid(position, 'BY NAME takes no list of columns')
-  if (cursor.sees('default', 'values'))
+  if (cursor.peek('default', 'values'))
     throw cursor.refused('columns have no defaults: write VALUES (NULL, …)')
   const tokens = cursor.query()
   refuseClauses(script, tokens)
@@ -75,7 +75,7 @@ function refuseClauses(script: Script, tokens: Tokens): void {
 function rowsOf(cursor: Cursor): Tokens[][] {
   const enclosed = cursor.parenthesized()
   if (enclosed !== undefined) return cursor.next === undefined ? rowsOf(cursor.over(enclosed)) : []
-  if (!cursor.takes('values')) return []
+  if (!cursor.accept('values')) return []
   const rows: Tokens[][] = []
   for (const item of itemsOf(cursor.rest)) {
     const row = cursor.over(item)

@@ -29,7 +29,7 @@ export async function mergedRows(cursor: Cursor, table: ChangedTable, session: S
   const joinAt = outermost(head).findLast(index => isWord(head[index], 'on', 'using')) ?? 0
   const source = sourceOf(cursor, head.slice(0, joinAt), table, session)
   const join = cursor.over(head.slice(joinAt))
-  const keys = join.takes('using') ? join.columnNames()?.map(identifier) : undefined
+  const keys = join.accept('using') ? join.columnNames()?.map(identifier) : undefined
   const on =
     keys?.map(key => `${table.alias}.${key} = ${source.alias}.${key}`).join(' AND ') ??
     table.text(join.rest.slice(1))
@@ -78,11 +78,11 @@ async function clausesOf(cursor: Cursor, table: ChangedTable, source: Source): P
   const earlier: Record<Side, string[]> = { matched: [], onlyInSource: [], onlyInTable: [] }
   do {
     cursor.expect('when')
-    const isMatched = !cursor.takes('not')
+    const isMatched = !cursor.accept('not')
     cursor.expect('matched')
-    const side = isMatched ? 'matched' : cursor.takes('by', 'source') ? 'onlyInTable' : 'onlyInSource'
-    cursor.takes('by', 'target')
-    const condition = cursor.takes('and')
+    const side = isMatched ? 'matched' : cursor.accept('by', 'source') ? 'onlyInTable' : 'onlyInSource'
+    cursor.accept('by', 'target')
+    const condition = cursor.accept('and')
       ? `(${table.text(cursor.skip(indexOfWord(cursor.rest, 'then')))})`
       : 'true'
     cursor.expect('then')
@@ -95,12 +95,12 @@ async function clausesOf(cursor: Cursor, table: ChangedTable, source: Source): P
 }
 
 async function actionOf(cursor: Cursor, table: ChangedTable, source: Source): Promise<Clause['action']> {
-  if (cursor.takes('do', 'nothing')) return 'nothing'
-  if (cursor.takes('delete')) return 'delete'
-  if (cursor.takes('update')) cursor.takes('set')
+  if (cursor.accept('do', 'nothing')) return 'nothing'
+  if (cursor.accept('delete')) return 'delete'
+  if (cursor.accept('update')) cursor.accept('set')
   else cursor.expect('insert')
-  const isByName = cursor.takes('by', 'name')
-  const isByPosition = cursor.takes('by', 'position')
+  const isByName = cursor.accept('by', 'name')
+  const isByPosition = cursor.accept('by', 'position')
   if (cursor.next === undefined || isSign(cursor.next, '*')) {
     const names = await source.columns()
     const own = new Set(table.columns.map(folded))

@@ -65,9 +65,9 @@ function parseQuery(cursor: Cursor): ParsedStatement {
 /** Of a write, it explains the query and writes nothing. */
 function parseExplain(cursor: Cursor): ParsedStatement {
   cursor.expect('explain')
-  const analyze = cursor.takes('analyze') || cursor.takes('analyse')
+  const analyze = cursor.accept('analyze') || cursor.accept('analyse')
   const { position } = cursor
-  const inner = cursor.sees('explain') ? undefined : parseStatement(cursor.over(cursor.query()))
+  const inner = cursor.peek('explain') ? undefined : parseStatement(cursor.over(cursor.query()))
   const query = inner instanceof RowChange ? undefined : inner?.query
   if (query === undefined)
     throw cursor.script.refused(position, 'EXPLAIN takes a query, CREATE, INSERT or COPY')

@@ -10,10 +10,10 @@ const HOUR_MS = 3_600_000
 /** DROP TABLE and DROP VIEW, which move it to the trash. */
 export function parseDrop(cursor: Cursor): ParsedStatement {
   cursor.expect('drop')
-  const isView = cursor.takes('view')
-  if (!isView && !cursor.takes('table'))
+  const isView = cursor.accept('view')
+  if (!isView && !cursor.accept('table'))
     throw cursor.refused('DROP removes a TABLE or a VIEW, and nothing else')
-  const mayLack = cursor.takes('if', 'exists')
+  const mayLack = cursor.accept('if', 'exists')
   const target = new Target(cursor)
   const { name } = target
   if (target.isPath) throw target.invalid('DROP takes a name; `shoal fs rm -r` removes a directory')
@@ -50,11 +50,11 @@ export function parseVacuum(cursor: Cursor): ParsedStatement {
   cursor.expect('vacuum')
   const isOfAll =
     cursor.next === undefined ||
-    cursor.sees('dry', 'run') ||
-    (cursor.sees('retain') && /^\d/.test(cursor.rest[1]?.value ?? ''))
+    cursor.peek('dry', 'run') ||
+    (cursor.peek('retain') && /^\d/.test(cursor.rest[1]?.value ?? ''))
   const target = isOfAll ? undefined : new Target(cursor)
-  const retention = cursor.takes('retain') && { retainMs: parseHours(cursor) * HOUR_MS }
-  const dryRun = cursor.takes('dry', 'run')
+  const retention = cursor.accept('retain') && { retainMs: parseHours(cursor) * HOUR_MS }
+  const dryRun = cursor.accept('dry', 'run')
   cursor.end()
   return {
     command: 'VACUUM',
@@ -81,6 +81,6 @@ function parseHours(cursor: Cursor): number {
   const text = length < 1 ? '' : cursor.script.excerpt(cursor.rest.slice(0, length)).sql
   if (!/^\d+(?:\.\d+)?$/.test(text)) throw cursor.expected('a number of hours, as in RETAIN 168 HOURS')
   cursor.skip(length)
-  if (!cursor.takes('hour')) cursor.expect('hours')
+  if (!cursor.accept('hour')) cursor.expect('hours')
   return Number(text)
 }

@@ -72,7 +72,7 @@ export class RowChange {
 function updatedRows(cursor: Cursor, table: ChangedTable): string {
   cursor.expect('set')
   const assignments = table.assignments(cursor.skip(indexOfWord(cursor.rest, 'from', 'where')))
-  const from = cursor.takes('from') ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where'))) : undefined
+  const from = cursor.accept('from') ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where'))) : undefined
   const condition = conditionOf(cursor, table)
   const items = assignments.map(({ column, value }) => {
     if (from === undefined && condition === undefined) return `${value} AS ${column}`
@@ -88,7 +88,9 @@ function updatedRows(cursor: Cursor, table: ChangedTable): string {
 
 /** `[USING …] [WHERE …]` */
 function remainingRows(cursor: Cursor, table: ChangedTable): string {
-  const using = cursor.takes('using') ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where'))) : undefined
+  const using = cursor.accept('using')
+    ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where')))
+    : undefined
   const condition = conditionOf(cursor, table)
   const all = `SELECT * FROM ${table.from} WHERE`
   if (using !== undefined) return `${all} NOT EXISTS (FROM ${using} WHERE ${condition ?? 'true'})`
@@ -96,7 +98,7 @@ function remainingRows(cursor: Cursor, table: ChangedTable): string {
 }
 
 function conditionOf(cursor: Cursor, table: ChangedTable): string | undefined {
-  if (cursor.takes('where')) return table.text(cursor.query())
+  if (cursor.accept('where')) return table.text(cursor.query())
   cursor.end()
   return undefined
 }

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { withPlainLineEnds } from '../../../src/sql/sources/files/clean-text.ts'
-import { sharesOf } from '../../../src/sql/planner/steps/shares.ts'
+import { assignPieces } from '../../../src/sql/planner/steps/shares.ts'
 import { Duck } from '../../support/duckdb.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
@@ -188,7 +188,7 @@ test.each([true, false])(
       blockId: `${at}`,
       holders: [peers[at % 6], peers[(at + 1) % 6]],
     }))
-    const { pieces: shares } = sharesOf(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
+    const { pieces: shares } = assignPieces(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
     for (const share of shares)
       expect(peers.some(peer => share.every(({ holders }) => holders.includes(peer)))).toBe(true)
     expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(pieces)

@@ -4,7 +4,7 @@ import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.t
 import { fitsTable } from '../../../src/sql/duckdb/carried-types.ts'
 import { Database } from '../../../src/sql/duckdb/database.ts'
 import { duckdbVersion, loadLibrary } from '../../../src/sql/duckdb/library.ts'
-import { writeExchange, type Buffers } from '../../../src/sql/execution/written-files.ts'
+import { writeExchange, type WriteBuffers } from '../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/thorough.ts'
 import { createLocal } from '../../../src/sql/index.ts'
@@ -175,8 +175,8 @@ describe('tasks that run out of memory', () => {
     async ([plainRows, slicedRows]) => {
       await using database = await Database.open(loadLibrary(duckdbVersion()), {})
       const cut = { by: 'hash', hash: 'hash(id)', buckets: 4, rowsMin: 1_000 } as const
-      const buffers = { savedBytes: MIB, exchangeBytes: MIB, dealtRows: 2_048, isFrugal: true }
-      const write = (rows: number, given?: Buffers) =>
+      const buffers = { savedBytes: MIB, exchangeBytes: MIB, flushRows: 2_048, isFrugal: true }
+      const write = (rows: number, given?: WriteBuffers) =>
         writeExchange(
           database,
           `(select range % ${plainRows} as id from range(${rows}))`,

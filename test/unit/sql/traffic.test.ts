@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { below, seededRandom, shuffled } from '../../../src/base/random.ts'
 import { pieceAcross } from '../../../src/sql/sources/files/file-look.ts'
 import { bytesOfPieces, type Piece } from '../../../src/sql/planner/steps/relation.ts'
-import { replicaShares } from '../../../src/sql/planner/steps/replica-shares.ts'
-import { sharesOf } from '../../../src/sql/planner/steps/shares.ts'
-import { firstAffordable, widthsOf } from '../../../src/sql/planner/steps/traffic.ts'
+import { assignToReplicas } from '../../../src/sql/planner/steps/replica-shares.ts'
+import { assignPieces } from '../../../src/sql/planner/steps/shares.ts'
+import { firstAffordable, parallelismLevels } from '../../../src/sql/planner/steps/traffic.ts'
 
 const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
 const meshOf = (workersEach: number) =>
@@ -31,7 +31,7 @@ function rowGroups(seed: number, groupBytes: number): Piece[] {
 test('all tasks of a scan but one read only what their peers hold, though row groups cross blocks', () => {
   const remoteTasks = SEEDS.map(seed => {
     const groups = rowGroups(seed, 3.5e6)
-    const { pieces, peers } = sharesOf(groups, 9, meshOf(1), false)
+    const { pieces, peers } = assignPieces(groups, 9, meshOf(1), false)
     expect(pieces.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
     return pieces.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
   })
@@ -45,7 +45,7 @@ test.for(SEEDS.slice(0, 10))(
     const random = seededRandom(seed)
     const groups = rowGroups(seed, 1e6 + below(random, 7e6))
     const readers = Array.from({ length: 1 + below(random, 18) }, (_, task) => PEERS[task % 9]!)
-    const { pieces, peers } = replicaShares(groups, { hash: 'h', buckets: 32 }, readers, meshOf(2), 1)!
+    const { pieces, peers } = assignToReplicas(groups, { hash: 'h', buckets: 32 }, readers, meshOf(2), 1)!
     const written = pieces.flatMap((own, at) =>
       own.flatMap(({ start, holders, where }) => {
         const tasks =
@@ -62,7 +62,7 @@ test.for(SEEDS.slice(0, 10))(
 
 test('with three replicas on nine peers it moves two thirds, not eight ninths', () => {
   const groups = rowGroups(1, 3e6)
-  const { movedBytes } = replicaShares(groups, { hash: 'h', buckets: 9 }, PEERS, meshOf(1), 1)!
+  const { movedBytes } = assignToReplicas(groups, { hash: 'h', buckets: 9 }, PEERS, meshOf(1), 1)!
   expect(movedBytes / bytesOfPieces(groups)).toBeCloseTo(2 / 3)
 })
 
@@ -73,7 +73,7 @@ test('a join gives up workers only for the budget or a notable saving, and a lar
       budget,
     ).bytes
   expect([200, 150, 100, 0].map(chosen)).toEqual([200, 105, 100, 105])
-  expect(widthsOf(meshOf(1), 1e6).at(-1)).toEqual({ peers: 1, workersEach: 1 })
-  expect(widthsOf(meshOf(1), 2 ** 31).at(-1)).toEqual({ peers: 4, workersEach: 1 })
-  expect(widthsOf(meshOf(4), 2 ** 40)).toEqual([{ peers: 9, workersEach: 4 }])
+  expect(parallelismLevels(meshOf(1), 1e6).at(-1)).toEqual({ peers: 1, workersEach: 1 })
+  expect(parallelismLevels(meshOf(1), 2 ** 31).at(-1)).toEqual({ peers: 4, workersEach: 1 })
+  expect(parallelismLevels(meshOf(4), 2 ** 40)).toEqual([{ peers: 9, workersEach: 4 }])
 })

@@ -11,19 +11,19 @@ function optional<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>
 }
 
 /** Checkpoints have bigints. Versions of transactions may exceed 2^53, and nothing computes with them. */
-const whole = z.union([z.number().refine(Number.isInteger), z.bigint().transform(Number)])
-const texts = z.record(z.string(), z.string().nullable())
-const textsOrNone = texts.nullish().transform(given => given ?? {})
+const integer = z.union([z.number().refine(Number.isInteger), z.bigint().transform(Number)])
+const stringMap = z.record(z.string(), z.string().nullable())
+const stringMapOrEmpty = stringMap.nullish().transform(given => given ?? {})
 
 const deletionVector = z.object({
   storageType: z.string(),
   pathOrInlineDv: z.string(),
-  offset: optional(whole),
+  offset: optional(integer),
 })
 
 const protocol = z.object({
-  minReaderVersion: whole,
-  minWriterVersion: whole,
+  minReaderVersion: integer,
+  minWriterVersion: integer,
   readerFeatures: optional(z.array(z.string())),
   writerFeatures: optional(z.array(z.string())),
 })
@@ -32,37 +32,37 @@ const metadata = z.object({
   id: z.string(),
   name: optional(z.string()),
   description: optional(z.string()),
-  format: z.object({ provider: z.string(), options: textsOrNone }),
+  format: z.object({ provider: z.string(), options: stringMapOrEmpty }),
   schemaString: z.string(),
   partitionColumns: z.array(z.string()),
-  configuration: textsOrNone,
-  createdTime: optional(whole),
+  configuration: stringMapOrEmpty,
+  createdTime: optional(integer),
 })
 
 const add = z.object({
   /** A URI, relative to the table. */
   path: z.string(),
-  partitionValues: textsOrNone,
-  size: whole,
-  modificationTime: whole,
+  partitionValues: stringMapOrEmpty,
+  size: integer,
+  modificationTime: integer,
   dataChange: z.boolean(),
   /** JSON. */
   stats: optional(z.string()),
-  tags: optional(texts),
+  tags: optional(stringMap),
   deletionVector: optional(deletionVector),
 })
 
 const remove = z.object({
   path: z.string(),
   dataChange: z.boolean(),
-  deletionTimestamp: optional(whole),
+  deletionTimestamp: optional(integer),
   extendedFileMetadata: optional(z.boolean()),
-  partitionValues: optional(texts),
-  size: optional(whole),
+  partitionValues: optional(stringMap),
+  size: optional(integer),
   deletionVector: optional(deletionVector),
 })
 
-const txn = z.object({ appId: z.string(), version: whole, lastUpdated: optional(whole) })
+const txn = z.object({ appId: z.string(), version: integer, lastUpdated: optional(integer) })
 
 // Compiled, because a checkpoint has one for each file.
 const action = z.compile(

@@ -9,7 +9,7 @@ import { fieldNamed, isPrimitive, type DeltaType, type Field } from './schema.ts
 const READER_VERSION_MAX = 3
 const SUPPORTED = ['timestampNtz', 'vacuumProtocolCheck']
 /** Writers list these long before they use them. The other checks find their use. */
-const HARMLESS_WHILE_UNUSED = [
+const ALLOWED_WHILE_UNUSED = [
   'columnMapping',
   'deletionVectors',
   'typeWidening',
@@ -30,7 +30,7 @@ export function unsupported(table: string, what: string): ShoalError<'BAD_CONTEN
 export function checkProtocol(table: string, { minReaderVersion, readerFeatures = [] }: Protocol): void {
   if (minReaderVersion > READER_VERSION_MAX) throw unsupported(table, `reader version ${minReaderVersion}`)
   const unknown = readerFeatures.filter(
-    name => !SUPPORTED.includes(name) && !HARMLESS_WHILE_UNUSED.includes(name),
+    name => !SUPPORTED.includes(name) && !ALLOWED_WHILE_UNUSED.includes(name),
   )
   if (unknown.length > 0)
     throw unsupported(table, `the feature${unknown.length > 1 ? 's' : ''} ${unknown.join(', ')}`)

@@ -61,7 +61,7 @@ export function listingOf(names: readonly string[]): LogListing {
 }
 
 /** The files to replay, in this order. */
-export interface Segment {
+export interface LogSegment {
   /** The parts of one. */
   checkpoint: string[]
   commits: string[]
@@ -88,7 +88,7 @@ export function commitsBetween({ commits }: LogListing, first: number, last: num
 }
 
 /** Undefined if the listing lacks a file of that version. */
-export function segmentOf(listing: LogListing, version: number): Segment | undefined {
+export function segmentOf(listing: LogListing, version: number): LogSegment | undefined {
   const start = checkpointAt(listing, version) ?? -1
   const commits = commitsBetween(listing, start + 1, version)
   return commits && { checkpoint: listing.checkpoints.get(start) ?? [], commits }

@@ -20,7 +20,7 @@ export interface Snapshot {
 }
 
 /** Replays a log into a snapshot. Unchanged files and schemas keep their objects, which caches use as keys. */
-export class Replay {
+export class LogReplay {
   readonly #path: string
   readonly #base: Snapshot | undefined
   readonly #files: Map<string, Add>

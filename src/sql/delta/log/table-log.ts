@@ -16,9 +16,9 @@ import {
   paddedVersion,
   segmentOf,
   type LogListing,
-  type Segment,
+  type LogSegment,
 } from './log-files.ts'
-import { Replay, type Snapshot } from './snapshot.ts'
+import { LogReplay, type Snapshot } from './snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from './table-files.ts'
 
 /** Loads snapshots from a table's log. The latest is cached, and each use checks it and applies only the commits behind it. */
@@ -96,7 +96,7 @@ class TableLog {
         : { ...cached, snapshot: { ...cached.snapshot, checkpointVersion: checkpoint } }
     const commits = commitsBetween(listing, version + 1, latest)
     if (commits === undefined || (checkpoint ?? -1) > version + NEW_COMMITS_MAX) return undefined
-    const replay = new Replay(this.#table, cached.snapshot)
+    const replay = new LogReplay(this.#table, cached.snapshot)
     const anchor = await this.#replay({ checkpoint: [], commits }, replay)
     // These commits may be those of a table that has replaced it meanwhile.
     return (await this.#hasAnchor(cached))
@@ -122,12 +122,12 @@ class TableLog {
     const version = wanted ?? latest
     const segment = segmentOf(listing, version)
     if (segment === undefined) throw missingVersion(this.#table, listing, version)
-    const replay = new Replay(this.#table)
+    const replay = new LogReplay(this.#table)
     const anchor = await this.#replay(segment, replay)
     return { snapshot: replay.finish(version, checkpointAt(listing, version)), anchor }
   }
 
-  async #replay({ checkpoint, commits }: Segment, replay: Replay): Promise<Loaded['anchor']> {
+  async #replay({ checkpoint, commits }: LogSegment, replay: LogReplay): Promise<Loaded['anchor']> {
     const names = [...checkpoint, ...commits]
     const found = await this.#find(names)
     const parts: Action[][] = []

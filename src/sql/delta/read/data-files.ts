@@ -8,7 +8,7 @@ import { fieldNamed, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { filesBelow, isMissing } from '../log/table-files.ts'
 import { canonicalValue } from './partition-values.ts'
-import { despiteVacuum, type VersionOptions } from './vacuumed-files.ts'
+import { withTrashFallback, type VersionOptions } from './vacuumed-files.ts'
 
 /** The live files of a snapshot, and where their blocks are. */
 
@@ -81,7 +81,7 @@ export async function locateFiles(
   })
   const unknown = files.filter((_, index) => known[index] === undefined)
   const paths = unknown.map(({ path }) => path)
-  const found = await despiteVacuum(resolver, snapshot, options, async trashed => {
+  const found = await withTrashFallback(resolver, snapshot, options, async trashed => {
     if (trashed.size === 0) return await filesBelow(resolver, snapshot.path, paths, options)
     const shown = paths.map(path => posix.join(snapshot.path, path))
     const belowRoot = paths.map((path, index) => (trashed.get(path) ?? shown[index]!).slice(1))

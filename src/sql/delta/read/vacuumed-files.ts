@@ -17,7 +17,7 @@ type Trashed = ReadonlyMap<string, string>
  * A query that began on the latest version opens its files later, perhaps after other steps have run. If a write has replaced
  * some in between, and VACUUM has removed them, `attempt` is repeated with their paths in the trash.
  */
-export async function despiteVacuum<T>(
+export async function withTrashFallback<T>(
   resolver: FileResolver,
   snapshot: Snapshot,
   { isLatest, signal }: VersionOptions,

@@ -59,9 +59,9 @@ export class CommitMachine {
   #tries = 0
   #version = 0
   /** The failure of a `publish` that may have taken effect all the same. */
-  #doubt: { error: unknown } | undefined
+  #inDoubt: { error: unknown } | undefined
   /** What the write comes to, unless it turns out to be committed. */
-  #ending: CommitOutcome = { type: 'lost' }
+  #abortOutcome: CommitOutcome = { type: 'lost' }
   #isWithdrawn = false
 
   constructor(isCreation: boolean) {
@@ -69,7 +69,7 @@ export class CommitMachine {
   }
 
   start(): CommitEffect {
-    return this.#ask(this.#isCreation ? { type: 'publish', version: 0 } : { type: 'move' })
+    return this.#send(this.#isCreation ? { type: 'publish', version: 0 } : { type: 'move' })
   }
 
   step(event: CommitEvent): CommitEffect {
@@ -77,24 +77,24 @@ export class CommitMachine {
     invariant(request !== undefined, 'an event answers a request')
     switch (event.type) {
       case 'done':
-        if (request.type === 'move') return this.#ask({ type: 'look' })
-        return request.type === 'publish' ? this.#committed() : this.#end(this.#ending)
+        if (request.type === 'move') return this.#send({ type: 'look' })
+        return request.type === 'publish' ? this.#committed() : this.#end(this.#abortOutcome)
       case 'looked':
         // Each lost race is another writer's progress, so their number has no bound.
         this.#version = event.version + 1
-        return this.#ask({ type: 'publish', version: this.#version })
+        return this.#send({ type: 'publish', version: this.#version })
       case 'taken':
-        if (this.#isCreation) return this.#giveUp({ type: 'taken' })
+        if (this.#isCreation) return this.#abort({ type: 'taken' })
         // No earlier request has worked, and none can any more.
-        this.#doubt = undefined
-        return this.#ask({ type: 'look' })
+        this.#inDoubt = undefined
+        return this.#send({ type: 'look' })
       case 'missing':
-        return this.#ask({ type: 'read', version: this.#version })
+        return this.#send({ type: 'read', version: this.#version })
       case 'withdrawn':
         this.#isWithdrawn = event.wasThere
-        return this.#doubt === undefined
+        return this.#inDoubt === undefined
           ? this.#notCommitted()
-          : this.#ask({ type: 'read', version: this.#version })
+          : this.#send({ type: 'read', version: this.#version })
       case 'read':
         if (event.found === 'ours') return this.#committed()
         return event.found === 'unknown' ? this.#undecided() : this.#notCommitted()
@@ -108,41 +108,46 @@ export class CommitMachine {
     invariant(this.#tries <= COMMIT.triesMax, 'a request is repeated a bounded number of times')
     invariant(type !== 'discard' || this.#isWithdrawn, 'data are removed only after their commit')
     invariant(!this.#isWithdrawn || type !== 'publish', 'a withdrawn commit is not published')
-    invariant(this.#doubt === undefined || type !== 'look', 'no other version is tried while one is in doubt')
+    invariant(
+      this.#inDoubt === undefined || type !== 'look',
+      'no other version is tried while one is in doubt',
+    )
     invariant(!this.#isCreation || this.#version === 0, 'a new table begins with version 0')
   }
 
   #failed(request: CommitRequest, error: unknown, isTransient: boolean): CommitEffect {
-    if (request.type === 'publish') this.#doubt = { error }
+    if (request.type === 'publish') this.#inDoubt = { error }
     if (isTransient && this.#tries < COMMIT.triesMax)
       return { request, pauseMs: COMMIT.firstPauseMs * 2 ** (this.#tries++ - 1) }
-    if (request.type === 'discard') return this.#end(this.#ending)
+    if (request.type === 'discard') return this.#end(this.#abortOutcome)
     if (request.type === 'withdraw') return this.#undecided()
     // A missing pending commit may have been published by a request that the client repeated on its own.
-    if (request.type === 'read') this.#doubt ??= { error }
-    return request.type === 'read' ? this.#undecided() : this.#giveUp({ type: 'failed', error })
+    if (request.type === 'read') this.#inDoubt ??= { error }
+    return request.type === 'read' ? this.#undecided() : this.#abort({ type: 'failed', error })
   }
 
-  #giveUp(ending: CommitOutcome): CommitEffect {
-    this.#ending = ending
-    return this.#ask({ type: 'withdraw' })
+  #abort(outcome: CommitOutcome): CommitEffect {
+    this.#abortOutcome = outcome
+    return this.#send({ type: 'withdraw' })
   }
 
   /** The log gives no answer. */
   #undecided(): CommitEffect {
-    if (this.#doubt === undefined || this.#isWithdrawn) return this.#notCommitted()
-    return this.#end({ type: 'unknown', error: this.#doubt.error })
+    if (this.#inDoubt === undefined || this.#isWithdrawn) return this.#notCommitted()
+    return this.#end({ type: 'unknown', error: this.#inDoubt.error })
   }
 
   #notCommitted(): CommitEffect {
-    return this.#isWithdrawn && !this.#isCreation ? this.#ask({ type: 'discard' }) : this.#end(this.#ending)
+    return this.#isWithdrawn && !this.#isCreation
+      ? this.#send({ type: 'discard' })
+      : this.#end(this.#abortOutcome)
   }
 
   #committed(): CommitEffect {
     return this.#end({ type: 'committed', version: this.#version })
   }
 
-  #ask(request: CommitRequest): CommitEffect {
+  #send(request: CommitRequest): CommitEffect {
     this.#request = request
     this.#tries = 1
     return { request, pauseMs: 0 }

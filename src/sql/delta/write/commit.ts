@@ -6,7 +6,7 @@ import { actionsOf } from '../log/actions.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { CommitMachine, type CommitEvent, type CommitOutcome, type CommitRequest } from './commit.machine.ts'
-import { checkPremise, conflict, type Premise } from './conflicts.ts'
+import { checkConflicts, conflict, type ReadSet } from './conflicts.ts'
 import { isTransient, PENDING_COMMIT, type StagedWrite } from './staged-write.ts'
 
 /** For each request that settles a write, which goes on after its caller has cancelled it. */
@@ -21,7 +21,7 @@ export interface PendingWrite {
   id: string
   staged: StagedWrite
   /** Undefined for a new table. */
-  premise: Premise | undefined
+  readSet: ReadSet | undefined
 }
 
 /**
@@ -34,7 +34,7 @@ export async function commit(
   write: PendingWrite,
   { signal }: AbortOptions,
 ): Promise<number | undefined> {
-  const machine = new CommitMachine(write.premise === undefined)
+  const machine = new CommitMachine(write.readSet === undefined)
   let effect = machine.start()
   while ('request' in effect) {
     const { request, pauseMs } = effect
@@ -64,9 +64,9 @@ async function perform(
   options: AbortOptions,
 ): Promise<CommitEvent> {
   const { store } = files
-  const { path, staged, premise } = write
+  const { path, staged, readSet } = write
   const folder = `${path}/${staged.folder}`
-  const pending = premise === undefined ? staged.table : `${folder}/${PENDING_COMMIT}`
+  const pending = readSet === undefined ? staged.table : `${folder}/${PENDING_COMMIT}`
   switch (request.type) {
     case 'move':
       // An earlier try may have worked, or the table may be gone. The next steps tell.
@@ -74,11 +74,11 @@ async function perform(
       return { type: 'done' }
     case 'look': {
       const latest = await loadSnapshot(files, path, options)
-      checkPremise(premise!, latest)
+      checkConflicts(readSet!, latest)
       return { type: 'looked', version: latest.version }
     }
     case 'publish':
-      if (premise === undefined)
+      if (readSet === undefined)
         return await renamed(
           store.rename(pending, path, { ...options, overwrite: true, parents: true }),
           'DIRECTORY_NOT_EMPTY',
@@ -111,7 +111,7 @@ async function renamed(renaming: Promise<void>, taken: ErrorCode): Promise<Commi
 
 async function ownerOf(
   files: FileResolver,
-  { path, id, premise }: PendingWrite,
+  { path, id, readSet }: PendingWrite,
   version: number,
   options: AbortOptions,
 ): Promise<'ours' | 'not ours' | 'unknown'> {
@@ -121,7 +121,7 @@ async function ownerOf(
   if (actions.some(action => commitInfo.safeParse(action.commitInfo).data?.txnId === id)) return 'ours'
   // Only the same table can show that the commit is not there: it may have gone to the trash with its table.
   const latest = await loadSnapshot(files, path, options)
-  return latest !== undefined && latest.metadata.id === premise?.snapshot.metadata.id ? 'not ours' : 'unknown'
+  return latest !== undefined && latest.metadata.id === readSet?.snapshot.metadata.id ? 'not ours' : 'unknown'
 }
 
 function versionOf(path: string, outcome: CommitOutcome): number | undefined {

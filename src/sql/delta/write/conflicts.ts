@@ -4,15 +4,15 @@ import type { Add } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
 /** What a write has assumed of its table. */
-export interface Premise {
+export interface ReadSet {
   snapshot: Snapshot
   /** The files that it has read or will replace. Absent for an append, which no other rows disturb. */
   dependsOn?: (file: Add) => boolean
 }
 
 /** @throws WRITE_CONFLICT if the write would undo a change that it has not seen, or no longer fits the table */
-export function checkPremise(
-  { snapshot, dependsOn }: Premise,
+export function checkConflicts(
+  { snapshot, dependsOn }: ReadSet,
   latest: Snapshot | undefined,
 ): asserts latest is Snapshot {
   const { path, metadata, protocol } = snapshot

@@ -34,22 +34,22 @@ const SHOWN_CHARACTERS_MAX = 80
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
 
 /** @throws SQL_INVALID where no value could fit */
-export function fittedValue(value: string, type: string, field: Field): string {
-  return `(${fitted(withLists(value, type), { ...field, depth: 0 })})::${duckTypeOf(field.type)}`
+export function checkedCast(value: string, type: string, field: Field): string {
+  return `(${castValue(withLists(value, type), { ...field, depth: 0 })})::${duckTypeOf(field.type)}`
 }
 
 /** SQL that fails the task. @param value Is shown before the reason. */
-export function misfit(name: string, type: DeltaType, value: string, reason: string): string {
+export function castFailure(name: string, type: DeltaType, value: string, reason: string): string {
   const head = literal(`column "${name}" is ${duckTypeOf(type)}, and the value `)
   return `error(${head} || left(${value}::VARCHAR, ${SHOWN_CHARACTERS_MAX}) || ${literal(` ${reason}`)})`
 }
 
 /** Gives `source.value` itself where nothing has to be checked or changed. */
-function fitted(given: Source, target: Target): string {
+function castValue(given: Source, target: Target): string {
   const { name, type, nullable } = target
   const source = fromJson(given, type)
   const result =
-    typeof type === 'string' ? fittedScalar(source, target, type) : fittedNested(source, target, type)
+    typeof type === 'string' ? castScalar(source, target, type) : castNested(source, target, type)
   if (nullable) return result
   const failure = literal(`column "${name}" is NOT NULL, and a row has no value for it`)
   return `CASE WHEN ${source.value} IS NULL THEN error(${failure}) ELSE ${result} END`
@@ -66,11 +66,11 @@ function fromJson(source: Source, to: DeltaType): Source {
 
 /** A type alone is never refused, for a NULL literal is described as INTEGER. */
 function checked({ value }: Source, { name, type }: Target, fits: string, result: string): string {
-  const failure = misfit(name, type, value, 'does not fit it')
+  const failure = castFailure(name, type, value, 'does not fit it')
   return `CASE WHEN ${value} IS NULL THEN NULL::${duckTypeOf(type)} WHEN ${fits} THEN ${result} ELSE ${failure} END`
 }
 
-function fittedScalar(source: Source, target: Target, type: string): string {
+function castScalar(source: Source, target: Target, type: string): string {
   const { value } = source
   const from = source.type.text
   const to = duckTypeOf(type)
@@ -78,7 +78,7 @@ function fittedScalar(source: Source, target: Target, type: string): string {
   if (from === to) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
   if (to === 'VARCHAR') return `${value}::VARCHAR`
   if (source.type.kind !== 'scalar') return checked(source, target, 'false', 'NULL')
-  if (from.startsWith('ENUM(')) return fittedScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)
+  if (from.startsWith('ENUM(')) return castScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)
   const { cast, isExact } = from === 'VARCHAR' ? parsed(value, to) : converted(value, from, to)
   return checked(
     source,
@@ -139,20 +139,20 @@ function parsed(text: string, to: string): Conversion {
   return exact(`TRY_CAST(${text} AS DOUBLE) = ${cast}::VARCHAR::DOUBLE AND ${lacks(fraction)}`)
 }
 
-function fittedNested(source: Source, target: Target, to: Nested): string {
+function castNested(source: Source, target: Target, to: Nested): string {
   const { value, type } = source
   if (type === JSON_PART) {
     const { fits, opened } = openedJson(value, to)
-    return checked(source, target, fits, fittedNested(opened, target, to))
+    return checked(source, target, fits, castNested(opened, target, to))
   }
   if (type.text === 'VARCHAR') {
     const shape = duckTypeOf(withTextLeaves(to))
     const opened = { value: `TRY(${value}::${shape})`, type: parseSqlType(shape) }
-    return checked(source, target, `${opened.value} IS NOT NULL`, fittedNested(opened, target, to))
+    return checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
   }
   const item = `__v${target.depth}`
   const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string =>
-    fitted(part, { name: target.name + name, type: partType, nullable, depth: target.depth + 1 })
+    castValue(part, { name: target.name + name, type: partType, nullable, depth: target.depth + 1 })
   if (type.kind === 'list' && to.type === 'array') {
     const each = inner({ value: item, type: type.item }, '[]', to.elementType, to.containsNull)
     return each === item ? value : `list_transform(${value}, lambda ${item}: ${each})`

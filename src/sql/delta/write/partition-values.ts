@@ -2,7 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { decimalOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
 import { canonicalValue } from '../read/partition-values.ts'
-import { misfit } from './fitted-values.ts'
+import { castFailure } from './fitted-values.ts'
 
 /** The values of partition columns, which a log holds as text. */
 
@@ -21,7 +21,12 @@ export function partitionText(value: string, { name, type, nullable }: Field): s
   const format = TIME_FORMATS[type]
   if (format !== undefined) {
     const time = type === 'timestamp' ? `timezone('UTC', ${value})` : value
-    const failure = misfit(name, type, value, 'is outside the years 1 to 9999, so it cannot name a partition')
+    const failure = castFailure(
+      name,
+      type,
+      value,
+      'is outside the years 1 to 9999, so it cannot name a partition',
+    )
     return `CASE WHEN year(${time}) NOT BETWEEN 1 AND 9999 THEN ${failure} ELSE strftime(${time}, '${format}') END`
   }
   if (type === 'float' || type === 'double')

@@ -64,10 +64,10 @@ export class StagedWrite implements Disposable {
   async writtenFiles(): Promise<WrittenFile[]> {
     const { store } = this.#files
     const folder = `${this.directory}/${MANIFESTS}`
-    const entries = await this.#repeated(() => store.list(folder, this.#options))
+    const entries = await this.#withRetry(() => store.list(folder, this.#options))
     const lists = await inBatches(entries, async ({ name }) => {
       const path = `${folder}/${name}`
-      const content = await this.#repeated(() => store.read(path, this.#options))
+      const content = await this.#withRetry(() => store.read(path, this.#options))
       if (content === undefined) throw this.#expired()
       const { data } = manifest.safeParse(JSON.parse(new TextDecoder().decode(content)))
       if (data === undefined) throw badContent(path, 'it is no list of written files')
@@ -81,7 +81,7 @@ export class StagedWrite implements Disposable {
   async putCommit(content: Uint8Array, isCreation: boolean): Promise<void> {
     const name = isCreation ? `${LOG_FOLDER}/${commitName(0)}` : `${this.folder}/${PENDING_COMMIT}`
     const options = { ...this.#options, overwrite: true, parents: true }
-    await this.#repeated(() => this.#files.store.put(`${this.table}/${name}`, content, options))
+    await this.#withRetry(() => this.#files.store.put(`${this.table}/${name}`, content, options))
     if (this.#hasFiles) await this.#checkIntact()
   }
 
@@ -91,7 +91,7 @@ export class StagedWrite implements Disposable {
 
   /** The leader removes the files of a session that seems dead. What is left of the write then would pass for one without rows. */
   async #checkIntact(): Promise<void> {
-    const entries = await this.#repeated(() => this.#files.store.list(this.directory, this.#options))
+    const entries = await this.#withRetry(() => this.#files.store.list(this.directory, this.#options))
     if (!entries.some(({ name }) => name === SUCCESS_NAME)) throw this.#expired()
   }
 
@@ -101,7 +101,7 @@ export class StagedWrite implements Disposable {
     return new ShoalError('LEASE_LOST', { path: this.directory }, text)
   }
 
-  async #repeated<T>(request: () => Promise<T>): Promise<T> {
+  async #withRetry<T>(request: () => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
         return await request()

@@ -5,7 +5,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import { duckTypeOf, fieldNamed, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { schemaFor } from './delta-types.ts'
-import { fittedValue } from './fitted-values.ts'
+import { checkedCast } from './fitted-values.ts'
 import { partitionText } from './partition-values.ts'
 
 /** How the columns of a query become those of a table's files. */
@@ -77,8 +77,8 @@ export function tableFiles(
     const { type, isNumber = false } = columns[at]!
     const value =
       isNumber && field.type === 'string'
-        ? fittedValue(`regexp_replace(__c${at}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
-        : fittedValue(`__c${at}`, type, field)
+        ? checkedCast(`regexp_replace(__c${at}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
+        : checkedCast(`__c${at}`, type, field)
     return `${value} AS ${identifier(field.name)}`
   })
   const items = [

@@ -12,7 +12,7 @@ import { loadSnapshot } from '../log/table-log.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions } from './commit-actions.ts'
 import { commit } from './commit.ts'
-import { checkPremise, conflict, type Premise } from './conflicts.ts'
+import { checkConflicts, conflict, type ReadSet } from './conflicts.ts'
 import { partitionKey } from './partition-values.ts'
 import { StagedWrite } from './staged-write.ts'
 import {
@@ -164,13 +164,13 @@ async function writeOnce(
   const readsTable = versions.length > 0
   const replaces = replacedBy(mode, adds, schema)
   const dependsOn = replaces && (readsTable ? () => true : replaces)
-  const premise = base && { snapshot: base, ...(dependsOn && { dependsOn }) }
-  if (premise?.dependsOn !== undefined) await checkReads(files, premise, versions, options)
+  const readSet = base && { snapshot: base, ...(dependsOn && { dependsOn }) }
+  if (readSet?.dependsOn !== undefined) await checkReads(files, readSet, versions, options)
   await staged.putCommit(
     actionLines(commitActions({ id, base, schema, adds, replaces, readsTable })),
     base === undefined,
   )
-  const version = await commit(files, { path, id, staged, premise }, options)
+  const version = await commit(files, { path, id, staged, readSet }, options)
   if (version === undefined) return undefined
 
   // The write has taken effect, so nothing may fail it any more.
@@ -187,7 +187,7 @@ function replacedBy(
   mode: TableMode,
   adds: readonly Add[],
   { partitionFields }: TableSchema,
-): Premise['dependsOn'] {
+): ReadSet['dependsOn'] {
   if (mode !== 'overwritePartitions') return mode === 'overwrite' ? () => true : undefined
   const keys = new Set(adds.map(add => partitionKey(add.partitionValues, partitionFields)))
   return file => keys.has(partitionKey(file.partitionValues, partitionFields))
@@ -196,11 +196,11 @@ function replacedBy(
 /** A query may have been bound long before its write. Rows that were added since then must not be replaced unseen. */
 async function checkReads(
   files: FileResolver,
-  premise: Premise,
+  readSet: ReadSet,
   reads: readonly TableVersion[],
   options: AbortOptions,
 ): Promise<void> {
-  const { path, version: current, metadata } = premise.snapshot
+  const { path, version: current, metadata } = readSet.snapshot
   if (reads.some(({ id }) => id !== metadata.id))
     throw conflict(path, 'it was dropped and created again after the query had read it')
   for (const version of new Set(reads.map(read => read.version))) {
@@ -209,6 +209,6 @@ async function checkReads(
       if (!hasCode(error, 'NOT_FOUND')) throw error
     })
     if (snapshot === undefined) throw conflict(path, `version ${version}, which the query has read, is gone`)
-    checkPremise({ ...premise, snapshot }, premise.snapshot)
+    checkConflicts({ ...readSet, snapshot }, readSet.snapshot)
   }
 }

@@ -4,7 +4,7 @@ import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { actionsOf } from '../log/actions.ts'
 import { commitName, listingOf, LOG_FOLDER } from '../log/log-files.ts'
-import { Replay, type Snapshot } from '../log/snapshot.ts'
+import { LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { DAY_MS, RETENTION_PROPERTY, retentionMs } from './retention.ts'
 import { DATA_FOLDER, inBatches, PENDING_COMMIT } from './staged-write.ts'
@@ -101,7 +101,7 @@ async function tombstonesSince(
     const content = await store.read(file, options)
     return content === undefined ? [] : actionsOf(file, content).filter(({ remove }) => remove !== undefined)
   })
-  const replay = new Replay(path, snapshot)
+  const replay = new LogReplay(path, snapshot)
   replay.apply(removes.flat())
   return replay.finish(version, undefined).tombstones
 }

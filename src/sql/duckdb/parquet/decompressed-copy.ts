@@ -1,11 +1,11 @@
 import { rmSync } from 'node:fs'
 import { DecompressedLayout } from './decompressed-layout.ts'
-import { bytesOf, columnCount, copyChunks, type CopyOrder } from './parquet-chunks.ts'
+import { bytesOf, columnCount, copyChunks, type CopyRequest } from './parquet-chunks.ts'
 import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from './parquet-footer.ts'
 
 /** A task reads from one copy. It is the decompressed one if so much of what the task wants has been read before. */
-const AGAIN_SHARE_MIN = 1 / 2
+const REREAD_FRACTION_MIN = 1 / 2
 
 /**
  * Gives columns that are read again a shared copy without compression, which later scans read faster. A first scan gains nothing
@@ -13,8 +13,8 @@ const AGAIN_SHARE_MIN = 1 / 2
  * @param plain The shared name of the copy with compression.
  * @returns false if the task is to use that one
  */
-export async function copyDecompressed(order: CopyOrder, plain: string): Promise<boolean> {
-  const { host, path, source, footer, groups, chunks } = order
+export async function copyDecompressed(request: CopyRequest, plain: string): Promise<boolean> {
+  const { host, path, source, footer, groups, chunks } = request
   const shared = `${plain}.decompressed`
   const columns = columnCount(groups)
   const layout = new DecompressedLayout(groups, source.sizeBytes)
@@ -22,7 +22,7 @@ export async function copyDecompressed(order: CopyOrder, plain: string): Promise
   const inShared = copiedColumns(shared, { sizeBytes: layout.sizeBytes, columns })
   const again = chunks.filter(({ column }) => inPlain.has(column) || inShared.has(column))
   const isUseful = again.some(chunk => layout.slots.has(chunk) || !inPlain.has(chunk.column))
-  if (!isUseful || bytesOf(again) < AGAIN_SHARE_MIN * bytesOf(chunks)) return false
+  if (!isUseful || bytesOf(again) < REREAD_FRACTION_MIN * bytesOf(chunks)) return false
   let isFilled: boolean
   {
     using copy = new ParquetCopy(path, shared, {
@@ -31,7 +31,7 @@ export async function copyDecompressed(order: CopyOrder, plain: string): Promise
       tail: () => footer.tailFor(layout.describe()),
     })
     const missing = chunks.filter(({ column }) => !copy.has(column))
-    isFilled = missing.length === 0 || (await fill(copy, missing, layout, order))
+    isFilled = missing.length === 0 || (await fill(copy, missing, layout, request))
     if (isFilled) host.countRead(bytesOf(chunks) - bytesOf(missing))
   }
   if (!isFilled) for (const unused of [shared, path]) rmSync(unused, { force: true })
@@ -44,15 +44,15 @@ async function fill(
   copy: ParquetCopy,
   missing: readonly ColumnChunk[],
   { slots }: DecompressedLayout,
-  order: CopyOrder,
+  request: CopyRequest,
 ): Promise<boolean> {
   const neededBytes = bytesOf(missing.map(chunk => slots.get(chunk) ?? chunk))
-  if (neededBytes > order.spareBytes()) return false
+  if (neededBytes > request.spareBytes()) return false
   for (const chunk of missing) {
     const slot = slots.get(chunk)
-    if (slot !== undefined && !(await decompress(copy, chunk, slot, order))) return false
+    if (slot !== undefined && !(await decompress(copy, chunk, slot, request))) return false
   }
-  await copyChunks(copy, missing, order, chunk => !slots.has(chunk))
+  await copyChunks(copy, missing, request, chunk => !slots.has(chunk))
   return true
 }
 
@@ -61,10 +61,10 @@ async function decompress(
   copy: ParquetCopy,
   chunk: ColumnChunk,
   slot: Extent,
-  { host, signal, source }: CopyOrder,
+  { host, signal, source }: CopyRequest,
 ): Promise<boolean> {
   // The codecs take longer to load than a small query to run.
-  const { decompressedPages, OddChunk } = await import('./decompressed-pages.ts')
+  const { decompressedPages, MalformedChunk } = await import('./decompressed-pages.ts')
   const stored = Buffer.allocUnsafeSlow(chunk.end - chunk.start)
   let length = 0
   for await (const bytes of source.bytes(chunk.start, chunk.end)) {
@@ -88,7 +88,7 @@ async function decompress(
     }
     return true
   } catch (error) {
-    if (error instanceof OddChunk) return false
+    if (error instanceof MalformedChunk) return false
     throw error
   } finally {
     host.free(stored)

@@ -17,7 +17,7 @@ const CHUNK_BYTES = { min: 32 * 1024, max: 16 * 2 ** 20 } as const
 /** What hardly shrinks is decompressed about as fast as it is copied. What shrinks much would take too much disk. */
 const RATIO = { min: 1.1, max: 4 } as const
 /** Headers grow with the lengths in them, and some writers do not count them. The unused part of a slot is a hole. */
-const SLOT_SHARE = 9 / 8
+const SLOT_SIZE_FACTOR = 9 / 8
 
 /** Where the chunks of some row groups lie once they are decompressed: behind the end of the original file. */
 export class DecompressedLayout {
@@ -28,8 +28,11 @@ export class DecompressedLayout {
 
   constructor(groups: readonly RowGroup[], originalBytes: number) {
     let end = originalBytes
-    for (const chunk of groups.flatMap(({ chunks }) => chunks).filter(isWorthIt))
-      this.slots.set(chunk, { start: end, end: (end += Math.ceil(SLOT_SHARE * chunk.uncompressedBytes)) })
+    for (const chunk of groups.flatMap(({ chunks }) => chunks).filter(isWorthDecompressing))
+      this.slots.set(chunk, {
+        start: end,
+        end: (end += Math.ceil(SLOT_SIZE_FACTOR * chunk.uncompressedBytes)),
+      })
     this.sizeBytes = end
     this.#groups = groups
   }
@@ -63,7 +66,7 @@ export class DecompressedLayout {
   }
 }
 
-function isWorthIt({ codec, start, end, uncompressedBytes }: ColumnChunk): boolean {
+function isWorthDecompressing({ codec, start, end, uncompressedBytes }: ColumnChunk): boolean {
   const ratio = uncompressedBytes / (end - start)
   return (
     Object.values<number>(CODEC).includes(codec) &&

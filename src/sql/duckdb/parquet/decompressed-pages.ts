@@ -18,7 +18,7 @@ const PAGE = { uncompressedBytes: 2, bytes: 3, v2: 8 } as const
 const PAGE_V2 = { definitionBytes: 5, repetitionBytes: 6, isCompressed: 7 } as const
 
 /** The chunk is not what its footer says. It is left to DuckDB to read it as it is, or to say what is wrong. */
-export class OddChunk extends Error {}
+export class MalformedChunk extends Error {}
 
 /**
  * The pages of a chunk without compression, each as its header with the levels, and its values.
@@ -44,7 +44,7 @@ export function* decompressedPages(
       yield { head: Buffer.concat([header, body.subarray(0, plainBytes)]), values }
     }
   } catch (cause) {
-    throw new OddChunk('a column chunk cannot be decompressed', { cause })
+    throw new MalformedChunk('a column chunk cannot be decompressed', { cause })
   }
 }
 

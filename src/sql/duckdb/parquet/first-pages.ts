@@ -16,11 +16,11 @@ const DATA_VALUES = 1
 export async function firstPages(source: ByteSource, group: RowGroup, rows: number): Promise<ColumnChunk[]> {
   const chunks: ColumnChunk[] = []
   for (const chunk of group.chunks)
-    chunks.push({ ...chunk, end: await endBehind(source, chunk, (rows * chunk.values) / group.rows) })
+    chunks.push({ ...chunk, end: await endAfter(source, chunk, (rows * chunk.values) / group.rows) })
   return chunks
 }
 
-async function endBehind(source: ByteSource, chunk: ColumnChunk, values: number): Promise<number> {
+async function endAfter(source: ByteSource, chunk: ColumnChunk, values: number): Promise<number> {
   const { start, end } = chunk
   if (end - start < CHUNK_BYTES_MIN || values >= chunk.values) return end
   let at = start

@@ -5,7 +5,7 @@ import type { ByteSource, ColumnChunk, Extent, ParquetFooter, RowGroup } from '.
 const GAP_BYTES = 64 * 1024
 
 /** What a task wants of a stored Parquet file. */
-export interface CopyOrder {
+export interface CopyRequest {
   /** As of `FragmentHost`. */
   host: { free(bytes: Uint8Array): void; countRead(bytes: number): void }
   /** What the disk has room for. */
@@ -27,11 +27,11 @@ export interface CopyOrder {
 export async function copyChunks(
   copy: ParquetCopy,
   chunks: readonly ColumnChunk[],
-  { host, signal, source }: CopyOrder,
+  { host, signal, source }: CopyRequest,
   isInPlace: (chunk: ColumnChunk) => boolean = () => true,
 ): Promise<void> {
   const extents = [...chunks.filter(isInPlace), ...chunks.flatMap(({ bloomFilter }) => bloomFilter ?? [])]
-  for (const { start, end } of joined(extents)) {
+  for (const { start, end } of coalesced(extents)) {
     let at = start
     for await (const bytes of source.bytes(start, end)) {
       signal.throwIfAborted()
@@ -52,7 +52,7 @@ export function columnCount(groups: readonly RowGroup[]): number {
   return groups.reduce((most, { chunks }) => Math.max(most, chunks.length), 0)
 }
 
-function joined(extents: readonly Extent[]): Extent[] {
+function coalesced(extents: readonly Extent[]): Extent[] {
   const all: Extent[] = []
   for (const { start, end } of extents.toSorted((a, b) => a.start - b.start)) {
     const last = all.at(-1)

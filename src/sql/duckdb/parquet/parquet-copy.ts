@@ -126,8 +126,8 @@ export async function claimCopy(shared: string, signal: AbortSignal): Promise<Di
 }
 
 /** Where the workers of a peer share copies, given the directory of its cached partitions. */
-export function copiesDirectoryIn(keptDirectory: string): string {
-  return join(keptDirectory, 'copies')
+export function copiesDirectoryIn(cacheDirectory: string): string {
+  return join(cacheDirectory, 'copies')
 }
 
 /** Removes old copies until the signal aborts. This is the peer's job, because idle workers exit. */

@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Planning } from '../../planner/planning.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
 import { select } from '../../parser/nodes.ts'
 import {
   copied,
@@ -9,9 +9,9 @@ import {
   type From,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { FromColumns, withoutStars } from '../from-columns.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { named } from '../trees.ts'
 
 /**
@@ -21,7 +21,7 @@ import { named } from '../trees.ts'
  *
  *   SELECT max(t.price_net) AS price_net, max(t.price_gross) AS price_gross FROM t
  */
-export const expandStars: Rewrite = {
+export const expandStars: OptimizerRule = {
   name: 'expand-stars',
   stage: 'inlined',
   async apply(query, context) {
@@ -33,7 +33,7 @@ export const expandStars: Rewrite = {
 }
 
 /** The same SELECT with one item for each of its columns. Its tables get aliases. @throws Unproven */
-export async function withPlainItems(query: Select, planning: Planning): Promise<Select> {
+export async function withPlainItems(query: Select, planning: PlannerContext): Promise<Select> {
   const { from_table: from } = query
   const columns = await planning.binder.describe(query)
   const items: Expression[] = []
@@ -43,7 +43,7 @@ export async function withPlainItems(query: Select, planning: Planning): Promise
       for (const each of await expansionOf(await unpacked(item, from, planning), from, planning))
         items.push(named(each, columns[items.length]?.name ?? ''))
   }
-  if (items.length !== columns.length) throw new Unproven('an item gives several columns')
+  if (items.length !== columns.length) throw new NotDistributable('an item gives several columns')
   return { ...query, select_list: items }
 }
 
@@ -52,7 +52,7 @@ function starIn(tree: unknown): Expression | undefined {
 }
 
 /** `greatest(*COLUMNS(…))` with one argument for each column. */
-async function unpacked(item: Expression, from: From, planning: Planning): Promise<Expression> {
+async function unpacked(item: Expression, from: From, planning: PlannerContext): Promise<Expression> {
   const isUnpack = ({ type }: Expression): boolean => type === 'OPERATOR_UNPACK'
   const copy = copied(item)
   for (const call of ownExpressions(copy).filter(each => each.children?.some(isUnpack))) {
@@ -65,17 +65,22 @@ async function unpacked(item: Expression, from: From, planning: Planning): Promi
 }
 
 /** One expression for each column of its star. DuckDB demands that all COLUMNS in it are the same. */
-async function expansionOf(expression: Expression, from: From, planning: Planning): Promise<Expression[]> {
+async function expansionOf(
+  expression: Expression,
+  from: From,
+  planning: PlannerContext,
+): Promise<Expression[]> {
   const star = starIn(expression)
   if (star === undefined) return [expression]
-  if (star !== expression && star.columns !== true) throw new Unproven('it filters a star by a pattern')
+  if (star !== expression && star.columns !== true)
+    throw new NotDistributable('it filters a star by a pattern')
   const values = await valuesOf(star, from, planning)
   return values.map(value =>
     rewritten(expression, each => (each.class === 'STAR' ? copied(value) : undefined)),
   )
 }
 
-async function valuesOf(star: Expression, from: From, planning: Planning): Promise<Expression[]> {
+async function valuesOf(star: Expression, from: From, planning: PlannerContext): Promise<Expression[]> {
   // The values name their tables by these aliases.
   await FromColumns.of(from, planning)
   const plain = select([{ ...star, alias: '', columns: false, expr: null }], from)
@@ -86,7 +91,7 @@ async function valuesOf(star: Expression, from: From, planning: Planning): Promi
     const [only, other] = all.filter(
       each => folded(each.alias || each.column_names!.at(-1)!) === folded(name),
     )
-    if (only === undefined || other !== undefined) throw new Unproven(`${name} may mean two things`)
+    if (only === undefined || other !== undefined) throw new NotDistributable(`${name} may mean two things`)
     return only
   })
 }

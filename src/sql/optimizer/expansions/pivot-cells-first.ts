@@ -2,13 +2,13 @@ import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { haveSameTypes } from '../../planner/aggregation.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
-import { bucketsFor, byKey, hashCut, isFew } from '../../planner/planning.ts'
+import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planning.ts'
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { column, constant, select, star, table, typed } from '../../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   isFrom,
   nodesIn,
   rewritten,
@@ -17,8 +17,8 @@ import {
   type Pivot,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
-import type { Rewrite, RewriteContext } from '../rewrite.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
+import type { OptimizerRule, RuleContext } from '../rewrite.ts'
 import { expressionOf, named } from '../trees.ts'
 
 /**
@@ -28,14 +28,14 @@ import { expressionOf, named } from '../trees.ts'
  *
  *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2) ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
  */
-export const pivotCellsFirst: Rewrite = {
+export const pivotCellsFirst: OptimizerRule = {
   name: 'pivot-cells-first',
   stage: 'inlined',
   async apply(query, context) {
     const pivot = nodesIn(query, isFrom).find(isPivot)
     if (pivot === undefined) return undefined
     const name = await context.catalog.add(await pivoted(pivot, context))
-    become(pivot, { ...table(name), alias: pivot.alias })
+    replaceNode(pivot, { ...table(name), alias: pivot.alias })
     return query
   },
 }
@@ -44,16 +44,17 @@ function isPivot(from: From): from is Pivot {
   return from.type === 'PIVOT' && from.aggregates.length > 0
 }
 
-async function pivoted(pivot: Pivot, context: RewriteContext): Promise<Exchange> {
+async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   const { binder, catalog, functions, runner } = context
   const calls = pivot.aggregates.map(each => {
     const [call, other] = functions.aggregatesIn(each)
     // DuckDB ignores the FILTER if there are few columns.
-    if (call === undefined || other !== undefined || call.filter) throw new Unproven('its PIVOT has a FILTER')
+    if (call === undefined || other !== undefined || call.filter)
+      throw new NotDistributable('its PIVOT has a FILTER')
     return call
   })
   const columns = withUniqueNames(await binder.describe(select([star()], pivot)))
-  if (columns.some(({ name }) => name === '')) throw new Unproven('a column of its PIVOT has no name')
+  if (columns.some(({ name }) => name === '')) throw new NotDistributable('a column of its PIVOT has no name')
   const unnamed = await binder.describe(select([star()], { ...pivot, column_name_alias: [] }))
   const width = pivot.pivots.reduce((product, { entries }) => product * entries.length, calls.length)
   const groups = unnamed.slice(0, -width).map(({ name }, at) => named(column(name), `__g${at}`))
@@ -87,7 +88,7 @@ async function pivoted(pivot: Pivot, context: RewriteContext): Promise<Exchange>
   const overCells = { source: table(view.name), aggregates, pivots, groups: groups.map(({ alias }) => alias) }
   const rows = select([star()], { ...pivot, ...overCells, column_name_alias: [] })
   if (!haveSameTypes(await binder.describe(rows), columns))
-    throw new Unproven('its PIVOT would change its types')
+    throw new NotDistributable('its PIVOT would change its types')
   const step = await context.plan(cells)
   const buckets = bucketsFor(step.parts, weightOfAll(step.inputs), context)
   const relation = await runner.exchange(
@@ -97,7 +98,7 @@ async function pivoted(pivot: Pivot, context: RewriteContext): Promise<Exchange>
       : hashCut(passed.slice(0, groups.length).map(keyText), buckets, context, true),
   )
   const placement: Pick<Step, 'how' | 'parts' | 'inputs'> =
-    groups.length === 0 || isFew(relation, context)
+    groups.length === 0 || fitsOneMerge(relation, context)
       ? { how: 'merge', parts: 1, inputs: [allOf(view, relation)] }
       : byKey([{ view, relation }], step.parts, context)
   return await resultOf({ ...placement, what: 'PIVOT', sql: await binder.print(rows), columns }, context)
@@ -110,6 +111,6 @@ async function cellOf(call: Expression, name: string, source: From, binder: Bind
     `SELECT COLUMNS(*)::VARCHAR FROM (${await binder.print(empty)})`,
   )
   if (row![0] === null) return await binder.expression(`any_value(${name})`)
-  if (Number(row![0]) !== 0) throw new Unproven(`its PIVOT calls ${call.function_name}()`)
+  if (Number(row![0]) !== 0) throw new NotDistributable(`its PIVOT calls ${call.function_name}()`)
   return await binder.expression(`coalesce(any_value(${name}), 0)`)
 }

@@ -2,11 +2,11 @@ import { renamed } from '../../duckdb/sql-text.ts'
 import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
-import { checkCarried } from '../../planner/steps/step-runner.ts'
+import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'
 import { derivedTable } from '../../parser/nodes.ts'
-import { become, isFrom, nodesIn } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import { replaceNode, isFrom, nodesIn } from '../../parser/tree.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { summaryOf } from './summary-sql.ts'
 
 /**
@@ -17,7 +17,7 @@ import { summaryOf } from './summary-sql.ts'
  *   parts: SELECT unnest([1, 2]) AS place, unnest([min(a), min(b)]) AS min, … FROM (SELECT a, b FROM t)
  *   SELECT ['a', 'b'][place] AS column_name, min(min)::VARCHAR AS min, … FROM parts GROUP BY place ORDER BY place
  */
-export const summarizeInParts: Rewrite = {
+export const summarizeInParts: OptimizerRule = {
   name: 'summarize-in-parts',
   stage: 'inlined',
   async apply(query, context) {
@@ -26,7 +26,7 @@ export const summarizeInParts: Rewrite = {
     if (from?.type !== 'SHOW_REF' || from.query === null) return undefined
     if (!(await knowsDistinctCount(binder))) return undefined
     const columns = await binder.describe(from.query)
-    checkCarried(columns)
+    checkExchangeable(columns)
     const { values, partial, merge } = summaryOf(columns)
     const passed = await binder.describeText(partial(await catalog.declare(values)))
     const view = { name: await catalog.declare(passed), columns: passed }
@@ -47,7 +47,7 @@ export const summarizeInParts: Rewrite = {
       context,
     )
     const rows = await standInFor((await binder.parse(sql))!, await catalog.add(result), context)
-    become(from, derivedTable(rows, from.alias))
+    replaceNode(from, derivedTable(rows, from.alias))
     return query
   },
 }

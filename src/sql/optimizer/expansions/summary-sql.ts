@@ -8,7 +8,7 @@ import {
   ranksOf,
   sampleOf,
 } from '../../planner/aggregates/sketches.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 
 /**
  * The two phases of SUMMARIZE as SQL. Columns of one type share their partial columns and their merge formulas: with formulas
@@ -32,7 +32,7 @@ export function summaryOf(columns: readonly Column[]): Summary {
   const types = [...new Set(columns.map(({ type }) => type))]
   const ordered = types.filter(type => NUMBER.test(type) || TEMPORAL.test(type))
   const odd = types.find(type => type === 'TIME WITH TIME ZONE' || type === 'TIME_NS')
-  if (odd !== undefined) throw new Unproven(`it has a mean of ${odd}`)
+  if (odd !== undefined) throw new NotDistributable(`it has a mean of ${odd}`)
   const hasNumber = types.some(type => NUMBER.test(type))
 
   const byRow = (cell: (value: Column) => string | false, alias: string): string =>

@@ -3,7 +3,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { column, derivedTable, select } from '../../parser/nodes.ts'
 import type { Query, SetOperation } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 
 /**
  * Gives each side of a UNION BY NAME all columns, in the order of the result.
@@ -12,7 +12,7 @@ import type { Rewrite } from '../rewrite.ts'
  *
  *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t) UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
  */
-export const unionByPosition: Rewrite = {
+export const unionByPosition: OptimizerRule = {
   name: 'union-by-position',
   stage: 'inlined',
   async apply(query, { binder, columns }) {

@@ -9,14 +9,14 @@
  * The groups run first, in two phases. What is left to join has one row for each key, however few keys there are.
  */
 import { hasCode } from '../../../base/errors.ts'
-import type { Facts } from '../../planner/facts.ts'
+import type { QueryAnalysis } from '../../planner/facts.ts'
 import { typeOf } from '../../planner/keys/key-types.ts'
-import { termOf, type Occurrence } from '../../planner/scope.ts'
+import { termOf, type TableOccurrence } from '../../planner/scope.ts'
 import { keyType } from '../../planner/steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { column, conjuncts, select } from '../../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   isQuery,
   nodesIn,
   rewritten,
@@ -25,14 +25,14 @@ import {
   type Query,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { NotDistributable, withFallback } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { conjunction, expressionOf, named } from '../trees.ts'
-import { outlookOf, readBy } from './outlook.ts'
+import { estimatePartitioning, readBy } from './outlook.ts'
 
 const COUNTS = new Set(['count', 'count_star'])
 /** They give NULL for no rows. */
-const OTHERS = new Set([
+const NULL_ON_EMPTY = new Set([
   'sum',
   'avg',
   'mean',
@@ -56,45 +56,45 @@ const OTHERS = new Set([
   'quantile_disc',
 ])
 
-export const correlatedAggregates: Rewrite = {
+export const correlatedAggregates: OptimizerRule = {
   name: 'correlated-aggregates',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    const inner = nodesIn(Object.values(query), isQuery).filter(each => isOneGroup(each, context))
-    const outlook = inner.length === 0 ? undefined : await outlookOf(context.facts, context)
-    if (outlook === undefined) return undefined
+    const inner = nodesIn(Object.values(query), isQuery).filter(each => isScalarAggregate(each, context))
+    const estimate = inner.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
+    if (estimate === undefined) return undefined
     // Ranges need no shuffle, and the keys of a small table may leave few rows to aggregate.
-    const isWorthIt = (table: Occurrence): boolean =>
-      !(outlook.by === 'range' && outlook.cut.includes(table)) &&
-      (context.catalog.filtered.has(table.name) || !outlook.extractor.hasSieve(table))
+    const isWorthIt = (table: TableOccurrence): boolean =>
+      !(estimate.by === 'range' && estimate.partitioned.includes(table)) &&
+      (context.catalog.filtered.has(table.name) || !estimate.scanPlanner.hasReducer(table))
     for (const each of inner) {
-      if (!readBy(each.from_table, outlook.large).some(isWorthIt)) continue
-      const made = await unlessUnproven(
-        () => overGroups(each, context),
+      if (!readBy(each.from_table, estimate.large).some(isWorthIt)) continue
+      const made = await withFallback(
+        () => decorrelated(each, context),
         () => undefined,
       )
       if (made === undefined) continue
-      become(each, made)
+      replaceNode(each, made)
       return query
     }
     return undefined
   },
 }
 
-function isOneGroup(query: Query, { functions }: SettledContext): query is Select {
+function isScalarAggregate(query: Query, { functions }: SelectRuleContext): query is Select {
   if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0) return false
   const isPlain = query.group_sets.length === 0 && query.aggregate_handling === 'STANDARD_HANDLING'
   return isPlain && query.having === null && windowsOf(query).length === 0 && functions.isGrouped(query)
 }
 
 /** @throws Unproven */
-async function overGroups(query: Select, context: SettledContext): Promise<Select> {
-  const { binder, catalog, facts, functions } = context
+async function decorrelated(query: Select, context: SelectRuleContext): Promise<Select> {
+  const { binder, catalog, analysis, functions } = context
   const keys: Expression[] = []
   const local: Expression[] = []
   const matches: Expression[] = []
   for (const conjunct of conjuncts(query.where_clause)) {
-    const sides = await sidesOf(conjunct, query, facts, context)
+    const sides = await sidesOf(conjunct, query, analysis, context)
     if (sides === undefined) local.push(conjunct)
     else {
       const name = catalog.freshName('k')
@@ -102,12 +102,13 @@ async function overGroups(query: Select, context: SettledContext): Promise<Selec
       matches.push({ ...conjunct, left: column(name), right: sides.outer })
     }
   }
-  if (keys.length === 0) throw new Unproven('no equality correlates it')
+  if (keys.length === 0) throw new NotDistributable('no equality correlates it')
   const values: Expression[] = []
   const readers = new Map<Expression, Expression>()
   for (const aggregate of functions.aggregatesIn(query.select_list)) {
     const name = aggregate.function_name!
-    if (!COUNTS.has(name) && !OTHERS.has(name)) throw new Unproven(`${name}() may have a value for no rows`)
+    if (!COUNTS.has(name) && !NULL_ON_EMPTY.has(name))
+      throw new NotDistributable(`${name}() may have a value for no rows`)
     const value = column(catalog.freshName('a'))
     values.push(named(aggregate, value.column_names![0]!))
     const template = COUNTS.has(name) ? 'coalesce(any_value(value), 0)' : 'any_value(value)'
@@ -124,7 +125,9 @@ async function overGroups(query: Select, context: SettledContext): Promise<Selec
   const items = rewritten(query.select_list, each => readers.get(each))
   const result = await context.run(groups).catch((error: unknown) => {
     // DuckDB may aggregate only the groups that a row asks for, and never meet the error.
-    throw hasCode(error, 'SQL_FAILED') ? new Unproven('one of its groups fails', { cause: error }) : error
+    throw hasCode(error, 'SQL_FAILED')
+      ? new NotDistributable('one of its groups fails', { cause: error })
+      : error
   })
   return {
     ...select(items, { ...result, alias: catalog.freshName('g') }),
@@ -136,16 +139,16 @@ async function overGroups(query: Select, context: SettledContext): Promise<Selec
 async function sidesOf(
   { type, left, right }: Expression,
   query: Select,
-  facts: Facts,
-  { binder }: SettledContext,
+  analysis: QueryAnalysis,
+  { binder }: SelectRuleContext,
 ): Promise<{ inner: Expression; outer: Expression } | undefined> {
   if (type !== 'COMPARE_EQUAL' && type !== 'COMPARE_NOT_DISTINCT_FROM') return undefined
-  const [a, b] = [left!, right!].map(side => termOf(side, facts.scopeOf(query)))
+  const [a, b] = [left!, right!].map(side => termOf(side, analysis.scopeOf(query)))
   if (a === undefined || b === undefined) return undefined
   const [isLeft, isRight] = [a, b].map(term => tablesIn(query.from_table).includes(term.occurrence.table))
   if (isLeft === isRight) return undefined
   // '1' and '01' are two groups, and both equal 1.
   if (keyType(await typeOf(a, binder)) !== keyType(await typeOf(b, binder)))
-    throw new Unproven('its keys have two types')
+    throw new NotDistributable('its keys have two types')
   return isLeft ? { inner: left!, outer: right! } : { inner: right!, outer: left! }
 }

@@ -9,22 +9,24 @@
  * the size of what is left decides whether the join is split, and by which key it is partitioned.
  */
 import { resultOf } from '../../planner/inner-queries.ts'
-import type { Rewrite } from '../rewrite.ts'
-import { outlookOf } from './outlook.ts'
+import type { OptimizerRule } from '../rewrite.ts'
+import { estimatePartitioning } from './outlook.ts'
 
-export const filterFirst: Rewrite = {
+export const filterFirst: OptimizerRule = {
   name: 'filter-first',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    const { catalog, facts } = context
-    const outlook = await outlookOf(facts, context)
-    if (outlook === undefined) return undefined
-    const { extractor, uncut, parts } = outlook
-    const tables = uncut.filter(each => facts.graph.isKeyed(each) && extractor.isWorthIt(each, parts))
-    const scans = await Promise.all(tables.map(each => extractor.scan(each, { keepsOrder: true })))
+    const { catalog, analysis } = context
+    const estimate = await estimatePartitioning(analysis, context)
+    if (estimate === undefined) return undefined
+    const { scanPlanner, broadcast, parts } = estimate
+    const tables = broadcast.filter(
+      each => analysis.graph.isKeyed(each) && scanPlanner.isWorthPrescan(each, parts),
+    )
+    const scans = await Promise.all(tables.map(each => scanPlanner.scan(each, { keepsOrder: true })))
     const results = await Promise.all(scans.map(scan => resultOf(scan, context)))
     for (const [at, occurrence] of tables.entries()) {
-      extractor.adopt(occurrence, scans[at]!)
+      scanPlanner.dropPushedFilters(occurrence, scans[at]!)
       const name = await catalog.add(results[at]!)
       catalog.filtered.add(name)
       if (catalog.results.has(occurrence.name)) catalog.results.add(name)

@@ -14,18 +14,18 @@
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
-import { become, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { replaceNode, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
+import { withFallback } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { expressionOf, named } from '../trees.ts'
-import { outlookOf, readBy } from './outlook.ts'
+import { estimatePartitioning, readBy } from './outlook.ts'
 
 /** `=` and IN do not treat the NULLs within them alike. */
 const NESTED = /^(?:STRUCT|MAP|UNION|VARIANT)|\]$/
 
-export const inAsExists: Rewrite = {
+export const inAsExists: OptimizerRule = {
   name: 'in-as-exists',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     const tests = nodesIn(query, isQuery).flatMap(holder =>
       holder.type === 'SELECT_NODE'
@@ -35,17 +35,17 @@ export const inAsExists: Rewrite = {
             .map(test => ({ holder, test }))
         : [],
     )
-    const outlook = tests.length === 0 ? undefined : await outlookOf(context.facts, context)
+    const estimate = tests.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
     let hasChanged = false
     for (const { holder, test } of tests) {
-      const [result] = readBy(test.subquery, outlook?.uncut ?? [])
+      const [result] = readBy(test.subquery, estimate?.broadcast ?? [])
       if (result === undefined || !context.catalog.results.has(result.name)) continue
-      const made = await unlessUnproven(
-        () => asExists(test, context.facts.scopeOf(holder), context),
+      const made = await withFallback(
+        () => asExists(test, context.analysis.scopeOf(holder), context),
         () => undefined,
       )
       if (made === undefined) continue
-      become(test, named(made, test.alias))
+      replaceNode(test, named(made, test.alias))
       hasChanged = true
     }
     return hasChanged ? query : undefined
@@ -55,7 +55,7 @@ export const inAsExists: Rewrite = {
 async function asExists(
   { child, subquery }: Expression,
   scope: Scope,
-  { binder, catalog, functions }: SettledContext,
+  { binder, catalog, functions }: SelectRuleContext,
 ): Promise<Expression | undefined> {
   const columns = await binder.describe(subquery!.node)
   const operands = fieldsOf(child!)

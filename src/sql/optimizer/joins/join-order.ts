@@ -1,9 +1,9 @@
 import { sidesOf } from '../../planner/facts.ts'
-import type { Planning } from '../../planner/planning.ts'
-import type { Occurrence } from '../../planner/scope.ts'
-import { conjuncts, constant, select, signature, truth } from '../../parser/nodes.ts'
-import { become, type From, type Join, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
+import type { TableOccurrence } from '../../planner/scope.ts'
+import { conjuncts, constant, select, signature, trueLiteral } from '../../parser/nodes.ts'
+import { replaceNode, type From, type Join, type Select } from '../../parser/tree.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { expandStars, FromColumns, isMergedBeside, joinsOf } from '../from-columns.ts'
 import { conjunction } from '../trees.ts'
 import { readBy } from './outlook.ts'
@@ -14,30 +14,30 @@ import { readBy } from './outlook.ts'
  */
 export async function joinedFirst(
   query: Select,
-  tables: readonly Occurrence[],
-  planning: Planning,
+  tables: readonly TableOccurrence[],
+  planning: PlannerContext,
 ): Promise<From> {
   let top = query.from_table
   while (top.type === 'JOIN' && !isMovable(top) && sidesOf(top).linear[0] === 'left') top = top.left
   const joins = movableJoinsOf(top)
   const units = unitsOf(top)
   const first = units.filter(unit => readBy(unit, tables).length > 0)
-  if (first.length < 2) throw new Unproven('its joins keep their order')
+  if (first.length < 2) throw new NotDistributable('its joins keep their order')
   // A name in ON that means a column of an outer query might mean another one in WHERE.
   await planning.binder.describe(select([constant(1)], query.from_table))
   await expandStars(query, planning)
   await FromColumns.of(query.from_table, planning)
   if (joins.some(join => isMergedBeside(join.condition, join, query.from_table)))
-    throw new Unproven('a name in ON would mean a column of USING')
+    throw new NotDistributable('a name in ON would mean a column of USING')
   const conditions = joins.flatMap(join => conjuncts(join.condition))
   query.where_clause = conjunction([
-    ...conditions.filter(each => signature(each) !== signature(truth())),
+    ...conditions.filter(each => signature(each) !== signature(trueLiteral())),
     ...conjuncts(query.where_clause),
   ])
-  const crossed = (left: From, right: From): From => ({ ...joins[0]!, left, right, condition: truth() })
+  const crossed = (left: From, right: From): From => ({ ...joins[0]!, left, right, condition: trueLiteral() })
   const part = first.reduce(crossed)
   const rest = units.filter(unit => !first.includes(unit))
-  become(top, rest.reduce(crossed, part))
+  replaceNode(top, rest.reduce(crossed, part))
   return rest.length === 0 ? top : part
 }
 
@@ -46,7 +46,7 @@ export async function joinedFirst(
  * @returns the joins from the right side of such a comma down to its first item, or none for any other join
  */
 export function joinsAfterComma(comma: Join): Join[] {
-  if (!isMovable(comma) || signature(comma.condition) !== signature(truth())) return []
+  if (!isMovable(comma) || signature(comma.condition) !== signature(trueLiteral())) return []
   const joins: Join[] = []
   let first = comma.right
   for (; first.type === 'JOIN' && sidesOf(first).linear[0] === 'left'; first = first.left) joins.push(first)
@@ -54,16 +54,16 @@ export function joinsAfterComma(comma: Join): Join[] {
 }
 
 /** Makes such a comma bind as CROSS JOIN does. It changes the tree. @returns the cross join @throws Unproven */
-export async function commaFirst(query: Select, comma: Join, planning: Planning): Promise<From> {
+export async function commaFirst(query: Select, comma: Join, planning: PlannerContext): Promise<From> {
   const { from_table: from } = query
   await planning.binder.describe(select([constant(1)], from))
   await FromColumns.of(from, planning)
   if (joinsOf(comma.left).some(join => join.using_columns.length > 0))
-    throw new Unproven('a name in ON might mean a column of USING')
+    throw new NotDistributable('a name in ON might mean a column of USING')
   const last = joinsAfterComma(comma).at(-1)!
   const crossed = { ...comma, right: last.left }
   last.left = crossed
-  become(comma, comma.right)
+  replaceNode(comma, comma.right)
   return crossed
 }
 

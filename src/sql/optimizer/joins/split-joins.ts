@@ -9,17 +9,17 @@
  * One SELECT is partitioned by one key, so a part of FROM runs first. Outer joins keep their order, and so do joins with USING.
  * Other inner joins are reordered, so that the part has the tables of one key. Further keys split the result again.
  */
-import { Facts } from '../../planner/facts.ts'
-import { isOrigin, type Occurrence, type Term } from '../../planner/scope.ts'
+import { QueryAnalysis } from '../../planner/facts.ts'
+import { isOrigin, type TableOccurrence, type Term } from '../../planner/scope.ts'
 import { bytesOf } from '../../planner/steps/relation.ts'
-import { become, copied, type From, type Select } from '../../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import { replaceNode, copied, type From, type Select } from '../../parser/tree.ts'
+import { NotDistributable, withFallback } from '../../parser/unproven.ts'
 import { joinsOf, leavesOf } from '../from-columns.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
 import { fenced } from '../trees.ts'
 import { commaFirst, joinedFirst, joinsAfterComma } from './join-order.ts'
-import { outlookOf, readBy, type Outlook } from './outlook.ts'
+import { estimatePartitioning, readBy, type PartitioningEstimate } from './outlook.ts'
 
 /** A part of FROM that may run first. It is found again in a copy of the query, which may be changed for it. */
 interface Candidate {
@@ -32,47 +32,51 @@ interface Candidate {
 
 interface Trial {
   query: Select
-  isAllCut: boolean
+  isAllPartitioned: boolean
   /** It joins large tables by keys with few values, where the rest of the query may have a better key for them. */
   mayMultiply: boolean
 }
 
 /** A column that Parquet stores in less than this for each row is taken to have few values. */
-const FEW_VALUES_BYTES = 0.75
+const LOW_CARDINALITY_BYTES = 0.75
 
-export const splitJoins: Rewrite = {
+export const splitJoins: OptimizerRule = {
   name: 'split-joins',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    const { graph } = context.facts
-    const outlook = await outlookOf(context.facts, context)
-    if (outlook === undefined || outlook.uncut.length === 0) return undefined
-    const hasUnknownKey = outlook.large.some(each => graph.neighboursOf(each).includes(undefined))
-    if (!hasUnknownKey && !outlook.uncut.some(each => graph.isKeyed(each))) return undefined
+    const { graph } = context.analysis
+    const estimate = await estimatePartitioning(context.analysis, context)
+    if (estimate === undefined || estimate.broadcast.length === 0) return undefined
+    const hasUnknownKey = estimate.large.some(each => graph.neighboursOf(each).includes(undefined))
+    if (!hasUnknownKey && !estimate.broadcast.some(each => graph.isKeyed(each))) return undefined
     const trials: Trial[] = []
-    for (const candidate of candidatesOf(query, outlook, context)) {
-      const trial = await unlessUnproven(
-        () => tried(copied(query), candidate, outlook, context),
+    for (const candidate of candidatesOf(query, estimate, context)) {
+      const trial = await withFallback(
+        () => tryCandidate(copied(query), candidate, estimate, context),
         () => undefined,
       )
       if (trial === undefined) continue
-      if (trial.isAllCut && !trial.mayMultiply) return trial.query
+      if (trial.isAllPartitioned && !trial.mayMultiply) return trial.query
       trials.push(trial)
     }
     const fallback = (
       trials.find(each => !each.mayMultiply) ??
-      trials.find(each => each.isAllCut) ??
+      trials.find(each => each.isAllPartitioned) ??
       trials[0]
     )?.query
-    return fallback ?? (hasUnknownKey ? await withOpaqueTableFirst(query, outlook, context) : undefined)
+    return fallback ?? (hasUnknownKey ? await withOpaqueTableFirst(query, estimate, context) : undefined)
   },
 }
 
 /** Those with most large tables come first, and among them those with most small ones, whose filters shrink the result. */
-function candidatesOf(query: Select, outlook: Outlook, context: SettledContext): Candidate[] {
-  const { large } = outlook
+function candidatesOf(
+  query: Select,
+  estimate: PartitioningEstimate,
+  context: SelectRuleContext,
+): Candidate[] {
+  const { large } = estimate
   const candidates = selectsIn(query).flatMap((holder, index): Candidate[] => {
-    const reordered = groupsOf(holder, outlook, context.facts).map(tables => ({
+    const reordered = groupsOf(holder, estimate, context.analysis).map(tables => ({
       index,
       large: tables.filter(each => large.includes(each)).length,
       find: (copy: Select) => joinedFirst(copy, tables, context),
@@ -98,80 +102,89 @@ function candidatesOf(query: Select, outlook: Outlook, context: SettledContext):
 /** Tables of a FROM that one key cuts, with the small ones around them: first without those that an uncut table joins, too. */
 function groupsOf(
   { from_table: from }: Select,
-  { cut, uncut, large }: Outlook,
-  facts: Facts,
-): Occurrence[][] {
-  const { graph } = facts
-  const own = readBy(from, facts.occurrences)
+  { partitioned, broadcast, large }: PartitioningEstimate,
+  analysis: QueryAnalysis,
+): TableOccurrence[][] {
+  const { graph } = analysis
+  const own = readBy(from, analysis.occurrences)
   const small = own.filter(each => !large.includes(each))
   // Such a table may be joined to the group by a key of few values, and multiply its rows.
-  const inner = small.filter(each => !uncut.some(other => graph.neighboursOf(each).includes(other)))
-  const around = (seeds: readonly Occurrence[], allowed: readonly Occurrence[]): Occurrence[] => {
+  const inner = small.filter(each => !broadcast.some(other => graph.neighboursOf(each).includes(other)))
+  const around = (
+    seeds: readonly TableOccurrence[],
+    allowed: readonly TableOccurrence[],
+  ): TableOccurrence[] => {
     const reached = graph.reachedFrom(seeds, table => table !== undefined && allowed.includes(table))
     return own.filter(each => reached.has(each))
   }
-  const family = own.filter(each => cut.includes(each))
+  const joinGroup = own.filter(each => partitioned.includes(each))
   const partners = own
-    .filter(each => uncut.includes(each))
+    .filter(each => broadcast.includes(each))
     .flatMap(each => {
       const others = own.filter(table => large.includes(table) && graph.neighboursOf(each).includes(table))
       return others.map(other => around([each, other], inner))
     })
-  return [around(family, inner), around(family, small), ...partners]
+  return [around(joinGroup, inner), around(joinGroup, small), ...partners]
 }
 
 /** @throws Unproven */
-async function tried(
+async function tryCandidate(
   query: Select,
   { index, find }: Candidate,
-  { uncut, large }: Outlook,
-  context: SettledContext,
+  { broadcast, large }: PartitioningEstimate,
+  context: SelectRuleContext,
 ): Promise<Trial> {
   const holder = selectsIn(query)[index]!
   dropStarOfExists(holder, query, context)
   const part = await find(holder)
-  const keyed = readBy(part, context.facts.occurrences).filter(each => context.facts.graph.isKeyed(each))
-  const inner = await stage(holder, part, context, { moves: each => readBy(each, uncut).length === 0 })
+  const keyed = readBy(part, context.analysis.occurrences).filter(each =>
+    context.analysis.graph.isKeyed(each),
+  )
+  const inner = await stage(holder, part, context, { moves: each => readBy(each, broadcast).length === 0 })
   // A derived table brings the tables of its subqueries along.
-  if (readBy(inner, large).length === large.length) throw new Unproven('it would be the same join')
+  if (readBy(inner, large).length === large.length) throw new NotDistributable('it would be the same join')
   await context.binder.describe(inner)
   await context.binder.describe(query)
-  const facts = new Facts(inner, context)
-  const inside = facts.occurrences.filter(({ name }) => keyed.some(each => each.name === name))
-  const reached = facts.graph.reachedFrom(inside.slice(0, 1))
-  if (!inside.every(each => reached.has(each))) throw new Unproven('it would be a cross product')
+  const analysis = new QueryAnalysis(inner, context)
+  const inside = analysis.occurrences.filter(({ name }) => keyed.some(each => each.name === name))
+  const reached = analysis.graph.reachedFrom(inside.slice(0, 1))
+  if (!inside.every(each => reached.has(each))) throw new NotDistributable('it would be a cross product')
   const mayMultiply = readBy(inner, large).some(({ name }) => {
-    const links = facts.links.filter(
+    const links = analysis.links.filter(
       ({ from, to }) => to.occurrence.name === name && large.some(each => each.name === from.occurrence.name),
     )
-    return links.length > 0 && links.every(({ from, to }) => hasFewValues(from) && hasFewValues(to))
+    return links.length > 0 && links.every(({ from, to }) => hasLowCardinality(from) && hasLowCardinality(to))
   })
-  return { query, mayMultiply, isAllCut: ((await outlookOf(facts, context))?.uncut.length ?? 0) === 0 }
+  return {
+    query,
+    mayMultiply,
+    isAllPartitioned: ((await estimatePartitioning(analysis, context))?.broadcast.length ?? 0) === 0,
+  }
 }
 
-function hasFewValues(term: Term): boolean {
+function hasLowCardinality(term: Term): boolean {
   const { relation } = term.occurrence
-  if (!isOrigin(term) || relation.kind !== 'stored' || relation.shares === undefined) return false
+  if (!isOrigin(term) || relation.kind !== 'stored' || relation.columnFractions === undefined) return false
   const rows = relation.pieces.reduce((sum, piece) => sum + (piece.rows ?? 0), 0)
-  return bytesOf(relation, [term.column]) < FEW_VALUES_BYTES * rows
+  return bytesOf(relation, [term.column]) < LOW_CARDINALITY_BYTES * rows
 }
 
 /** A derived table may hide where a key comes from, as with `unnest`. Once it has run, the key is a column. */
 async function withOpaqueTableFirst(
   query: Select,
-  { large }: Outlook,
-  { binder, catalog, facts, functions }: SettledContext,
+  { large }: PartitioningEstimate,
+  { binder, catalog, analysis, functions }: SelectRuleContext,
 ): Promise<Select | undefined> {
   for (const holder of selectsIn(query)) {
     for (const leaf of leavesOf(holder.from_table)) {
       const count = readBy(leaf, large).length
       if (leaf.type !== 'SUBQUERY' || count === 0 || count === large.length) continue
       const { node } = leaf.subquery
-      if (node.type !== 'SELECT_NODE' || !functions.isLinear(node) || !facts.isOpaque(node)) continue
+      if (node.type !== 'SELECT_NODE' || !functions.isLinear(node) || !analysis.isOpaque(node)) continue
       const { from_table: source } = node
       if (source.type === 'BASE_TABLE' && catalog.results.has(source.table_name)) continue
       await binder.describe(node)
-      become(leaf, fenced(node, leaf.alias || catalog.freshName('j'), leaf.column_name_alias))
+      replaceNode(leaf, fenced(node, leaf.alias || catalog.freshName('j'), leaf.column_name_alias))
       return query
     }
   }

@@ -12,21 +12,21 @@
  */
 import { conjuncts, select } from '../../parser/nodes.ts'
 import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { withFallback } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
-import { outlookOf, readBy, type Outlook } from './outlook.ts'
+import { estimatePartitioning, readBy, type PartitioningEstimate } from './outlook.ts'
 
-export const splitSubqueries: Rewrite = {
+export const splitSubqueries: OptimizerRule = {
   name: 'split-subqueries',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    const outlook = await outlookOf(context.facts, context)
-    if (!outlook?.uncut.some(each => context.facts.graph.isKeyed(each))) return undefined
+    const estimate = await estimatePartitioning(context.analysis, context)
+    if (!estimate?.broadcast.some(each => context.analysis.graph.isKeyed(each))) return undefined
     for (const at of selectsIn(query).keys()) {
       const copy = copied(query)
-      const isSplit = await unlessUnproven(
-        () => (at === 0 ? splitOutermost(copy, outlook, context) : splitNested(copy, at, outlook, context)),
+      const isSplit = await withFallback(
+        () => (at === 0 ? splitOutermost(copy, estimate, context) : splitNested(copy, at, estimate, context)),
         () => false,
       )
       if (isSplit) return copy
@@ -38,26 +38,26 @@ export const splitSubqueries: Rewrite = {
 /** Changes the tree. @returns whether that has gained anything @throws Unproven */
 async function splitOutermost(
   query: Select,
-  { uncut, large }: Outlook,
-  context: SettledContext,
+  { broadcast, large }: PartitioningEstimate,
+  context: SelectRuleContext,
 ): Promise<boolean> {
-  const { binder, facts, functions } = context
-  const isCut = (tree: unknown): boolean => readBy(tree, uncut).length === 0
-  const late = readBy([query.where_clause, query.select_list], uncut)
-  if (!late.some(each => facts.graph.isKeyed(each))) return false
-  const outside = conjuncts(query.where_clause).filter(each => !isCut(each))
+  const { binder, analysis, functions } = context
+  const isPartitioned = (tree: unknown): boolean => readBy(tree, broadcast).length === 0
+  const late = readBy([query.where_clause, query.select_list], broadcast)
+  if (!late.some(each => analysis.graph.isKeyed(each))) return false
+  const outside = conjuncts(query.where_clause).filter(each => !isPartitioned(each))
   // A scalar subquery of the select list may fail for rows that WHERE drops.
   const results = functions.isGrouped(query) ? functions.aggregatesIn(query.select_list) : query.select_list
   const computed: Expression[] = []
   for (const each of subqueriesIn([outside, outside.length === 0 ? results : []])) {
-    if (!isCut(each) || readBy(each, large).length === 0) continue
-    const binds = await unlessUnproven(
+    if (!isPartitioned(each) || readBy(each, large).length === 0) continue
+    const binds = await withFallback(
       async () => (await binder.describe(select([each], query.from_table))).length > 0,
       () => false,
     )
     if (binds) computed.push(each)
   }
-  const inner = await stage(query, query.from_table, context, { moves: isCut, computed })
+  const inner = await stage(query, query.from_table, context, { moves: isPartitioned, computed })
   // Else the outer query would be as it was.
   return readBy([inner.where_clause, inner.select_list], large).length > 0
 }
@@ -66,8 +66,8 @@ async function splitOutermost(
 async function splitNested(
   query: Select,
   at: number,
-  { large }: Outlook,
-  context: SettledContext,
+  { large }: PartitioningEstimate,
+  context: SelectRuleContext,
 ): Promise<boolean> {
   const holder = selectsIn(query)[at]!
   if (readBy(holder.where_clause, large).length === 0) return false
@@ -76,13 +76,13 @@ async function splitNested(
     !subqueriesIn(conjunct).some(each => mayFail(each, context))
   const inner = await stage(holder, holder.from_table, context, { moves })
   await context.binder.describe(inner)
-  return readBy(inner.where_clause, large).some(each => context.facts.graph.isKeyed(each))
+  return readBy(inner.where_clause, large).some(each => context.analysis.graph.isKeyed(each))
 }
 
 /** A scalar subquery fails for a row with several matches, also if nothing asks for that row. */
 function mayFail(
   { subquery, subquery_type: kind }: Expression,
-  { catalog, functions }: SettledContext,
+  { catalog, functions }: SelectRuleContext,
 ): boolean {
   const { node } = subquery!
   if (kind !== 'SCALAR' || node.type !== 'SELECT_NODE') return kind === 'SCALAR'

@@ -1,20 +1,20 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/grouping.ts'
-import type { Planning } from '../../planner/planning.ts'
-import { isDraw, isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
+import { isRandomCall, isUnnest, resultsOf, windowsOf } from '../../parser/functions.ts'
 import { bareName, constant, positionOf, signature } from '../../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   isExpression,
   nodesIn,
   ownExpressions,
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { fromFirst } from '../staging.ts'
 import { named, qualified } from '../trees.ts'
-import { draws } from './seeded-values.ts'
+import { callsRandom } from './seeded-values.ts'
 
 /**
  * Moves what is drawn for each row before groups, windows or `unnest` into a derived table.
@@ -25,33 +25,34 @@ import { draws } from './seeded-values.ts'
  *
  * @returns the query itself if it draws only for the rows of its result @throws Unproven
  */
-export async function drawnBeforeGroups(query: Select, planning: Planning): Promise<Select> {
+export async function pushRandomDown(query: Select, planning: PlannerContext): Promise<Select> {
   const changesRows =
     planning.functions.isGrouped(query) ||
     windowsOf(query).length > 0 ||
     ownExpressions(query.select_list).some(isUnnest)
-  if (!changesRows || !draws([query.where_clause, overRows(query, planning)])) return query
+  if (!changesRows || !callsRandom([query.where_clause, overRows(query, planning)])) return query
   const outer = await fromFirst(query, planning)
   const from = outer.from_table
   const rows = from.type === 'SUBQUERY' ? from.subquery.node : undefined
-  if (rows?.type !== 'SELECT_NODE') throw new Unproven('its rows are no SELECT')
-  if (draws(outer.where_clause)) throw new Unproven('a random condition names a column of its result')
+  if (rows?.type !== 'SELECT_NODE') throw new NotDistributable('its rows are no SELECT')
+  if (callsRandom(outer.where_clause))
+    throw new NotDistributable('a random condition names a column of its result')
   const early = overRows(outer, planning)
-  const hasRandomKey = draws(keysOf(outer, planning))
-  if (ownExpressions(early).some(each => each.class === 'LAMBDA' && draws(each)))
-    throw new Unproven('a lambda draws for each element')
-  for (const call of new Set(ownExpressions(early).filter(isDraw))) {
+  const hasRandomKey = callsRandom(keysOf(outer, planning))
+  if (ownExpressions(early).some(each => each.class === 'LAMBDA' && callsRandom(each)))
+    throw new NotDistributable('a lambda draws for each element')
+  for (const call of new Set(ownExpressions(early).filter(isRandomCall))) {
     const name = planning.catalog.freshName('__r')
     rows.select_list.push(named(call, name))
-    become(call, named(qualified(from.alias, name), call.alias))
+    replaceNode(call, named(qualified(from.alias, name), call.alias))
   }
   // DuckDB takes an expression that is written like a key for that key.
-  if (hasRandomKey && draws(resultsOf(outer))) throw new Unproven('it may repeat a random key')
+  if (hasRandomKey && callsRandom(resultsOf(outer))) throw new NotDistributable('it may repeat a random key')
   return outer
 }
 
 /** What is computed for each row of FROM that passes WHERE. */
-function overRows(query: Select, planning: Planning): Expression[] {
+function overRows(query: Select, planning: PlannerContext): Expression[] {
   const { functions } = planning
   return functions.isGrouped(query)
     ? [...keysOf(query, planning), ...functions.aggregatesIn(resultsOf(query))]
@@ -59,7 +60,7 @@ function overRows(query: Select, planning: Planning): Expression[] {
 }
 
 /** The keys, and the items that they name. */
-function keysOf(query: Select, { functions }: Planning): Expression[] {
+function keysOf(query: Select, { functions }: PlannerContext): Expression[] {
   const { select_list: items, group_expressions: keys } = query
   if (query.aggregate_handling !== 'STANDARD_HANDLING')
     return items.filter(item => !isConstant(item) && functions.aggregatesIn(item).length === 0)
@@ -71,27 +72,28 @@ function keysOf(query: Select, { functions }: Planning): Expression[] {
 }
 
 /** Where a clause repeats an item, it means the item's value and draws no other. This writes its position there. */
-export async function withPositions(query: Select, { binder }: Planning): Promise<Select> {
+export async function withPositions(query: Select, { binder }: PlannerContext): Promise<Select> {
   const columns = await binder.describe(query)
   const names = columns.map(({ name }) => folded(name))
   const items = query.select_list.map(item => signature({ ...item, alias: '' }))
   for (const key of query.group_expressions)
-    if (draws(key) && items.includes(signature(key))) become(key, constant(items.indexOf(signature(key)) + 1))
+    if (callsRandom(key) && items.includes(signature(key)))
+      replaceNode(key, constant(items.indexOf(signature(key)) + 1))
   for (const term of termsOf(query)) {
     const name = bareName(term)
     const byName = names.flatMap((each, at) => (name !== undefined && each === folded(name) ? [at] : []))
-    if (byName.length > 1) throw new Unproven(`it is ordered by ${name}, which it has twice`)
+    if (byName.length > 1) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
     const at = positionOf(term) ?? byName[0] ?? items.indexOf(signature(term))
-    if (at >= 0) become(term, constant(at + 1))
+    if (at >= 0) replaceNode(term, constant(at + 1))
   }
   if (nodesIn(query.modifiers, isExpression).some(each => each.class === 'POSITIONAL_REFERENCE'))
-    throw new Unproven('it is ordered by a number with #')
+    throw new NotDistributable('it is ordered by a number with #')
   // The names must survive the changes of the items.
   return {
     ...query,
     select_list: query.select_list.map((item, at) => ({
       ...item,
-      alias: item.alias || (draws(item) ? columns[at]!.name : ''),
+      alias: item.alias || (callsRandom(item) ? columns[at]!.name : ''),
     })),
   }
 }

@@ -1,13 +1,13 @@
 import { renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
-import { ended, endingOf } from '../../planner/ending.ts'
+import { planModifiers, resultModifiersOf } from '../../planner/ending.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
-import { dealtOut, type Planning } from '../../planner/planning.ts'
+import { partitionInPlace, type PlannerContext } from '../../planner/planning.ts'
 import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { isDraw, isUnnest } from '../../parser/functions.ts'
+import { isRandomCall, isUnnest } from '../../parser/functions.ts'
 import { column, conjuncts, constant, positionOf, select, table } from '../../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   copied,
   isQuery,
   nodesIn,
@@ -16,11 +16,11 @@ import {
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
-import type { RewriteContext } from '../rewrite.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
+import type { RuleContext } from '../rewrite.ts'
 import { conjunction, named } from '../trees.ts'
 import { termsOf } from './before-groups.ts'
-import { draws, numberedByValues, ROW_NUMBER, seededValue } from './seeded-values.ts'
+import { callsRandom, numberedByValues, ROW_NUMBER, seededValue } from './seeded-values.ts'
 
 /**
  * Plans a SELECT that draws for the rows of its result. The rest of it is planned as any query, and its tasks number their rows.
@@ -31,22 +31,25 @@ import { draws, numberedByValues, ROW_NUMBER, seededValue } from './seeded-value
  *
  * @throws Unproven
  */
-export async function drawnForResult(query: Select, context: RewriteContext): Promise<Step> {
+export async function planRandomProjection(query: Select, context: RuleContext): Promise<Step> {
   const { binder, catalog, functions } = context
   const { inner, outer, calls } = split(copied(query), await binder.describe(query), context)
-  if (draws(inner)) throw new Unproven('it draws in a join, a subquery, HAVING or QUALIFY')
+  if (callsRandom(inner)) throw new NotDistributable('it draws in a join, a subquery, HAVING or QUALIFY')
   const isLinear = nodesIn(inner, isQuery).every(each => functions.isLinear(each))
   const keepsOrder =
     inner.modifiers.some(({ type }) => type === 'ORDER_MODIFIER') ||
     !(functions.isGrouped(inner) || inner.from_table.type === 'JOIN')
-  const source = await inOneGo(await context.plan(inner), context)
+  const source = await unsliced(await context.plan(inner), context)
   const isScan = isLinear && source.inputs.length <= 1 && source.inputs.every(input => 'pieces' in input)
   const values = source.columns.map(({ type }, at) => ({ name: `__v${at}`, type }))
-  const drawn = calls.map((call, at) => ({ name: `__r${at}`, type: call === 'random' ? 'DOUBLE' : 'UUID' }))
-  const name = await catalog.declare([...values, ...drawn])
+  const randomColumns = calls.map((call, at) => ({
+    name: `__r${at}`,
+    type: call === 'random' ? 'DOUBLE' : 'UUID',
+  }))
+  const name = await catalog.declare([...values, ...randomColumns])
   outer.from_table = table(name)
-  const ending = await endingOf(outer, binder)
-  const body: Select = { ...outer, select_list: [...outer.select_list, ...ending.hidden], modifiers: [] }
+  const modifiers = await resultModifiersOf(outer, binder)
+  const body: Select = { ...outer, select_list: [...outer.select_list, ...modifiers.hidden], modifiers: [] }
   const rows = renamed(source.sql, values)
   const numbered = isScan
     ? `SELECT *, ${ROW_NUMBER} AS __row FROM ${rows}`
@@ -58,39 +61,41 @@ export async function drawnForResult(query: Select, context: RewriteContext): Pr
     sql: `WITH ${name} AS (SELECT ${['*', ...items].join(', ')} FROM (${numbered})) ${await binder.print(body)}`,
     columns: withUniqueNames(await binder.describe(body)),
   }
-  return await ended(step, ending, context)
+  return await planModifiers(step, modifiers, context)
 }
 
 /** `outer` has no FROM yet. It reads the columns of `inner` as `__v0…`, and the values of the calls as `__r0…`. */
 function split(
   query: Select,
   columns: readonly { name: string }[],
-  planning: Planning,
+  planning: PlannerContext,
 ): { inner: Select; outer: Select; calls: string[] } {
-  const { random = [], steady = [] } = Object.groupBy(conjuncts(query.where_clause), each =>
-    draws(each) ? 'random' : 'steady',
+  const { random = [], deterministic = [] } = Object.groupBy(conjuncts(query.where_clause), each =>
+    callsRandom(each) ? 'random' : 'deterministic',
   )
-  const isKept = (item: Expression): boolean => random.length === 0 && !draws(item)
+  const staysInside = (item: Expression): boolean => random.length === 0 && !callsRandom(item)
   // GROUP BY and ORDER BY may name items by their positions.
-  const values = query.select_list.map(item => (isKept(item) ? item : constant(0)))
+  const values = query.select_list.map(item => (staysInside(item) ? item : constant(0)))
   const calls: string[] = []
   const lifted = (tree: Expression): Expression =>
     rewritten(tree, each => {
-      if (isDraw(each)) return column(`__r${calls.push(each.function_name!) - 1}`)
+      if (isRandomCall(each)) return column(`__r${calls.push(each.function_name!) - 1}`)
       if (!isValue(each, tree, planning)) return undefined
       return column(`__v${values.push(named(each, `__v${values.length}`)) - 1}`)
     })
   const items = query.select_list.map((item, at) =>
-    named(isKept(item) ? column(`__v${at}`) : lifted(item), columns[at]!.name),
+    named(staysInside(item) ? column(`__v${at}`) : lifted(item), columns[at]!.name),
   )
   const terms = termsOf(query)
   const endsInside =
     random.length === 0 &&
     query.modifiers.every(({ type }) => type !== 'DISTINCT_MODIFIER') &&
-    terms.every(term => term.class !== 'STAR' && !draws(query.select_list[positionOf(term) ?? -1] ?? term))
+    terms.every(
+      term => term.class !== 'STAR' && !callsRandom(query.select_list[positionOf(term) ?? -1] ?? term),
+    )
   if (!endsInside)
     for (const term of terms)
-      if (term.class !== 'CONSTANT' && term.class !== 'STAR') become(term, lifted(copied(term)))
+      if (term.class !== 'CONSTANT' && term.class !== 'STAR') replaceNode(term, lifted(copied(term)))
   const outer = {
     ...select(items),
     where_clause: conjunction(random.map(lifted)),
@@ -99,7 +104,7 @@ function split(
   const inner = {
     ...query,
     select_list: values,
-    where_clause: conjunction(steady),
+    where_clause: conjunction(deterministic),
     modifiers: endsInside ? query.modifiers : [],
   }
   return { inner, outer, calls }
@@ -112,7 +117,7 @@ const GUARDS = /^(?:CASE_EXPR|CONJUNCTION_\w+|OPERATOR_COALESCE|OPERATOR_TRY|ifn
  * Whether the inner query computes this part of an expression. It computes as little as it can, for it does so in all rows, and a
  * CASE may guard a cast that fails in some. @throws Unproven
  */
-function isValue(part: Expression, whole: Expression, { functions }: Planning): boolean {
+function isValue(part: Expression, whole: Expression, { functions }: PlannerContext): boolean {
   if (
     VALUE_CLASSES.has(part.class) ||
     part.type === 'GROUPING_FUNCTION' ||
@@ -124,16 +129,16 @@ function isValue(part: Expression, whole: Expression, { functions }: Planning): 
   if (!isMethodCall(part) && ![part, ...(part.children ?? [])].some(each => each.class === 'LAMBDA'))
     return false
   if (ownExpressions(whole).some(each => GUARDS.test(each.function_name ?? each.type)))
-    throw new Unproven('a condition guards a lambda or a method beside a random value')
+    throw new NotDistributable('a condition guards a lambda or a method beside a random value')
   return true
 }
 
 /** A task that runs out of memory is split, and each slice would count its rows from 1. */
-async function inOneGo(step: Step, planning: Planning): Promise<Step> {
+async function unsliced(step: Step, planning: PlannerContext): Promise<Step> {
   const [only, other] = step.inputs
   if (step.parts === 1 || (other === undefined && only?.hash === undefined)) return step
   const { columns } = step
-  const { input, parts } = dealtOut(
+  const { input, parts } = partitionInPlace(
     { name: '__rows', columns },
     await resultOf(step, planning),
     planning,

@@ -1,41 +1,41 @@
 import { folded, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
-import { aggregated } from '../../planner/aggregation.ts'
-import { ended, endingOf } from '../../planner/ending.ts'
+import { planAggregation } from '../../planner/aggregation.ts'
+import { planModifiers, resultModifiersOf } from '../../planner/ending.ts'
 import { Grouping } from '../../planner/grouping.ts'
 import { hasBareNull } from '../../planner/null-columns.ts'
-import type { Planning } from '../../planner/planning.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { select, star, table } from '../../parser/nodes.ts'
 import { isQuery, nodesIn, type Query, type Select } from '../../parser/tree.ts'
-import { draws } from './seeded-values.ts'
+import { callsRandom } from './seeded-values.ts'
 
 /** The tasks that draw a sample also compute its partial groups, so that the sample is never written. */
 
 /** The derived table of a grouped SELECT that reads nothing else, if all its draws are in there. */
-export function drawnRowsOf(query: Query, { functions }: Planning): { node: Query } | undefined {
+export function randomInputOf(query: Query, { functions }: PlannerContext): { node: Query } | undefined {
   if (query.type !== 'SELECT_NODE' || !functions.isGrouped(query)) return undefined
   const { from_table: from, ...rest } = query
   const others = Object.values(rest)
-  const isPlain = !draws(others) && nodesIn(others, isQuery).length === 0
+  const isPlain = !callsRandom(others) && nodesIn(others, isQuery).length === 0
   return isPlain && from.type === 'SUBQUERY' && !hasBareNull(from.subquery.node) ? from.subquery : undefined
 }
 
 /** @param source Gives the rows of its FROM. @throws Unproven */
-export async function groupedInPlace(query: Select, source: Step, planning: Planning): Promise<Step> {
+export async function groupedInPlace(query: Select, source: Step, planning: PlannerContext): Promise<Step> {
   const { binder, catalog } = planning
   const { from_table: from } = query
-  const ending = await endingOf(query, binder)
+  const modifiers = await resultModifiersOf(query, binder)
   const given = await binder.describe(select([star()], from))
   const name = await catalog.declare(given)
   const body: Select = {
     ...query,
-    select_list: [...query.select_list, ...ending.hidden],
+    select_list: [...query.select_list, ...modifiers.hidden],
     from_table: { ...table(name), alias: from.alias },
     modifiers: [],
   }
   const names = new Map(given.map(each => [folded(each.name), undefined]))
   const scope = { leaves: [{ alias: folded(from.alias), columns: names, isOpen: false }], merged: new Map() }
-  const step = await aggregated(
+  const step = await planAggregation(
     {
       query: body,
       columns: withUniqueNames(await binder.describe(body)),
@@ -45,5 +45,5 @@ export async function groupedInPlace(query: Select, source: Step, planning: Plan
     },
     planning,
   )
-  return await ended(step, ending, planning)
+  return await planModifiers(step, modifiers, planning)
 }

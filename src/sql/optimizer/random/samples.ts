@@ -1,9 +1,9 @@
 import { NeededColumns } from '../../planner/needed-columns.ts'
-import type { Planning } from '../../planner/planning.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
 import { isUnnest } from '../../parser/functions.ts'
 import { column, conjuncts, derivedTable, select, star } from '../../parser/nodes.ts'
 import {
-  become,
+  replaceNode,
   isFrom,
   isQuery,
   nodesIn,
@@ -13,7 +13,7 @@ import {
   type Sample,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { stage } from '../staging.ts'
 import { conjunction, selectOf } from '../trees.ts'
 
@@ -25,7 +25,7 @@ import { conjunction, selectOf } from '../trees.ts'
  *
  * It changes the tree. @throws Unproven
  */
-export async function replaceSamples(query: Query, planning: Planning): Promise<void> {
+export async function replaceSamples(query: Query, planning: PlannerContext): Promise<void> {
   const selects = nodesIn(query, isQuery).flatMap(each =>
     each.type === 'SELECT_NODE' && each.sample ? [each] : [],
   )
@@ -34,12 +34,12 @@ export async function replaceSamples(query: Query, planning: Planning): Promise<
   const needed = new NeededColumns(query)
   const sampleTable = async (from: From, sample: Sample): Promise<void> => {
     if (from.type !== 'BASE_TABLE' && from.type !== 'SUBQUERY')
-      throw new Unproven('it draws a sample of a join')
+      throw new NotDistributable('it draws a sample of a join')
     const relation = from.type === 'BASE_TABLE' ? planning.catalog.relations.get(from.table_name) : undefined
     const isPruned =
       from.type === 'BASE_TABLE' && relation !== undefined && from.column_name_alias.length === 0
     const items = isPruned ? needed.of(from, relation).map(({ name }) => column(name)) : [star()]
-    become(
+    replaceNode(
       from,
       derivedTable(await sampled(select(items, { ...from, sample: null }), sample, planning), from.alias),
     )
@@ -49,7 +49,8 @@ export async function replaceSamples(query: Query, planning: Planning): Promise<
     const sample = each.sample!
     each.sample = null
     // A number of rows is drawn before WHERE.
-    if (sample.is_percentage || isPlain(each, planning)) become(each, await sampled(each, sample, planning))
+    if (sample.is_percentage || isPlain(each, planning))
+      replaceNode(each, await sampled(each, sample, planning))
     else {
       if (each.from_table.type === 'JOIN')
         await stage(each, each.from_table, planning, { moves: () => false })
@@ -58,10 +59,10 @@ export async function replaceSamples(query: Query, planning: Planning): Promise<
   }
 }
 
-async function sampled(query: Select, sample: Sample, { binder }: Planning): Promise<Select> {
+async function sampled(query: Select, sample: Sample, { binder }: PlannerContext): Promise<Select> {
   // A seed promises the same rows each time, but the tasks depend on the mesh.
   if (sample.seed !== -1 || (sample.is_percentage && sample.method === 'Reservoir'))
-    throw new Unproven('it draws a sample with a seed, or an exact percentage')
+    throw new NotDistributable('it draws a sample with a seed, or an exact percentage')
   const size = JSON.stringify(sample.sample_size.value)
   if (!sample.is_percentage) {
     const { modifiers } = await selectOf(binder, `SELECT 1 ORDER BY random() LIMIT ${size}`, {})
@@ -72,7 +73,7 @@ async function sampled(query: Select, sample: Sample, { binder }: Planning): Pro
 }
 
 /** One row for each of its FROM. */
-function isPlain(query: Select, { functions }: Planning): boolean {
+function isPlain(query: Select, { functions }: PlannerContext): boolean {
   return (
     query.where_clause === null &&
     functions.isLinear(query) &&

@@ -1,16 +1,16 @@
 import { InnerQueries, resultOf, unfenced } from '../../planner/inner-queries.ts'
 import { standInFor } from '../../planner/null-columns.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { isDraw } from '../../parser/functions.ts'
+import { isRandomCall } from '../../parser/functions.ts'
 import { copied, isExpression, isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../../parser/unproven.ts'
 import { withPlainItems } from '../expansions/expand-stars.ts'
-import type { Rewrite, RewriteContext } from '../rewrite.ts'
-import { drawnBeforeGroups, withPositions } from './before-groups.ts'
-import { drawnForResult } from './for-result.ts'
-import { drawnRowsOf, groupedInPlace } from './grouped-in-place.ts'
+import type { OptimizerRule, RuleContext } from '../rewrite.ts'
+import { pushRandomDown, withPositions } from './before-groups.ts'
+import { planRandomProjection } from './for-result.ts'
+import { randomInputOf, groupedInPlace } from './grouped-in-place.ts'
 import { replaceSamples } from './samples.ts'
-import { draws } from './seeded-values.ts'
+import { callsRandom } from './seeded-values.ts'
 
 /**
  * Computes `random()`, `uuid()` and samples in steps of their own, from a seed and the number of each row. Attempts of a task
@@ -21,32 +21,32 @@ import { draws } from './seeded-values.ts'
  *   drawn: SELECT k FROM (SELECT k, row_number() OVER () AS n FROM u) WHERE fraction(hash(seed, task, n)) < 0.1
  *   SELECT * FROM t JOIN drawn USING (k)
  */
-export const seededRandom: Rewrite = {
+export const seededRandom: OptimizerRule = {
   name: 'seeded-random',
   stage: 'written',
   async apply(query, context) {
     // These keep the whole query in one task, so no step may run ahead.
     const isWhole = nodesIn(query, isExpression).some(
-      each => each.class === 'COLLATE' || (context.functions.isUnstable(each) && !isDraw(each)),
+      each => each.class === 'COLLATE' || (context.functions.isVolatile(each) && !isRandomCall(each)),
     )
     if (isWhole) return undefined
     await replaceSamples(query, context)
-    return draws(query) ? await asQuery(query, context) : undefined
+    return callsRandom(query) ? await asQuery(query, context) : undefined
   },
 }
 
-async function asQuery(query: Query, context: RewriteContext): Promise<Query> {
-  const made = await steady(copied(query), context)
+async function asQuery(query: Query, context: RuleContext): Promise<Query> {
+  const made = await withSeededValues(copied(query), context)
   return isQuery(made) ? made : await reading(made, query, context)
 }
 
-async function asStep(query: Query, context: RewriteContext): Promise<Step> {
-  const made = await steady(query, context)
+async function asStep(query: Query, context: RuleContext): Promise<Step> {
+  const made = await withSeededValues(query, context)
   return isQuery(made) ? await context.plan(made) : made
 }
 
 /** Runs the last step of a query. @returns what reads its result */
-async function reading(step: Step, query: Query, context: RewriteContext): Promise<Query> {
+async function reading(step: Step, query: Query, context: RuleContext): Promise<Query> {
   const name = await context.catalog.add(await resultOf(step, context))
   return await standInFor(query, name, context)
 }
@@ -55,12 +55,12 @@ async function reading(step: Step, query: Query, context: RewriteContext): Promi
  * A query without random calls, over the results of steps that have drawn their values; or the step that draws the last ones,
  * which must go into an exchange. It changes the tree. @throws Unproven
  */
-async function steady(query: Query, context: RewriteContext): Promise<Query | Step> {
-  if (!draws(query)) return query
-  const rows = drawnRowsOf(query, context)
+async function withSeededValues(query: Query, context: RuleContext): Promise<Query | Step> {
+  if (!callsRandom(query)) return query
+  const rows = randomInputOf(query, context)
   if (rows !== undefined && query.type === 'SELECT_NODE') {
     const source = await asStep(unfenced(rows.node), context)
-    return await unlessUnproven<Query | Step>(
+    return await withFallback<Query | Step>(
       async () => groupedInPlace(await withPlainItems(query, context), source, context),
       async () => {
         rows.node = await reading(source, rows.node, context)
@@ -68,22 +68,22 @@ async function steady(query: Query, context: RewriteContext): Promise<Query | St
       },
     )
   }
-  await new InnerQueries(context, each => asStep(each, context)).settle(query)
+  await new InnerQueries(context, each => asStep(each, context)).materialize(query)
   if (query.type === 'RECURSIVE_CTE_NODE' || query.cte_map.map.length > 0)
-    throw new Unproven('its WITH is recursive')
-  if (!draws(query)) return query
+    throw new NotDistributable('its WITH is recursive')
+  if (!callsRandom(query)) return query
   if (query.type === 'SET_OPERATION_NODE') {
-    if (draws(query.modifiers)) throw new Unproven('it is in random order')
+    if (callsRandom(query.modifiers)) throw new NotDistributable('it is in random order')
     return { ...query, left: await asQuery(query.left, context), right: await asQuery(query.right, context) }
   }
   const summary = nodesIn(query, isFrom).find(
-    each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY' && draws(each),
+    each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY' && callsRandom(each),
   )
   if (summary?.type === 'SHOW_REF') {
     summary.query = await asQuery(summary.query!, context)
-    return await steady(query, context)
+    return await withSeededValues(query, context)
   }
   const plain = await withPositions(await withPlainItems(query, context), context)
-  const outer = await drawnBeforeGroups(plain, context)
-  return outer === plain ? await drawnForResult(plain, context) : await steady(outer, context)
+  const outer = await pushRandomDown(plain, context)
+  return outer === plain ? await planRandomProjection(plain, context) : await withSeededValues(outer, context)
 }

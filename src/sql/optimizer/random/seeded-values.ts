@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { nameList } from '../../duckdb/sql-text.ts'
 import { PART_NUMBER, type Column } from '../../../rdd/plan/fragment.ts'
-import { isDraw } from '../../parser/functions.ts'
+import { isRandomCall } from '../../parser/functions.ts'
 import { isExpression, nodesIn } from '../../parser/tree.ts'
 
 /** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
@@ -36,6 +36,6 @@ export function seededValue(name: string, row: string): string {
 }
 
 /** Whether it calls `random()` or `uuid()`, also in a subquery. */
-export function draws(tree: unknown): boolean {
-  return nodesIn(tree, isExpression).some(isDraw)
+export function callsRandom(tree: unknown): boolean {
+  return nodesIn(tree, isExpression).some(isRandomCall)
 }

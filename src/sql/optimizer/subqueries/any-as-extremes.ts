@@ -9,7 +9,7 @@
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
 import { isExpression, nodesIn } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { selectOf } from '../trees.ts'
 
 /** Two extremes and two NULLs. */
@@ -19,9 +19,9 @@ const RESULT_ROWS_MAX = 4
 const ORDERED_TYPE =
   /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|DATE|TIMESTAMP WITH TIME ZONE)$/
 
-export const anyAsExtremes: Rewrite = {
+export const anyAsExtremes: OptimizerRule = {
   name: 'any-as-extremes',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     const { binder, catalog } = context
     for (const { subquery, subquery_type: kind, comparison_type: comparison } of nodesIn(

@@ -6,22 +6,22 @@
  * Each subquery then has a key by which its table can be partitioned.
  */
 import { conjuncts, constant, select } from '../../parser/nodes.ts'
-import { become, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { withFallback } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { conjunction, named } from '../trees.ts'
 import { BRANCHES_MAX, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
 
-export const existsOverOr: Rewrite = {
+export const existsOverOr: OptimizerRule = {
   name: 'exists-over-or',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     for (const test of ownExpressions([query.where_clause, query.select_list])) {
       const inner = test.subquery_type === 'EXISTS' ? test.subquery?.node : undefined
       if (inner?.type !== 'SELECT_NODE' || !context.functions.isLinear(inner)) continue
       const branches = await branchesOf(inner, context)
       if (branches === undefined) continue
-      become(
+      replaceNode(
         test,
         named(disjunction(branches.map(node => ({ ...test, alias: '', subquery: { node } }))), test.alias),
       )
@@ -32,17 +32,17 @@ export const existsOverOr: Rewrite = {
 }
 
 /** Undefined if the subquery is small, has a key already, or would lack one in some branch. */
-async function branchesOf(inner: Select, context: SettledContext): Promise<Select[] | undefined> {
+async function branchesOf(inner: Select, context: SelectRuleContext): Promise<Select[] | undefined> {
   const conditions = conjuncts(inner.where_clause)
   const candidates = conditions.filter(
     each => disjuncts(each).length > 0 && disjuncts(each).length <= BRANCHES_MAX,
   )
   if (candidates.length === 0) return undefined
   const tables = tablesIn(inner.from_table)
-  if (!context.facts.occurrences.some(each => tables.includes(each.table) && context.isLarge(each)))
+  if (!context.analysis.occurrences.some(each => tables.includes(each.table) && context.isLarge(each)))
     return undefined
   const isCorrelated = (condition: Expression): Promise<boolean> =>
-    unlessUnproven(
+    withFallback(
       () =>
         context.binder
           .describe({ ...select([constant(1)], inner.from_table), where_clause: condition })

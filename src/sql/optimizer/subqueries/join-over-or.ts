@@ -10,7 +10,7 @@
  */
 import { sidesOf } from '../../planner/facts.ts'
 import { overOneTable } from '../../planner/scope.ts'
-import { conjuncts, truth, typed } from '../../parser/nodes.ts'
+import { conjuncts, trueLiteral, typed } from '../../parser/nodes.ts'
 import {
   copied,
   ownExpressions,
@@ -21,14 +21,14 @@ import {
   type Query,
 } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { stage } from '../staging.ts'
 import { conjunction, unionAll } from '../trees.ts'
 import { BRANCHES_MAX, conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
 
-export const joinOverOr: Rewrite = {
+export const joinOverOr: OptimizerRule = {
   name: 'join-over-or',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     const split = [...conjuncts(query.where_clause), ...filtersOf(query.from_table)].find(condition => {
       const branches = disjuncts(condition)
@@ -71,16 +71,16 @@ function filtersOf(from: From): Expression[] {
 }
 
 /** The large tables that these conditions join by an equality. */
-function largePairs(conditions: readonly Expression[], context: SettledContext): BaseTable[][] {
+function largePairs(conditions: readonly Expression[], context: SelectRuleContext): BaseTable[][] {
   return conditions.filter(isJoinEquality).flatMap(({ left, right }) => {
-    const [a, b] = [left!, right!].map(side => overOneTable(side, context.facts.rows)?.occurrence)
+    const [a, b] = [left!, right!].map(side => overOneTable(side, context.analysis.rows)?.occurrence)
     return a && b && a !== b && context.isLarge(a) && context.isLarge(b) ? [[a.table, b.table]] : []
   })
 }
 
 /** Between tables that both have other keys, the condition is rather a filter. */
-function lacksKey(pair: readonly BaseTable[], { facts }: SettledContext): boolean {
-  return facts.occurrences.some(each => pair.includes(each.table) && !facts.graph.isKeyed(each))
+function lacksKey(pair: readonly BaseTable[], { analysis }: SelectRuleContext): boolean {
+  return analysis.occurrences.some(each => pair.includes(each.table) && !analysis.graph.isKeyed(each))
 }
 
 function isJoinedByName(from: From, pair: readonly BaseTable[]): boolean {
@@ -98,6 +98,6 @@ function isNotTrue(condition: Expression): Expression {
     type: 'CASE_EXPR',
     alias: '',
     case_checks: [{ when_expr: condition, then_expr: typed('f', 'BOOLEAN') }],
-    else_expr: truth(),
+    else_expr: trueLiteral(),
   }
 }

@@ -6,14 +6,14 @@
  * AND distributes over OR with NULL, too. DuckDB does the same, but only within a task.
  */
 import { conjuncts, signature } from '../../parser/nodes.ts'
-import { become, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import { replaceNode, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { conjunction } from '../trees.ts'
 import { conjunctsOf, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
 
-export const keyOutOfOr: Rewrite = {
+export const keyOutOfOr: OptimizerRule = {
   name: 'key-out-of-or',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     const changes = nodesIn(query, isQuery)
       .flatMap(each => (each.type === 'SELECT_NODE' ? conjunctsOf(each) : []))
@@ -22,11 +22,11 @@ export const keyOutOfOr: Rewrite = {
         return made === undefined ? [] : [{ condition, made }]
       })
     if (changes.length === 0) return undefined
-    const { occurrences, graph } = context.facts
+    const { occurrences, graph } = context.analysis
     const large = occurrences.filter(context.isLarge)
     // Between tables that have keys, such an equality is rather a filter. As a key, its few values would multiply the rows.
     if (large.length < 2 || large.every(each => graph.isKeyed(each))) return undefined
-    for (const { condition, made } of changes) become(condition, made)
+    for (const { condition, made } of changes) replaceNode(condition, made)
     return query
   },
 }

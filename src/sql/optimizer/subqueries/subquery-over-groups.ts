@@ -20,23 +20,23 @@ import {
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { leavesOf } from '../from-columns.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { conjunction, fenced, named, qualified } from '../trees.ts'
-import { spelledOut, type SpelledOut } from '../windows/spelled-out.ts'
+import { resolveSelect, type ResolvedSelect } from '../windows/spelled-out.ts'
 
-export const subqueryOverGroups: Rewrite = {
+export const subqueryOverGroups: OptimizerRule = {
   name: 'subquery-over-groups',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const { catalog, functions } = context
     if (!functions.isGrouped(given) || !hasLargeSubquery(given, context)) return undefined
-    const spelled = await spelledOut(given, context)
-    const { query, meaningOf } = spelled
+    const resolved = await resolveSelect(given, context)
+    const { query, meaningOf } = resolved
     if (subqueriesIn(query.group_expressions).length > 0) return undefined
     const alias = qualifierOf(query) ?? catalog.freshName('j')
-    const passed = namedKeys(spelled, given, alias)
+    const passed = namedKeys(resolved, given, alias)
     const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
     const { inside = [], outside = [] } = Object.groupBy(conjuncts(query.having), each =>
       subqueriesIn(each).length > 0 ? 'outside' : 'inside',
@@ -73,13 +73,13 @@ function subqueriesIn(tree: unknown): Expression[] {
 }
 
 /** One in the argument of an aggregate sees single rows. */
-function hasLargeSubquery(query: Select, context: SettledContext): boolean {
+function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
   const overRows = subqueriesIn(context.functions.aggregatesIn(resultsOf(query)))
   const overGroups = subqueriesIn(resultsOf(query)).filter(each => !overRows.includes(each))
   const tables = tablesIn(overGroups.map(({ subquery }) => subquery))
   return (
     tables.length > 0 &&
-    context.facts.occurrences.some(each => tables.includes(each.table) && context.isLarge(each))
+    context.analysis.occurrences.some(each => tables.includes(each.table) && context.isLarge(each))
   )
 }
 
@@ -90,18 +90,22 @@ function qualifierOf(query: Select): string | undefined {
     second === undefined ? [] : [folded(first!)],
   )
   const [only, other] = leavesOf(query.from_table).filter(({ alias }) => mentioned.includes(folded(alias)))
-  if (other !== undefined) throw new Unproven('its subqueries name several tables around them')
+  if (other !== undefined) throw new NotDistributable('its subqueries name several tables around them')
   return only?.alias
 }
 
 /** The keys that are columns, under their own names and by their meaning. @throws Unproven where a name may mean something else */
-function namedKeys({ query, meaningOf }: SpelledOut, given: Select, alias: string): Map<string, Expression> {
+function namedKeys(
+  { query, meaningOf }: ResolvedSelect,
+  given: Select,
+  alias: string,
+): Map<string, Expression> {
   const columns = query.group_expressions.filter(key => key.class === 'COLUMN_REF')
   const nameOf = (key: Expression): string => key.column_names!.at(-1)!
   const passed = new Map<string, Expression>()
   for (const key of columns) {
     const [name, meaning] = [nameOf(key), meaningOf(key)]
-    if (folded(name) === folded(alias)) throw new Unproven(`${name} may mean two things`)
+    if (folded(name) === folded(alias)) throw new NotDistributable(`${name} may mean two things`)
     const namesakes = [
       ...columns.filter(each => folded(nameOf(each)) === folded(name)),
       ...given.select_list.filter(each => folded(each.alias) === folded(name)),

@@ -9,7 +9,7 @@
 import { renamed } from '../../duckdb/sql-text.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { formulaOf } from '../../planner/merge-formulas.ts'
-import { dealtOut } from '../../planner/planning.ts'
+import { partitionInPlace } from '../../planner/planning.ts'
 import {
   hasSortKey,
   isHeavy,
@@ -25,26 +25,27 @@ import type { Step } from '../../planner/steps/step.ts'
 import { resultsOf } from '../../parser/functions.ts'
 import { select } from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { expressionOf, named } from '../trees.ts'
-import { readsMuch, skewOf } from './placing.ts'
+import { hasLargeInput, skewOf } from './placing.ts'
 import { isQuantile, quantileOf, type Quantile } from './quantile-formulas.ts'
 import { sampleOfValues, selectQuantiles } from './rank-selection.ts'
-import { spelledOut } from './spelled-out.ts'
+import { resolveSelect } from './spelled-out.ts'
 
 /** Each group of the sample has bounds of its own in the SQL. More groups are spread by their hash. */
 export const GROUPS_MAX = 64
 
-export const exactQuantiles: Rewrite = {
+export const exactQuantiles: OptimizerRule = {
   name: 'exact-quantiles',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const { binder, catalog, functions } = context
-    if (!hasOnlyQuantilesAndFormulas(given, context)) return undefined
-    const table = scannedBy(given, context.facts)?.relation
-    const isCheapToRead = table !== undefined && (table.kind === 'exchange' || table.shares !== undefined)
-    const { query, meaningOf } = await spelledOut(given, context)
+    if (!isDecomposableExceptQuantiles(given, context)) return undefined
+    const table = scannedBy(given, context.analysis)?.relation
+    const isCheapToRead =
+      table !== undefined && (table.kind === 'exchange' || table.columnFractions !== undefined)
+    const { query, meaningOf } = await resolveSelect(given, context)
     const keys = query.group_expressions
     const quantiles = new Map<Expression, Quantile>()
     for (const call of functions.aggregatesIn(resultsOf(query)).filter(isQuantile))
@@ -52,7 +53,7 @@ export const exactQuantiles: Rewrite = {
     const group = await groupKeyOf(query, context)
     if (keys.length > 0 && !isCheapToRead) {
       const sample = await skewOfGroups(keys, context)
-      if (sample === undefined || !isFew(sample)) return undefined
+      if (sample === undefined || !hasFewGroups(sample)) return undefined
     }
 
     const byValue = [...Map.groupBy(quantiles, ([, { value }]) => meaningOf(value)).values()]
@@ -62,12 +63,14 @@ export const exactQuantiles: Rewrite = {
       where_clause: query.where_clause,
     })
     if (keys.length > 0 && isCheapToRead && !(await mayBeSkewed(planned, '__g', context))) return undefined
-    const source = isCheapToRead ? planned : await stored(planned, context)
+    const source = isCheapToRead ? planned : await materialized(planned, context)
     const lookups = new Map<Expression, Expression>()
     for (const [at, calls] of byValue.entries()) {
       const sample = await sampleOfValues(valuesOf(source, at), context)
       const isWorthIt =
-        keys.length === 0 ? isHeavy(sample.weight, context) : isSkewed(sample, context) && isFew(sample)
+        keys.length === 0
+          ? isHeavy(sample.weight, context)
+          : isSkewed(sample, context) && hasFewGroups(sample)
       if (isCheapToRead && at === 0 && !isWorthIt) return undefined
       const name = await catalog.add(
         await selectQuantiles(
@@ -101,19 +104,19 @@ export const exactQuantiles: Rewrite = {
 }
 
 /** Whether it reads much, and needs all rows of a group for nothing but quantiles. */
-export function hasOnlyQuantilesAndFormulas(query: Select, context: SettledContext): boolean {
+export function isDecomposableExceptQuantiles(query: Select, context: SelectRuleContext): boolean {
   const aggregates = context.functions.aggregatesIn(resultsOf(query))
   const hasRest = aggregates.some(each => !isQuantile(each) && formulaOf(each) === undefined)
-  return aggregates.some(isQuantile) && !hasRest && query.group_sets.length <= 1 && readsMuch(context)
+  return aggregates.some(isQuantile) && !hasRest && query.group_sets.length <= 1 && hasLargeInput(context)
 }
 
 /** One value for each group, and never NULL. @throws Unproven */
-async function groupKeyOf(query: Select, { binder }: SettledContext): Promise<Expression> {
+async function groupKeyOf(query: Select, { binder }: SelectRuleContext): Promise<Expression> {
   const keys = query.group_expressions
   if (keys.length === 0) return await binder.expression('0')
   const types = await binder.describe(select(keys, query.from_table))
   if (!types.every(hasSortKey) || ownExpressions(keys).some(each => each.class === 'SUBQUERY'))
-    throw new Unproven('a key of its groups has no sort key')
+    throw new NotDistributable('a key of its groups has no sort key')
   const terms: SortTerm[] = []
   for (const [at, key] of keys.entries())
     terms.push({ text: await binder.printExpression(key), type: types[at]!.type })
@@ -123,22 +126,22 @@ async function groupKeyOf(query: Select, { binder }: SettledContext): Promise<Ex
 /** Judged by the table that has the keys, for a join or a parse is too dear to run in vain. */
 export async function skewOfGroups(
   keys: readonly Expression[],
-  context: SettledContext,
+  context: SelectRuleContext,
 ): Promise<Sample | undefined> {
-  const { rows } = context.facts
+  const { rows } = context.analysis
   const found = keys.flatMap(key => overOneTable(key, rows) ?? [])
   const driving = rows.linear.find(each => found.every(({ occurrence }) => occurrence === each))
   return driving && found.length === keys.length ? await skewOf({ driving, keys: found }, context) : undefined
 }
 
-export function isFew({ drawn }: Sample): boolean {
-  return new Set(drawn.map(({ group }) => group)).size <= GROUPS_MAX
+export function hasFewGroups({ sampled }: Sample): boolean {
+  return new Set(sampled.map(({ group }) => group)).size <= GROUPS_MAX
 }
 
 /** Runs a step, and gives one that reads its rows. */
-async function stored(step: Step, context: SettledContext): Promise<Step> {
+async function materialized(step: Step, context: SelectRuleContext): Promise<Step> {
   const { columns } = step
-  const { input, parts } = dealtOut(
+  const { input, parts } = partitionInPlace(
     { name: '__values', columns },
     await resultOf(step, context),
     context,

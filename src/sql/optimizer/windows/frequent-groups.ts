@@ -11,24 +11,24 @@ import type { Sample } from '../../planner/sampled-ranges.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { conjuncts, isOrderByAll, positionOf } from '../../parser/nodes.ts'
 import { copied, ownExpressions, type Modifier, type Select } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { conjunction, expressionOf, unionAll } from '../trees.ts'
-import { GROUPS_MAX, hasOnlyQuantilesAndFormulas, isFew, skewOfGroups } from './exact-quantiles.ts'
-import { spelledOut } from './spelled-out.ts'
+import { GROUPS_MAX, isDecomposableExceptQuantiles, hasFewGroups, skewOfGroups } from './exact-quantiles.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const frequentGroups: Rewrite = {
+export const frequentGroups: OptimizerRule = {
   name: 'frequent-groups',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const { binder } = context
     const isSplit = ownExpressions(given.where_clause).some(each => each.function_name === 'hash')
-    if (isSplit || windowsOf(given).length > 0 || !hasOnlyQuantilesAndFormulas(given, context))
+    if (isSplit || windowsOf(given).length > 0 || !isDecomposableExceptQuantiles(given, context))
       return undefined
-    const { query } = await spelledOut(given, context)
+    const { query } = await resolveSelect(given, context)
     const { group_expressions: keys, modifiers } = query
     if (keys.length === 0 || !modifiers.every(isOverResults)) return undefined
     const sample = await skewOfGroups(keys, context)
-    if (sample === undefined || isFew(sample)) return undefined
+    if (sample === undefined || hasFewGroups(sample)) return undefined
     const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
     // The condition may be applied to rows that the query drops, for which a key fails.
     const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k })))
@@ -42,10 +42,10 @@ export const frequentGroups: Rewrite = {
 }
 
 /** The hashes of the groups that have more than their part of the rows, were there only `GROUPS_MAX` groups. At least one. */
-function frequentOf({ drawn }: Sample): string[] {
-  return [...Map.groupBy(drawn, each => each.group)]
+function frequentOf({ sampled }: Sample): string[] {
+  return [...Map.groupBy(sampled, each => each.group)]
     .sort(([, a], [, b]) => b.length - a.length)
-    .filter(([, some], at) => at === 0 || some.length > drawn.length / GROUPS_MAX)
+    .filter(([, some], at) => at === 0 || some.length > sampled.length / GROUPS_MAX)
     .map(([hash]) => hash)
 }
 

@@ -1,4 +1,4 @@
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { exactQuantiles } from './exact-quantiles.ts'
 import { frequentGroups } from './frequent-groups.ts'
 import { totalWindow } from './total-window.ts'
@@ -8,7 +8,7 @@ import { windowLevels } from './window-levels.ts'
 import { windowOverGroups } from './window-over-groups.ts'
 import { windowOverJoin } from './window-over-join.ts'
 
-export const WINDOW_REWRITES: readonly Rewrite[] = [
+export const WINDOW_REWRITES: readonly OptimizerRule[] = [
   windowOverGroups,
   windowAliases,
   windowOverJoin,

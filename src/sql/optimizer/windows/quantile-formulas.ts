@@ -1,11 +1,11 @@
 import { literal } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/grouping.ts'
 import { isMethodCall } from '../../planner/scope.ts'
-import { checkCarried } from '../../planner/steps/step-runner.ts'
+import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { select } from '../../parser/nodes.ts'
 import type { Expression, From } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { expressionOf } from '../trees.ts'
 
 /** A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values. */
@@ -65,12 +65,12 @@ export async function quantileOf(call: Expression, from: From, binder: Binder): 
     more !== undefined ||
     (kind === 'median') !== (fraction === undefined)
   )
-    throw new Unproven(`of the way it calls ${name}()`)
+    throw new NotDistributable(`of the way it calls ${name}()`)
   const [result] = await binder.describe(select([call], from))
   const [values] = await binder.describe(select([argument], from))
-  checkCarried([result!])
+  checkExchangeable([result!])
   if (!NUMBER.test(values!.type) && !OTHER_TYPE.test(values!.type))
-    throw new Unproven(`it has ${name}() of ${values!.type}`)
+    throw new NotDistributable(`it has ${name}() of ${values!.type}`)
   const fractions = fraction ? await fractionsOf(fraction, binder) : [{ number: 0.5, text: '0.5::DOUBLE' }]
   const points = fractions.map(({ text }) => pointOf(kind, text, values!.type))
   return {
@@ -89,7 +89,7 @@ export async function quantileOf(call: Expression, from: From, binder: Binder): 
 
 /** @throws Unproven */
 async function fractionsOf(expression: Expression, binder: Binder): Promise<Fraction[]> {
-  if (!isConstant(expression)) throw new Unproven('the fraction of its quantile is not constant')
+  if (!isConstant(expression)) throw new NotDistributable('the fraction of its quantile is not constant')
   const [{ type } = { type: '' }] = await binder.describe(select([expression]))
   const text = await binder.printExpression(expression)
   const rows = await binder.database.rows<[string, number | null]>(
@@ -102,7 +102,7 @@ async function fractionsOf(expression: Expression, binder: Binder): Promise<Frac
     Number(digits) > NARROW_DIGITS ||
     rows.some(([, number]) => number === null || number < 0)
   )
-    throw new Unproven('the fraction of its quantile is odd')
+    throw new NotDistributable('the fraction of its quantile is odd')
   return rows.map(([shown, number]) => ({
     number: number!,
     text: decimal === undefined ? `${literal(String(number))}::DOUBLE` : `${literal(shown)}::${decimal}`,
@@ -145,7 +145,7 @@ function interpolation(type: string, d: string): (low: string, high: string) => 
   }
   const [, digits, scale] = /^DECIMAL\((\d+),(\d+)\)$/.exec(type)?.map(Number) ?? []
   if (digits === undefined || scale === undefined)
-    throw new Unproven(`it interpolates values of the type ${type}`)
+    throw new NotDistributable(`it interpolates values of the type ${type}`)
   const units = (value: string): string => `replace(${value}::VARCHAR, '.', '')::HUGEINT`
   const unit = scale === 0 ? '1' : `'0.${'1'.padStart(scale, '0')}'::DECIMAL(${scale},${scale})`
   return (low, high) => {

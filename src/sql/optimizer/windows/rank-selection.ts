@@ -1,10 +1,10 @@
 import { literal, renamed } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import type { Planning } from '../../planner/planning.ts'
-import { sampleOf, sortKey, type Drawn, type Sample } from '../../planner/sampled-ranges.ts'
+import type { PlannerContext } from '../../planner/planning.ts'
+import { sampleOf, sortKey, type SampledRow, type Sample } from '../../planner/sampled-ranges.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
 import { allOf, type Step } from '../../planner/steps/step.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import type { Quantile } from './quantile-formulas.ts'
 
 /**
@@ -22,16 +22,16 @@ const BOUNDS_MAX = { ofAll: 2_048, ofGroup: 512 } as const
 const WANTED_RANGES_MAX = 10_000
 
 /** @param source Its columns are the group `__g` and the value `__v`, which is not NULL. It runs three times. */
-export function sampleOfValues(source: Step, planning: Planning): Promise<Sample> {
+export function sampleOfValues(source: Step, planning: PlannerContext): Promise<Sample> {
   const key = sortKey([{ text: '__v', type: source.columns[1]!.type }])
   return sampleOf(source, key, planning, { group: '__g', shown: '__v', rows: SAMPLED_ROWS })
 }
 
 /** Gives `__g` and the quantiles `__q0…` of each group that has values. @throws Unproven for many groups */
 export async function selectQuantiles(
-  { source, drawn }: Sample,
+  { source, sampled }: Sample,
   quantiles: readonly Quantile[],
-  { runner }: Planning,
+  { runner }: PlannerContext,
 ): Promise<Exchange> {
   const [group, value] = [source.columns[0]!, source.columns[1]!]
   const counts = (...names: string[]): Column[] => names.map(name => ({ name, type: 'BIGINT' }))
@@ -46,7 +46,7 @@ export async function selectQuantiles(
       inputs: [allOf({ name: '__counts', columns: from.columns }, from)],
     })
   const range = rangeText(
-    drawn,
+    sampled,
     quantiles.flatMap(each => each.fractions),
     value.type,
   )
@@ -68,8 +68,8 @@ export async function selectQuantiles(
     [group, ...counts('__range', '__below', '__n')],
   )
   // Where nothing runs, nothing is shown, and the rows are a guess.
-  if (wanted.rows > WANTED_RANGES_MAX && drawn.some(({ shown }) => shown !== null))
-    throw new Unproven('it has quantiles of many groups')
+  if (wanted.rows > WANTED_RANGES_MAX && sampled.some(({ shown }) => shown !== null))
+    throw new NotDistributable('it has quantiles of many groups')
 
   const ofValues = await run({
     ...source,
@@ -89,10 +89,10 @@ export async function selectQuantiles(
 }
 
 /** The number of the range that `__v` lies in, by the hash `__h` of its group. Within a group it never falls as `__v` rises. */
-function rangeText(drawn: readonly Drawn[], fractions: readonly number[], type: string): string {
+function rangeText(sampled: readonly SampledRow[], fractions: readonly number[], type: string): string {
   const groups = [
     ...Map.groupBy(
-      drawn.filter(({ shown }) => shown !== null),
+      sampled.filter(({ shown }) => shown !== null),
       each => each.group,
     ),
   ]
@@ -111,8 +111,8 @@ function rangeText(drawn: readonly Drawn[], fractions: readonly number[], type: 
 }
 
 /** Ascending, as text. */
-function boundsOf(drawn: readonly Drawn[], fractions: readonly number[], boundsMax: number): string[] {
-  const last = drawn.length - 1
+function boundsOf(sampled: readonly SampledRow[], fractions: readonly number[], boundsMax: number): string[] {
+  const last = sampled.length - 1
   const places = new Set<number>()
   for (const fraction of new Set(fractions)) {
     const deviation = Math.max(1, Math.sqrt(last * fraction * (1 - fraction)))
@@ -121,10 +121,10 @@ function boundsOf(drawn: readonly Drawn[], fractions: readonly number[], boundsM
   }
   const bounds = new Map<string, string>()
   for (const place of [...places].sort((a, b) => a - b)) {
-    const { key, shown } = drawn[place]!
+    const { key, shown } = sampled[place]!
     bounds.set(key, shown!)
     // A frequent value gets a range of its own.
-    const next = drawn[place + 1]?.key === key ? drawn.find(each => each.key > key) : undefined
+    const next = sampled[place + 1]?.key === key ? sampled.find(each => each.key > key) : undefined
     if (next !== undefined) bounds.set(next.key, next.shown!)
   }
   const step = Math.ceil(bounds.size / boundsMax)

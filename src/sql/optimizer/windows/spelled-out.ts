@@ -1,14 +1,14 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import { Facts } from '../../planner/facts.ts'
+import { QueryAnalysis } from '../../planner/facts.ts'
 import { Grouping, isConstant } from '../../planner/grouping.ts'
 import { bareName, constant, isOrderByAll, positionOf, signature } from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Modifier, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { withoutStars } from '../from-columns.ts'
-import type { RewriteContext } from '../rewrite.ts'
+import type { RuleContext } from '../rewrite.ts'
 import { named } from '../trees.ts'
 
-export interface SpelledOut {
+export interface ResolvedSelect {
   query: Select
   /** Equal for expressions that differ only in how they name their columns. */
   meaningOf: (expression: Expression) => string
@@ -21,13 +21,13 @@ export interface SpelledOut {
  * SELECT. Its items lose their names: a reference that was not resolved here fails to bind, and cannot come to mean something else.
  * @throws Unproven
  */
-export async function spelledOut(given: Select, context: RewriteContext): Promise<SpelledOut> {
+export async function resolveSelect(given: Select, context: RuleContext): Promise<ResolvedSelect> {
   const { columns, functions } = context
   const query = await withoutStars(given, context)
-  const facts = new Facts(query, context)
-  if (query.select_list.length !== columns.length) throw new Unproven('an item has several columns')
-  if (facts.hasOuterAggregate) throw new Unproven('a subquery may aggregate the rows around it')
-  const grouping = await Grouping.of(query, facts.rows, context)
+  const analysis = new QueryAnalysis(query, context)
+  if (query.select_list.length !== columns.length) throw new NotDistributable('an item has several columns')
+  if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
+  const grouping = await Grouping.of(query, analysis.rows, context)
   const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
   const isGrouped = functions.isGrouped(query)
 
@@ -45,7 +45,7 @@ export async function spelledOut(given: Select, context: RewriteContext): Promis
     const places = columns.flatMap((each, at) =>
       name !== undefined && folded(each.name) === folded(name) ? [at] : [],
     )
-    if (places.length > 1) throw new Unproven(`it is ordered by ${name}, which it has twice`)
+    if (places.length > 1) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
     return places[0] === undefined ? resolved(term) : constant(places[0] + 1)
   }
   const resolvedModifier = (modifier: Modifier): Modifier => {
@@ -86,7 +86,7 @@ function explicitGroups(
     sets.length > 1
       ? keys.length < all.length || keys.some(isConstant)
       : keys.some(key => positionOf(key) !== undefined)
-  if (isOdd) throw new Unproven('it groups by a constant, or by a key twice')
+  if (isOdd) throw new NotDistributable('it groups by a constant, or by a key twice')
   return {
     group_expressions: keys,
     group_sets: sets.length === 1 ? [[...keys.keys()]] : sets,

@@ -13,27 +13,27 @@ import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { select, signature } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
-import type { Rewrite, SettledContext } from '../rewrite.ts'
-import { expressionOf, named, withShared } from '../trees.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
+import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { expressionOf, named, withCte } from '../trees.ts'
 import { isTotal, largeWindowsOf, readsOneTable, skewOf } from './placing.ts'
-import { spelledOut } from './spelled-out.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const totalWindow: Rewrite = {
+export const totalWindow: OptimizerRule = {
   name: 'total-window',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const { binder, catalog } = context
     const windows = largeWindowsOf(given, context)
-    if (!windows.some(isTotal) || !readsOneTable(given, context.facts)) return undefined
+    if (!windows.some(isTotal) || !readsOneTable(given, context.analysis)) return undefined
     const lead = await leadOf(windows, context)
     if (lead === undefined) return undefined
-    const { query, meaningOf } = await spelledOut(given, context)
+    const { query, meaningOf } = await resolveSelect(given, context)
     const { partitions = [] } = lead
     const name = catalog.freshName('totals')
     const matches = partitions.map((_, at) => `__key${at} IS NOT DISTINCT FROM key${at}`)
     const where = matches.length === 0 ? '' : ` WHERE ${matches.join(' AND ')}`
-    const holes = Object.fromEntries(partitions.map((key, at) => [`key${at}`, key]))
+    const placeholders = Object.fromEntries(partitions.map((key, at) => [`key${at}`, key]))
     const aggregates = new Map<string, Expression>()
     const lookups = new Map<Expression, Expression>()
     for (const window of windowsOf(query)) {
@@ -42,7 +42,10 @@ export const totalWindow: Rewrite = {
       const item =
         aggregates.get(meaning) ?? named(await aggregateOf(window, binder), `__total${aggregates.size}`)
       aggregates.set(meaning, item)
-      lookups.set(window, await expressionOf(binder, `(SELECT ${item.alias} FROM ${name}${where})`, holes))
+      lookups.set(
+        window,
+        await expressionOf(binder, `(SELECT ${item.alias} FROM ${name}${where})`, placeholders),
+      )
     }
     if (lookups.size === 0) return undefined
     const keys = partitions.map((key, at) => named(key, `__key${at}`))
@@ -57,21 +60,21 @@ export const totalWindow: Rewrite = {
       ...query,
       ...rewritten({ select_list: items, qualify, modifiers }, each => lookups.get(each)),
     }
-    return withShared(await withValidQualify(outer, binder), name, totals)
+    return withCte(await withValidQualify(outer, binder), name, totals)
   },
 }
 
 /** A window whose partitions are to be totalled. */
 async function leadOf(
   windows: readonly Expression[],
-  context: SettledContext,
+  context: SelectRuleContext,
 ): Promise<Expression | undefined> {
   const totals = windows.filter(isTotal)
   const overAll = totals.find(({ partitions }) => partitions?.length === 0)
   if (overAll !== undefined) return overAll
   // Other windows over large partitions are cut by ranges.
   const holistic = totals.find(each => kindOf(each) === undefined)
-  const keys = holistic && commonKeysOf([holistic], context.facts)
+  const keys = holistic && commonKeysOf([holistic], context.analysis)
   if (keys === undefined || keys.keys.length < holistic!.partitions!.length) return undefined
   return (await skewOf(keys, context)) && holistic
 }
@@ -96,6 +99,6 @@ async function withValidQualify(query: Select, binder: Binder): Promise<Select> 
   if (qualify === null || windowsOf({ ...query, modifiers: [] }).length > 0) return query
   const both = where && (await expressionOf(binder, 'w AND CASE WHEN w THEN q END', { w: where, q: qualify }))
   // A window in ORDER BY sees the rows that QUALIFY drops.
-  if (windowsOf(query).length > 0) throw new Unproven('it is ordered by a window')
+  if (windowsOf(query).length > 0) throw new NotDistributable('it is ordered by a window')
   return { ...query, where_clause: both ?? qualify, qualify: null }
 }

@@ -9,19 +9,19 @@ import { bareName } from '../../parser/nodes.ts'
 import { resultsOf } from '../../parser/functions.ts'
 import { ownExpressions } from '../../parser/tree.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { largeWindowsOf } from './placing.ts'
-import { spelledOut } from './spelled-out.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const windowAliases: Rewrite = {
+export const windowAliases: OptimizerRule = {
   name: 'window-aliases',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
     if (largeWindowsOf(query, context).length === 0) return undefined
     const aliases = new Set(query.select_list.map(({ alias }) => folded(alias)))
     const names = ownExpressions(resultsOf(query)).flatMap(each => bareName(each) ?? [])
     if (!names.some(name => aliases.has(folded(name)))) return undefined
-    const spelled = await spelledOut(query, context)
-    return spelled.usedAliases ? spelled.query : undefined
+    const resolved = await resolveSelect(query, context)
+    return resolved.usedAliases ? resolved.query : undefined
   },
 }

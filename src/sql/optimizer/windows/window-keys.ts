@@ -5,30 +5,30 @@
  *
  * Keys with lambdas, method calls, fields or subqueries become columns, by which a table can be partitioned. Constants go.
  */
-import { Facts } from '../../planner/facts.ts'
+import { QueryAnalysis } from '../../planner/facts.ts'
 import { isMethodCall, overOneTable } from '../../planner/scope.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { isExpression, nodesIn, type Expression } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
-import { computeFirst, isCutAsItIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { spelledOut } from './spelled-out.ts'
+import type { OptimizerRule } from '../rewrite.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const windowKeys: Rewrite = {
+export const windowKeys: OptimizerRule = {
   name: 'window-keys',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const windows = largeWindowsOf(given, context)
-    if (windows.length === 0 || !readsOneTable(given, context.facts)) return undefined
+    if (windows.length === 0 || !readsOneTable(given, context.analysis)) return undefined
     const hasConstant = windows.some(
       window => keysOf(withoutConstants(window)).length < keysOf(window).length,
     )
-    if (!hasConstant && oddKeysOf(windows, context.facts).length === 0) return undefined
-    if (await isCutAsItIs(given, context)) return undefined
-    const spelled = await spelledOut(given, context)
-    const { query } = spelled
+    if (!hasConstant && complexKeysOf(windows, context.analysis).length === 0) return undefined
+    if (await isPartitionableAsIs(given, context)) return undefined
+    const resolved = await resolveSelect(given, context)
+    const { query } = resolved
     for (const window of windowsOf(query)) Object.assign(window, withoutConstants(window))
-    const odd = oddKeysOf(windowsOf(query), new Facts(query, context))
-    if (odd.length > 0) return await computeFirst(spelled, odd, context)
+    const odd = complexKeysOf(windowsOf(query), new QueryAnalysis(query, context))
+    if (odd.length > 0) return await computeFirst(resolved, odd, context)
     return hasConstant ? query : undefined
   },
 }
@@ -37,7 +37,7 @@ function keysOf({ partitions = [], orders = [] }: Expression): Expression[] {
   return [...partitions, ...orders.map(each => each.expression)]
 }
 
-function oddKeysOf(windows: readonly Expression[], { rows }: Facts): Expression[] {
+function complexKeysOf(windows: readonly Expression[], { rows }: QueryAnalysis): Expression[] {
   const isComputed = (key: Expression): boolean => key.column_names?.at(-1)?.startsWith('__q') === true
   return windows
     .flatMap(keysOf)

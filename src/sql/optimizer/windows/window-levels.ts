@@ -5,27 +5,27 @@
  *
  * One set of windows moves into a derived table, so that each set is partitioned in its own way. QUALIFY stays outside.
  */
-import { rangingOf } from '../../planner/windows/window-frames.ts'
+import { sharedSpecOf } from '../../planner/windows/window-frames.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import type { Expression } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
-import { computeFirst, isCutAsItIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { spelledOut, type SpelledOut } from './spelled-out.ts'
+import type { OptimizerRule } from '../rewrite.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
+import { resolveSelect, type ResolvedSelect } from './spelled-out.ts'
 
-export const windowLevels: Rewrite = {
+export const windowLevels: OptimizerRule = {
   name: 'window-levels',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    if (largeWindowsOf(query, context).length < 2 || !readsOneTable(query, context.facts)) return undefined
-    if (await isCutAsItIs(query, context)) return undefined
-    const spelled = await spelledOut(query, context)
-    const first = firstLevelOf(spelled)
-    return first && (await computeFirst(spelled, first, context))
+    if (largeWindowsOf(query, context).length < 2 || !readsOneTable(query, context.analysis)) return undefined
+    if (await isPartitionableAsIs(query, context)) return undefined
+    const resolved = await resolveSelect(query, context)
+    const first = firstLevelOf(resolved)
+    return first && (await computeFirst(resolved, first, context))
   },
 }
 
 /** Some of the windows, but not all. Those without keys come first, for they follow the order of the files. */
-function firstLevelOf({ query, meaningOf }: SpelledOut): Expression[] | undefined {
+function firstLevelOf({ query, meaningOf }: ResolvedSelect): Expression[] | undefined {
   const keysOf = ({ partitions = [] }: Expression): Set<string> => new Set(partitions.map(meaningOf))
   const isKeyless = (window: Expression): boolean => keysOf(window).size === 0 && window.orders?.length === 0
   const windows = windowsOf(query).sort((a, b) => keysOf(a).size - keysOf(b).size)
@@ -34,7 +34,7 @@ function firstLevelOf({ query, meaningOf }: SpelledOut): Expression[] | undefine
   const finer = keys.size === 0 ? [] : having
   const alike = having.filter(each => keysOf(each).size === keys.size)
   const ranged: Expression[] = []
-  for (const each of alike) if (rangingOf([...ranged, each]) !== undefined) ranged.push(each)
+  for (const each of alike) if (sharedSpecOf([...ranged, each]) !== undefined) ranged.push(each)
   const keyless = windows.filter(isKeyless)
   const levels = keyless.length > 0 ? [keyless] : [finer, alike, ranged]
   return levels.find(some => some.length > 0 && some.length < windows.length)

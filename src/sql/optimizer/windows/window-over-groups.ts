@@ -9,18 +9,19 @@ import { isConstant } from '../../planner/grouping.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { constant, select } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
-import type { Rewrite } from '../rewrite.ts'
+import type { OptimizerRule } from '../rewrite.ts'
 import { fenced, named, qualified } from '../trees.ts'
-import { readsMuch } from './placing.ts'
-import { spelledOut } from './spelled-out.ts'
+import { hasLargeInput } from './placing.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const windowOverGroups: Rewrite = {
+export const windowOverGroups: OptimizerRule = {
   name: 'window-over-groups',
-  stage: 'settled',
+  stage: 'select',
   async apply(given, context) {
     const { catalog, functions } = context
-    if (windowsOf(given).length === 0 || !functions.isGrouped(given) || !readsMuch(context)) return undefined
-    const { query, meaningOf } = await spelledOut(given, context)
+    if (windowsOf(given).length === 0 || !functions.isGrouped(given) || !hasLargeInput(context))
+      return undefined
+    const { query, meaningOf } = await resolveSelect(given, context)
     if (query.group_expressions.length === 0) return undefined
     const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
     const alias = catalog.freshName('j')

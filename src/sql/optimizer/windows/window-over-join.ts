@@ -6,16 +6,17 @@
  * The derived table runs first: the join is partitioned by its keys, and the windows by theirs. The same goes for subqueries in
  * WHERE, and for keys that a derived table computes.
  */
-import type { Rewrite } from '../rewrite.ts'
-import { computeFirst, isCutAsItIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { spelledOut } from './spelled-out.ts'
+import type { OptimizerRule } from '../rewrite.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
+import { resolveSelect } from './spelled-out.ts'
 
-export const windowOverJoin: Rewrite = {
+export const windowOverJoin: OptimizerRule = {
   name: 'window-over-join',
-  stage: 'settled',
+  stage: 'select',
   async apply(query, context) {
-    if (largeWindowsOf(query, context).length === 0 || readsOneTable(query, context.facts)) return undefined
-    if (await isCutAsItIs(query, context)) return undefined
-    return await computeFirst(await spelledOut(query, context), [], context)
+    if (largeWindowsOf(query, context).length === 0 || readsOneTable(query, context.analysis))
+      return undefined
+    if (await isPartitionableAsIs(query, context)) return undefined
+    return await computeFirst(await resolveSelect(query, context), [], context)
   },
 }

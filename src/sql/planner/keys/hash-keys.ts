@@ -3,14 +3,14 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import { keyText, keyType } from '../steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { ownExpressions } from '../../parser/tree.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
-import type { Link } from '../facts.ts'
+import { withFallback } from '../../parser/unproven.ts'
+import type { JoinLink } from '../facts.ts'
 import { comparedType, typeOf } from './key-types.ts'
-import { isOrigin, type Occurrence, type Term } from '../scope.ts'
+import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
 
 /** One side of an equality, as SQL over its table. */
-export interface Key {
-  occurrence: Occurrence
+export interface HashKey {
+  occurrence: TableOccurrence
   /** Values that the query finds equal have the same hash of this. It never fails. */
   text: string
   /** For people. */
@@ -22,26 +22,26 @@ export interface Key {
 }
 
 /** A table, and the keys that it is hashed by. */
-export interface Member {
-  occurrence: Occurrence
-  keys: Key[]
+export interface KeyedTable {
+  occurrence: TableOccurrence
+  keys: HashKey[]
   /** Keys whose NULL matches nothing, in rows that then do not matter. */
-  dropped: Key[]
+  dropped: HashKey[]
   /** Keys whose NULL matches nothing, in rows that the result keeps: any task may have them. */
-  unmatched: Key[]
+  unmatched: HashKey[]
 }
 
 /** Tables that can be hashed alike. The first one drives, and the others need only their rows with its keys. */
-export type Family = readonly Member[]
+export type CoPartitionGroup = readonly KeyedTable[]
 
 interface KeyLink {
-  from: Key
-  to: Key
+  from: HashKey
+  to: HashKey
   isNullSafe: boolean
 }
 
 /** The key by which each table follows one key of the driving table, and whether that passes an equality that NULL fails. */
-type Followers = Map<Occurrence, { key: Key; isStrict: boolean }>
+type Followers = Map<TableOccurrence, { key: HashKey; isStrict: boolean }>
 
 /** The equalities of a query by which its tables can be hashed. */
 export class HashKeys {
@@ -52,10 +52,10 @@ export class HashKeys {
   }
 
   /** Leaves out the links whose sides have no certain common type. */
-  static async of(links: readonly Link[], binder: Binder): Promise<HashKeys> {
+  static async of(links: readonly JoinLink[], binder: Binder): Promise<HashKeys> {
     const known: KeyLink[] = []
     for (const link of links) {
-      const keyed = await unlessUnproven(
+      const keyed = await withFallback(
         () => keyLinkOf(link, binder),
         () => undefined,
       )
@@ -68,28 +68,31 @@ export class HashKeys {
    * Each follower of a table proposes all the keys that it follows, and the family is whoever follows all of these.
    * @param outranks Whether a follower may set the keys for its family.
    */
-  familiesOf(driving: Occurrence, outranks: (follower: Occurrence, family: Family) => boolean): Family[] {
+  groupsOf(
+    driving: TableOccurrence,
+    outranks: (follower: TableOccurrence, joinGroup: CoPartitionGroup) => boolean,
+  ): CoPartitionGroup[] {
     const leaving = this.#links.filter(({ from }) => from.occurrence === driving)
     const keys = [...new Map(leaving.map(({ from }) => [from.text, from])).values()]
     const followers = new Map(keys.map(key => [key, this.#followersOf(key)]))
-    const followed = (table: Occurrence): Key[] => keys.filter(key => followers.get(key)!.has(table))
+    const followed = (table: TableOccurrence): HashKey[] => keys.filter(key => followers.get(key)!.has(table))
     const tables = [...new Set([...followers.values()].flatMap(each => [...each.keys()]))].sort(
       (a, b) => followed(b).length - followed(a).length,
     )
     const proposals = tables.map((table, at) => {
       const own = followed(table)
       const others = tables.filter(other => own.every(key => followers.get(key)!.has(other)))
-      const family = this.#familyOf(driving, own, others, followers)
+      const joinGroup = this.#groupOf(driving, own, others, followers)
       // In events → users (tenant, user) → teams (tenant, team), all three follow the tenant alone. It may have one value.
       const isPartial = this.#widthOf([driving, ...tables.slice(0, at)], table) > own.length
-      return { family, isGood: !isPartial && outranks(table, family) }
+      return { joinGroup, isGood: !isPartial && outranks(table, joinGroup) }
     })
     const good = proposals.filter(({ isGood }) => isGood)
-    return (good.length > 0 ? good : proposals).map(({ family }) => family)
+    return (good.length > 0 ? good : proposals).map(({ joinGroup }) => joinGroup)
   }
 
   /** Taking the links as the equalities of FULL joins: their two tables, each. */
-  pairs(): Family[] {
+  pairs(): CoPartitionGroup[] {
     const byTables = Map.groupBy(
       this.#links,
       ({ from, to }) => `${from.occurrence.name} ${to.occurrence.name}`,
@@ -104,17 +107,17 @@ export class HashKeys {
     )
   }
 
-  #familyOf(
-    driving: Occurrence,
-    keys: Key[],
-    others: readonly Occurrence[],
-    followers: ReadonlyMap<Key, Followers>,
-  ): Family {
+  #groupOf(
+    driving: TableOccurrence,
+    keys: HashKey[],
+    others: readonly TableOccurrence[],
+    followers: ReadonlyMap<HashKey, Followers>,
+  ): CoPartitionGroup {
     const dropped = keys.filter(key => this.#links.some(link => !link.isNullSafe && isSameKey(link.to, key)))
     const unmatched = keys.filter(
       key => !dropped.includes(key) && others.every(other => followers.get(key)!.get(other)!.isStrict),
     )
-    const members = others.map((occurrence): Member => {
+    const members = others.map((occurrence): KeyedTable => {
       const own = keys.map(key => followers.get(key)!.get(occurrence)!)
       const strict = own.filter(({ isStrict }) => isStrict)
       return {
@@ -128,7 +131,7 @@ export class HashKeys {
   }
 
   /** Breadth first. A chain goes on only through keys with the same text. */
-  #followersOf(key: Key): Followers {
+  #followersOf(key: HashKey): Followers {
     const found: Followers = new Map([[key.occurrence, { key, isStrict: false }]])
     for (const member of found.values()) {
       for (const { from, to, isNullSafe } of this.#links)
@@ -140,7 +143,7 @@ export class HashKeys {
   }
 
   /** How many keys of a table join it directly to any of some others. */
-  #widthOf(others: readonly Occurrence[], table: Occurrence): number {
+  #widthOf(others: readonly TableOccurrence[], table: TableOccurrence): number {
     const links = this.#links.filter(
       ({ from, to }) => others.includes(from.occurrence) && to.occurrence === table,
     )
@@ -148,12 +151,12 @@ export class HashKeys {
   }
 }
 
-function isSameKey(a: Key, b: Key): boolean {
+function isSameKey(a: HashKey, b: HashKey): boolean {
   return a.occurrence === b.occurrence && a.text === b.text
 }
 
 /** @throws Unproven */
-async function keyLinkOf({ from, to, isNullSafe }: Link, binder: Binder): Promise<KeyLink | undefined> {
+async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Promise<KeyLink | undefined> {
   const [a, b] = [await typeOf(from, binder), await typeOf(to, binder)]
   const type = await comparedType(a, b, binder)
   if (type === undefined) return undefined
@@ -166,7 +169,7 @@ async function keyLinkOf({ from, to, isNullSafe }: Link, binder: Binder): Promis
 }
 
 /** @throws Unproven */
-async function keyOf(term: Term, own: string, compared: string, binder: Binder): Promise<Key> {
+async function keyOf(term: Term, own: string, compared: string, binder: Binder): Promise<HashKey> {
   const { occurrence } = term
   const casts = [...new Set([own, compared, keyType(compared)])].slice(1).map(type => `::${type}`)
   if (isOrigin(term)) {
@@ -177,20 +180,20 @@ async function keyOf(term: Term, own: string, compared: string, binder: Binder):
       occurrence,
       column,
       title: column.name,
-      text: isWidened ? keyText(column) : tried(name + casts.join(''), name),
+      text: isWidened ? keyText(column) : nullOnError(name + casts.join(''), name),
       ...(mayBeNull(occurrence, column) && { isPresent: `${name} IS NOT NULL` }),
     }
   }
   const title = await binder.printExpression(term.own)
   const [some] = ownExpressions(term.own).flatMap(each => each.column_names ?? [])
-  const text = tried(`(${title})${casts.join('')}`, identifier(some!))
+  const text = nullOnError(`(${title})${casts.join('')}`, identifier(some!))
   await binder.describe((await binder.parse(`SELECT hash(${text}) FROM ${occurrence.name}`))!)
   // A row whose key fails stays, so that the join still raises the error.
   return {
     occurrence,
     title,
     text,
-    isPresent: `${tried(`(${title}) IS NULL`, identifier(some!))} IS NOT TRUE`,
+    isPresent: `${nullOnError(`(${title}) IS NULL`, identifier(some!))} IS NOT TRUE`,
   }
 }
 
@@ -198,10 +201,10 @@ async function keyOf(term: Term, own: string, compared: string, binder: Binder):
  * NULL where the key fails, for the query may never compute it for that row. Outside CASE, DuckDB pulls repeated parts of an
  * expression out of TRY.
  */
-export function tried(text: string, column: string): string {
+export function nullOnError(text: string, column: string): string {
   return `CASE WHEN ${column} IS NULL THEN TRY(${text}) ELSE TRY(${text}) END`
 }
 
-function mayBeNull({ relation }: Occurrence, { name }: Column): boolean {
+function mayBeNull({ relation }: TableOccurrence, { name }: Column): boolean {
   return relation.kind !== 'stored' || !relation.pieces.every(piece => piece.bounds?.has(folded(name)))
 }

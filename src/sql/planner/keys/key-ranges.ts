@@ -2,7 +2,7 @@ import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
 import { evenPieces } from '../steps/shares.ts'
 import { hashOf, keyText, type Input } from '../steps/step.ts'
-import type { Origin } from '../scope.ts'
+import type { ColumnOrigin } from '../scope.ts'
 
 /**
  * Tables are often stored in the order of an id or a day. The footers then tell which row groups have a range of that key, and
@@ -21,7 +21,7 @@ interface Range {
 }
 
 /** Ranges of about the same size that have each value once. Undefined where the table is not stored in the order of the key. */
-export function rangesOf(key: Origin, parts: number): Range[] | undefined {
+export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined {
   const bounded = boundedPieces(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
   const starts = [...new Set(evenPieces(bounded, parts).map(([first]) => first!.min))]
   if (starts.length < 2 || starts.length <= parts / 2) return undefined
@@ -42,7 +42,7 @@ export function rangesOf(key: Origin, parts: number): Range[] | undefined {
  * @param isTogether Rows with the same key must be in one task.
  */
 export function inputsByRange(
-  [key, ...followers]: readonly Origin[],
+  [key, ...followers]: readonly ColumnOrigin[],
   ranges: readonly Range[],
   isTogether: boolean,
 ): Input[] {
@@ -50,17 +50,17 @@ export function inputsByRange(
   if (overlapping === undefined) return []
   // DuckDB takes a condition to leave a fifth of the rows, and joins in a worse order. So tasks get whole row groups where they can.
   const own = overlapping.map((pieces, at) => pieces.filter(({ min }) => min >= ranges[at]!.min))
-  const isSifted = own.some(
+  const isFiltered = own.some(
     ({ length }, at) => length < overlapping[at]!.length && (isTogether || length === 0),
   )
-  const needed = isSifted
+  const needed = isFiltered
     ? ranges
     : ranges.map(({ min, max }, at) => ({
         min,
         max: own[at]!.reduce((most, piece) => (piece.max > most ? piece.max : most), max),
       }))
   const inputOf = (
-    { occurrence: { name, columns, relation }, column }: Origin,
+    { occurrence: { name, columns, relation }, column }: ColumnOrigin,
     pieces: Piece[][] | undefined,
   ): Input[] =>
     pieces === undefined || relation.kind !== 'stored'
@@ -72,16 +72,16 @@ export function inputsByRange(
             relation,
             pieces,
             hash: hashOf([keyText(column)]),
-            ...(isSifted && { where: conditionsOf(column, ranges) }),
+            ...(isFiltered && { where: conditionsOf(column, ranges) }),
           },
         ]
   return [
-    ...inputOf(key!, isSifted ? overlapping : own),
+    ...inputOf(key!, isFiltered ? overlapping : own),
     ...followers.flatMap(each => inputOf(each, piecesIn(each, needed))),
   ]
 }
 
-function conditionsOf({ name, type }: Origin['column'], ranges: readonly Range[]): string[] {
+function conditionsOf({ name, type }: ColumnOrigin['column'], ranges: readonly Range[]): string[] {
   const borders = ranges
     .slice(1)
     .map(({ min }) => (type === 'DATE' ? `DATE '1970-01-01' + (${min})` : String(min)))
@@ -91,7 +91,7 @@ function conditionsOf({ name, type }: Origin['column'], ranges: readonly Range[]
 }
 
 /** The row groups that overlap each range. Undefined where the tasks would read too many of them twice. */
-function piecesIn(key: Origin, ranges: readonly Range[]): (Piece & Range)[][] | undefined {
+function piecesIn(key: ColumnOrigin, ranges: readonly Range[]): (Piece & Range)[][] | undefined {
   const bounded = boundedPieces(key)
   if (bounded === undefined) return undefined
   const pieces = ranges.map(({ min, max }) => bounded.filter(piece => piece.max >= min && piece.min <= max))
@@ -99,7 +99,7 @@ function piecesIn(key: Origin, ranges: readonly Range[]): (Piece & Range)[][] | 
   return bytesOfPieces(pieces.flat()) > bytesMax ? undefined : pieces
 }
 
-function boundedPieces({ occurrence: { relation }, column }: Origin): (Piece & Range)[] | undefined {
+function boundedPieces({ occurrence: { relation }, column }: ColumnOrigin): (Piece & Range)[] | undefined {
   if (
     relation.kind !== 'stored' ||
     !RANGED_TYPE.test(column.type) ||

@@ -1,7 +1,7 @@
 import { fractionOf, reportOf, sumOf } from './loads.ts'
 import { fractionText, loadText, tablesText } from './step-text.ts'
-import { isCut, type Load, type Step, type StepInput } from './step.ts'
-import { CUT_COST, PART_BYTES, type SqlTuning } from './tuning.ts'
+import { isPartitioned, type Load, type Step, type StepInput } from './step.ts'
+import { SHUFFLE_COST, PART_BYTES, type SqlTuning } from './tuning.ts'
 
 /** A reason why more workers would not make a step faster. */
 export interface Bottleneck {
@@ -30,9 +30,9 @@ export function bottlenecksOf(step: Step, tuning: SqlTuning): Bottleneck[] {
     return { key: `${kind} ${tables}`, warning: `this query sends ${text} from ${tables}${place}, ${cause}` }
   }
   // Two or three tasks read a table for less than its shuffle would cost.
-  const costShare = Math.min(1, (parts - 1) / CUT_COST)
+  const costFraction = Math.min(1, (parts - 1) / SHUFFLE_COST)
   const bottlenecks = inputs
-    .filter(({ isBroadcast, bytes }) => isBroadcast && isLarge({ bytes: costShare * bytes }))
+    .filter(({ isBroadcast, bytes }) => isBroadcast && isLarge({ bytes: costFraction * bytes }))
     .map(input =>
       found('broadcast', [input], `each of ${parts} tasks ${loadText(input)}`, whyBroadcast(step)),
     )
@@ -72,8 +72,8 @@ function whySkewed(step: Step): string {
 }
 
 function whyUnsplit({ inputs, parts }: Step): string {
-  const dealt = inputs.find(input => parts === 1 || isCut(input))
-  return dealt?.relation.kind === 'stored'
+  const partitioned = inputs.find(input => parts === 1 || isPartitioned(input))
+  return partitioned?.relation.kind === 'stored'
     ? 'because a compressed text file, a JSON array or a Parquet row group cannot be split'
     : 'because an earlier step has left them in one partition'
 }

@@ -9,7 +9,7 @@ import type {
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type Piece } from './relation.ts'
-import { isCut, plannedPeers, type Step } from './step.ts'
+import { isPartitioned, plannedPeers, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
 
@@ -39,7 +39,9 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   const canSplit = step.columns.every(({ type }) => fitsTable(type))
   // The only task of a step may also do what needs all rows, such as a LIMIT. And what every task gets whole, every slice must.
   const splitBy = step.inputs.flatMap(input =>
-    canSplit && input.hash !== undefined && isCut(input) ? [{ input: input.name, hash: input.hash }] : [],
+    canSplit && input.hash !== undefined && isPartitioned(input)
+      ? [{ input: input.name, hash: input.hash }]
+      : [],
   )
   const weightBytes = Math.ceil(weightOfAll(step.inputs))
   const peers = plannedPeers(step)

@@ -1,7 +1,7 @@
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
-import { shareOf, type Exchange, type Piece, type Relation } from './relation.ts'
-import { isCut, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
+import { readFractionOf, type Exchange, type Piece, type Relation } from './relation.ts'
+import { isPartitioned, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
 
 /** What the tasks of a step read. It is known before the step runs: from footers, and from the sizes of earlier steps. */
 
@@ -15,7 +15,7 @@ export function reportOf(step: Step, isMeasured: boolean): SqlStep {
   const partitioned: Load[][] = []
   for (const input of known) {
     const loads = loadsOf(input)
-    const isBroadcast = parts > 1 && !isCut(input)
+    const isBroadcast = parts > 1 && !isPartitioned(input)
     if (!isBroadcast) partitioned.push(loads)
     inputs.push({
       tables: tablesOf(input.relation),
@@ -38,7 +38,7 @@ export function traceOf({ how, what, parts, inputs }: Step): TracedStep {
     tasks: parts,
     inputs: inputs.map(input => {
       const { relation } = input
-      const isBroadcast = parts > 1 && !isCut(input)
+      const isBroadcast = parts > 1 && !isPartitioned(input)
       if (relation.kind === 'stored')
         return { isBroadcast, table: tablesOf(relation).join(', '), ...sumOf(loadsOf(input)) }
       return { isBroadcast, ...(relation.step ? { from: relation.step } : { table: 'a dataset' }) }
@@ -79,7 +79,7 @@ function loadsOf(input: Input): Load[] {
       sumOf([{ rows: own, bytes: rows === 0 ? 0 : (bytes * own) / rows }]),
     )
   }
-  const share = shareOf(input.relation, input.columns)
+  const fraction = readFractionOf(input.relation, input.columns)
   const placeOf = ({ file, start }: Piece): string => `${file} ${start}`
   const readers = Map.groupBy(
     input.pieces.flat().filter(({ where }) => isFiltered || where !== undefined),
@@ -87,7 +87,7 @@ function loadsOf(input: Input): Load[] {
   )
   const loadOf = (piece: Piece): Load => {
     const tasks = readers.get(placeOf(piece))?.length ?? 1
-    const bytes = (share * (piece.end - piece.start)) / tasks
+    const bytes = (fraction * (piece.end - piece.start)) / tasks
     return piece.rows === undefined ? { bytes } : { rows: piece.rows / tasks, bytes }
   }
   return input.pieces.map(pieces => sumOf(pieces.map(loadOf)))

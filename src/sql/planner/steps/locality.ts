@@ -1,4 +1,4 @@
-import { shareOf, type Piece, type ReadTable } from './relation.ts'
+import { readFractionOf, type Piece, type ReadTable } from './relation.ts'
 
 /** Which peer has how much of a table, and where tasks should run: pure arithmetic over sizes and holders. */
 
@@ -11,53 +11,57 @@ export interface Workers extends ReadonlyMap<string, number> {
 }
 
 /** Bytes by peer. */
-export type Held = Map<string, number>
+export type BytesByPeer = Map<string, number>
 
 export function countOf(workers: Workers): number {
   return workers.values().reduce((sum, count) => sum + count, 0)
 }
 
 /** @param share The part of the pieces that is read. */
-export function heldBytes(pieces: readonly Piece[], share = 1, held: Held = new Map()): Held {
+export function heldBytes(
+  pieces: readonly Piece[],
+  fraction = 1,
+  held: BytesByPeer = new Map(),
+): BytesByPeer {
   for (const { start, end, holders, spans = [{ bytes: end - start, holders }] } of pieces) {
     for (const span of spans)
-      for (const peer of span.holders) held.set(peer, (held.get(peer) ?? 0) + share * span.bytes)
+      for (const peer of span.holders) held.set(peer, (held.get(peer) ?? 0) + fraction * span.bytes)
   }
   return held
 }
 
-export function heldOfTables(tables: readonly ReadTable[]): Held {
-  const held: Held = new Map()
+export function heldOfTables(tables: readonly ReadTable[]): BytesByPeer {
+  const held: BytesByPeer = new Map()
   for (const { relation, columns } of tables)
-    if (relation.kind === 'stored') heldBytes(relation.pieces, shareOf(relation, columns), held)
+    if (relation.kind === 'stored') heldBytes(relation.pieces, readFractionOf(relation, columns), held)
   return held
 }
 
 /** The peers with workers, those that hold the most first. */
-export function byHeld(held: Held, workers: Workers): string[] {
+export function byHeld(held: BytesByPeer, workers: Workers): string[] {
   return [...workers.keys()].sort((a, b) => (held.get(b) ?? 0) - (held.get(a) ?? 0))
 }
 
 /** Peers for so many tasks that all want the same bytes. No worker gets a second one before each has one. */
-export function peersHolding(held: Held, tasks: number, workers: Workers): string[] {
+export function peersHolding(held: BytesByPeer, tasks: number, workers: Workers): string[] {
   const slots = byHeld(held, workers).flatMap(peer => Array.from({ length: workers.get(peer)! }, () => peer))
   return slots.length === 0 ? [] : Array.from({ length: tasks }, (_, task) => slots[task % slots.length]!)
 }
 
 /** Gives each task the peer that holds most of its input, among those with a free worker. Tasks with little choice go first. */
-export function peersFor(tasks: readonly Held[], workers: Workers): string[] {
+export function peersFor(tasks: readonly BytesByPeer[], workers: Workers): string[] {
   if (workers.size === 0) return []
   const rounds = Math.ceil(tasks.length / countOf(workers))
-  const room = new Map([...workers].map(([peer, count]) => [peer, count * rounds]))
+  const capacity = new Map([...workers].map(([peer, count]) => [peer, count * rounds]))
   const peers = tasks.map(() => '')
   for (const [task, held] of [...tasks.entries()].sort(([, a], [, b]) => a.size - b.size)) {
     const bytesAt = (peer: string): number => held.get(peer) ?? 0
-    const [best] = [...room].reduce((most, each) =>
+    const [best] = [...capacity].reduce((most, each) =>
       (bytesAt(each[0]) - bytesAt(most[0]) || each[1] - most[1]) > 0 ? each : most,
     )
     peers[task] = best
-    if (room.get(best) === 1) room.delete(best)
-    else room.set(best, room.get(best)! - 1)
+    if (capacity.get(best) === 1) capacity.delete(best)
+    else capacity.set(best, capacity.get(best)! - 1)
   }
   return peers
 }

@@ -33,7 +33,7 @@ export interface StoredTable {
   /** Of JSON: readings that check only these of the nested values, for checks of the others would cost time and refuse in vain. */
   readingsFor?: (mayUse: (check: ValueCheck) => boolean) => Reading[]
   /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
-  shares?: ReadonlyMap<string, number>
+  columnFractions?: ReadonlyMap<string, number>
   /** The bytes that each column takes in memory for each stored byte of the table. Absent for text. */
   weights?: ReadonlyMap<string, number>
   /** Of Parquet files in several blocks, by their index. Absent if they are too large for a plan. */
@@ -68,14 +68,14 @@ export function bytesOfPieces(pieces: readonly FileRange[]): number {
 /** What it costs to read these of its columns. */
 export function bytesOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes
-  return shareOf(relation, columns) * bytesOfPieces(relation.pieces)
+  return readFractionOf(relation, columns) * bytesOfPieces(relation.pieces)
 }
 
 /** The part of its bytes that is read for these columns. */
-export function shareOf({ shares }: StoredTable, columns: readonly Column[]): number {
-  return shares === undefined
+export function readFractionOf({ columnFractions }: StoredTable, columns: readonly Column[]): number {
+  return columnFractions === undefined
     ? 1
-    : columns.reduce((sum, { name }) => sum + (shares.get(folded(name)) ?? 0), 0)
+    : columns.reduce((sum, { name }) => sum + (columnFractions.get(folded(name)) ?? 0), 0)
 }
 
 /** The same table for tasks that need not fetch its footers from the holders of last blocks. */

@@ -1,7 +1,7 @@
 import type { Cut } from '../../../rdd/plan/fragment.ts'
 import { heldBytes, type Workers } from './locality.ts'
 import { bytesOfPieces, type Piece } from './relation.ts'
-import { evenPieces, type Shares } from './shares.ts'
+import { evenPieces, type ScanAssignment } from './shares.ts'
 import { PART_BYTES } from './tuning.ts'
 
 /**
@@ -9,7 +9,7 @@ import { PART_BYTES } from './tuning.ts'
  * itself, and its part of those whose readers have no replica. No row is then sent to a peer that has it on its disk.
  */
 
-export interface ReplicaShares extends Shares {
+export interface ReplicaAssignment extends ScanAssignment {
   /** Stored bytes whose rows go to other peers, or are read from them. */
   movedBytes: number
 }
@@ -22,13 +22,13 @@ const HOLDER_SETS_MAX = 256
  * @param readers The peer of each task that reads the exchange. Task `t` reads the buckets whose remainder is `t`.
  * @param share The part of the pieces that is read.
  */
-export function replicaShares(
+export function assignToReplicas(
   pieces: readonly Piece[],
   { hash, buckets }: Pick<Cut & { by: 'hash' }, 'hash' | 'buckets'>,
   readers: readonly string[],
   workers: Workers,
-  share: number,
-): ReplicaShares | undefined {
+  fraction: number,
+): ReplicaAssignment | undefined {
   const sets = Map.groupBy(pieces, piece => scannersOf(piece, workers).join())
   if (sets.size > HOLDER_SETS_MAX || sets.has('')) return undefined
   const sent = new Map<string, number>()
@@ -54,8 +54,8 @@ export function replicaShares(
       movedBytes += bytes - held.get(writer)!
     }
   }
-  const shares = [...scanned].flatMap(([peer, own]) => {
-    const bytes = share * bytesOfPieces(own)
+  const assigned = [...scanned].flatMap(([peer, own]) => {
+    const bytes = fraction * bytesOfPieces(own)
     const tasks = Math.max(
       1,
       Math.min(workers.get(peer)!, Math.floor(bytes / PART_BYTES.min)),
@@ -63,7 +63,7 @@ export function replicaShares(
     )
     return evenPieces(own, tasks).map(run => ({ run, peer }))
   })
-  return { pieces: shares.map(({ run }) => run), peers: shares.map(({ peer }) => peer), movedBytes }
+  return { pieces: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer), movedBytes }
 }
 
 /** The peers with workers that hold all of a piece, or else the one that holds most of it. */

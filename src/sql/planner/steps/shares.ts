@@ -3,7 +3,7 @@ import { bytesOfPieces, type Piece } from './relation.ts'
 
 /** Which pieces of a table one task reads: pure arithmetic over sizes and holders. */
 
-export interface Shares {
+export interface ScanAssignment {
   pieces: Piece[][]
   /** Where each is best read. None if there are no workers. */
   peers: string[]
@@ -31,13 +31,13 @@ export function evenPieces<T extends Piece>(pieces: readonly T[], count: number)
  * About so many shares, each of which some peer holds entirely, as far as the pieces allow.
  * @param keepsOrder One share after the other has the rows in the order of the files. That may take more shares.
  */
-export function sharesOf(
+export function assignPieces(
   pieces: readonly Piece[],
   count: number,
   workers: Workers,
   keepsOrder: boolean,
-): Shares {
-  const placed = (runs: Piece[][]): Shares => ({
+): ScanAssignment {
+  const placed = (runs: Piece[][]): ScanAssignment => ({
     pieces: runs,
     peers: peersFor(
       runs.map(run => heldBytes(run)),
@@ -56,15 +56,15 @@ export function sharesOf(
   const isHeld = (run: Piece[], at: number): boolean =>
     workers.overNetwork !== true || run.every(({ holders }) => holders.includes(runs.peers[at]!))
   if (runs.pieces.length === even.length && runs.pieces.every(isHeld)) return runs
-  const shareBytes = bytesOfPieces(pieces) / count
+  const bytesPerTask = bytesOfPieces(pieces) / count
   const rounds = Math.ceil(count / countOf(workers))
-  const shares = [...byPeer(pieces, shareBytes, workers)].flatMap(([peer, own]) => {
-    const tasks = Math.max(1, Math.round(bytesOfPieces(own) / shareBytes))
-    const room = rounds * workers.get(peer)!
-    const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * room
-    return evenPieces(own, keepsAll ? Math.min(tasks, room) : tasks).map(share => ({ share, peer }))
+  const assigned = [...byPeer(pieces, bytesPerTask, workers)].flatMap(([peer, own]) => {
+    const tasks = Math.max(1, Math.round(bytesOfPieces(own) / bytesPerTask))
+    const capacity = rounds * workers.get(peer)!
+    const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * capacity
+    return evenPieces(own, keepsAll ? Math.min(tasks, capacity) : tasks).map(run => ({ run, peer }))
   })
-  return { pieces: shares.map(({ share }) => share), peers: shares.map(({ peer }) => peer) }
+  return { pieces: assigned.map(({ run }) => run), peers: assigned.map(({ peer }) => peer) }
 }
 
 /** Ends a run where no peer with workers would hold all of it. */
@@ -84,10 +84,10 @@ function heldRuns(pieces: readonly Piece[], workers: Workers): Piece[][] {
 }
 
 /** Gives each piece to one of the peers that hold most of it: to the one that has the least for each worker so far. */
-function byPeer(pieces: readonly Piece[], shareBytes: number, workers: Workers): Map<string, Piece[]> {
+function byPeer(pieces: readonly Piece[], bytesPerTask: number, workers: Workers): Map<string, Piece[]> {
   const loads = new Map<string, number>()
   const readers = new Map<Piece, string>()
-  const groups = groupsOf(pieces, shareBytes, workers).map(group => {
+  const groups = groupsOf(pieces, bytesPerTask, workers).map(group => {
     const held = heldBytes(group)
     const most = Math.max(...workers.keys().map(peer => held.get(peer) ?? 0))
     return { group, peers: [...workers.keys()].filter(peer => (held.get(peer) ?? 0) === most) }
@@ -104,16 +104,16 @@ function byPeer(pieces: readonly Piece[], shareBytes: number, workers: Workers):
 }
 
 /** Pieces that go to one peer together: those of a block, unless they are too many for an even load. */
-function groupsOf(pieces: readonly Piece[], shareBytes: number, workers: Workers): Piece[][] {
+function groupsOf(pieces: readonly Piece[], bytesPerTask: number, workers: Workers): Piece[][] {
   // A row group across two blocks may have no holder. If such are few, only one task reads from other peers.
   const split = pieces.filter(({ spans, holders }) => spans && !holders.some(peer => workers.has(peer)))
-  const together = new Set(bytesOfPieces(split) <= OVERLOAD_MAX * shareBytes ? split : [])
+  const together = new Set(bytesOfPieces(split) <= OVERLOAD_MAX * bytesPerTask ? split : [])
   const blocks = Map.groupBy(
     pieces.filter(piece => !together.has(piece)),
     piece => (piece.spans ? piece : piece.blockId),
   )
   const groups = [...blocks.values()].flatMap(block =>
-    evenPieces(block, Math.ceil((2 * bytesOfPieces(block)) / shareBytes)),
+    evenPieces(block, Math.ceil((2 * bytesOfPieces(block)) / bytesPerTask)),
   )
   return together.size === 0 ? groups : [split, ...groups]
 }

@@ -1,20 +1,20 @@
-import { canCarry } from '../../duckdb/carried-types.ts'
+import { isExchangeable } from '../../duckdb/carried-types.ts'
 import { combined, namedByContent, steps, VALUES } from '../../../rdd/lineage/builders.ts'
 import { freeze, type FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import { builtin, type Lineage, type Probe } from '../../../rdd/lineage/lineage.ts'
 import { partials } from '../../../rdd/lineage/requester.ts'
 import type { BucketRows, Column, Cut, ExchangeSizes, QuerySettings } from '../../../rdd/plan/fragment.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { fragmentOf, type StepLineage } from './fragment-of.ts'
 import { reportOf, tablesOf } from './loads.ts'
 import { bytesOf, type Exchange } from './relation.ts'
 import { plannedPeers, type SqlStep, type Step } from './step.ts'
 
 /** Of the action that needs the query. */
-export type Occasion = Pick<Probe, 'runsJobs' | 'options'>
+export type ActionContext = Pick<Probe, 'runsJobs' | 'options'>
 
 /** Where nothing runs, a step is taken to pass on this part of what it reads, in rows of so many bytes. */
-const GUESSED = { share: 0.01, rowBytes: 32 } as const
+const DRY_RUN_ESTIMATE = { selectivity: 0.01, rowBytes: 32 } as const
 
 /**
  * Runs the steps of a query, each as a job whose plan has the steps before it. Peers know their outputs by fingerprint, and
@@ -22,12 +22,12 @@ const GUESSED = { share: 0.01, rowBytes: 32 } as const
  */
 export class StepRunner {
   /** In the order in which they began. */
-  readonly told: SqlStep[] = []
+  readonly reports: SqlStep[] = []
   readonly #environment: FreezeEnvironment
   readonly #settings: QuerySettings
-  readonly #occasion: Occasion
+  readonly #action: ActionContext
   readonly #inspect: ((step: Step) => Promise<void>) | undefined
-  #isSteady = true
+  #isDeterministic = true
   /** Settles when the steps with planned peers have ended that were begun so far. */
   #placed: Promise<unknown> = Promise.resolve()
 
@@ -35,19 +35,19 @@ export class StepRunner {
   constructor(
     environment: FreezeEnvironment,
     settings: QuerySettings,
-    occasion: Occasion,
+    action: ActionContext,
     inspect?: (step: Step) => Promise<void>,
   ) {
     this.#inspect = inspect
     this.#environment = environment
     this.#settings = settings
-    this.#occasion = occasion
+    this.#action = action
   }
 
   /** @throws Unproven for columns that no exchange carries */
   async exchange(step: Step, cut: Cut): Promise<Exchange> {
     const { parts, columns } = step
-    checkCarried(columns)
+    checkExchangeable(columns)
     const sizesBucket = bucketsOf(cut, parts)
     const pairs = fragmentOf(
       step,
@@ -57,36 +57,37 @@ export class StepRunner {
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
     const lineage = namedByContent(steps(shuffled, 'exchange', [VALUES]))
-    const told = reportOf(step, this.#occasion.runsJobs)
-    this.told.push(told)
+    const report = reportOf(step, this.#action.runsJobs)
+    this.reports.push(report)
     const tables = [...new Set(step.inputs.flatMap(({ relation }) => tablesOf(relation)))]
     const exchange = { kind: 'exchange', columns, lineage, cut, tables, step: pairs.step } as const
     const buckets = Array.from({ length: sizesBucket }, (_, bucket) => bucket)
-    if (!this.#occasion.runsJobs) {
+    if (!this.#action.runsJobs) {
       const bytes =
-        GUESSED.share * step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
-      return { ...exchange, bytes, rows: bytes / GUESSED.rowBytes, filled: buckets }
+        DRY_RUN_ESTIMATE.selectivity *
+        step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
+      return { ...exchange, bytes, rows: bytes / DRY_RUN_ESTIMATE.rowBytes, filled: buckets }
     }
     await this.#inspect?.(step)
-    const sizes = await this.#inTurn(step, () => this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs))
-    told.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
-    told.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
-    Object.assign(pairs.step, { rows: Math.round(told.rows), bytes: Math.round(told.bytes) })
+    const sizes = await this.#enqueue(step, () => this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs))
+    report.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
+    report.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
+    Object.assign(pairs.step, { rows: Math.round(report.rows), bytes: Math.round(report.bytes) })
     const filled = new Set(sizes.flatMap(each => each.filled))
     // A task that runs again over what is not the same each time may fill other buckets.
-    const isSteady = this.#isSteady && cut.by === 'hash'
+    const isDeterministic = this.#isDeterministic && cut.by === 'hash'
     return {
       ...exchange,
-      rows: told.rows,
-      bytes: told.bytes,
+      rows: report.rows,
+      bytes: report.bytes,
       bucketRows: summed(sizes.flatMap(each => each.bucketRows ?? [])),
-      filled: buckets.filter(bucket => !isSteady || filled.has(bucket)),
+      filled: buckets.filter(bucket => !isDeterministic || filled.has(bucket)),
     }
   }
 
   /** From now on steps may read rows that come out differently when they are made again. */
   expectChanges(): void {
-    this.#isSteady = false
+    this.#isDeterministic = false
   }
 
   /** Runs a step for nothing but its columns. */
@@ -97,8 +98,8 @@ export class StepRunner {
 
   /** Runs a step whose few rows the planner needs, in no order. Undefined where nothing runs. */
   async rowsOf<Row>(step: Step): Promise<Row[] | undefined> {
-    this.told.push(reportOf(step, this.#occasion.runsJobs))
-    if (!this.#occasion.runsJobs) return undefined
+    this.reports.push(reportOf(step, this.#action.runsJobs))
+    if (!this.#action.runsJobs) return undefined
     await this.#inspect?.(step)
     const lineage = fragmentOf(step, { kind: 'rows', options: {} }, this.#settings)
     const all = Array.from({ length: step.parts }, (_, part) => part)
@@ -108,7 +109,7 @@ export class StepRunner {
   }
 
   /** Steps that each plan for all workers run one at a time. Else tasks would find their peers busy, and read from afar. */
-  #inTurn<T>(step: Step, run: () => Promise<T>): Promise<T> {
+  #enqueue<T>(step: Step, run: () => Promise<T>): Promise<T> {
     if (step.parts === 1 || plannedPeers(step) === undefined) return run()
     const result = this.#placed.then(run)
     this.#placed = result
@@ -124,7 +125,7 @@ export class StepRunner {
     only: number[],
     { label: name, step }: Pick<StepLineage, 'label' | 'step'>,
   ): Promise<Row[]> {
-    const { signal, labels, taskTimeoutMs } = this.#occasion.options
+    const { signal, labels, taskTimeoutMs } = this.#action.options
     const options = { signal, ...(labels && { labels }) }
     const plan = await freeze(lineage, { kind: 'collect' }, this.#environment, { ...options, taskTimeoutMs })
     const run = { ...options, name, step, ordered: false, isHelper: true }
@@ -146,7 +147,8 @@ function bucketsOf(cut: Cut, parts: number): number {
 }
 
 /** @throws Unproven for columns that no exchange carries */
-export function checkCarried(columns: readonly Column[]): void {
-  const odd = columns.find(({ type }) => !canCarry(type))
-  if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot be shuffled between peers`)
+export function checkExchangeable(columns: readonly Column[]): void {
+  const odd = columns.find(({ type }) => !isExchangeable(type))
+  if (odd !== undefined)
+    throw new NotDistributable(`values of the type ${odd.type} cannot be shuffled between peers`)
 }

@@ -64,7 +64,7 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
 }
 
 /** Tasks get different parts of it. */
-export function isCut(input: Input): boolean {
+export function isPartitioned(input: Input): boolean {
   return ('pieces' in input ? input.pieces : input.buckets).length > 1
 }
 

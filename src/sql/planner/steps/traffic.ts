@@ -1,81 +1,83 @@
 import { ofPart } from '../../../rdd/plan/fragment.ts'
 import { byHeld, countOf, heldBytes, heldOfTables, type Workers } from './locality.ts'
-import { bytesOf, bytesOfPieces, shareOf, type ReadTable, type Relation } from './relation.ts'
+import { bytesOf, bytesOfPieces, readFractionOf, type ReadTable, type Relation } from './relation.ts'
 import type { Input } from './step.ts'
 import { PART_BYTES } from './tuning.ts'
 
 /** Estimates of the bytes that steps move between peers, and the search for a plan that moves few. */
 
 /** Fewer workers must save more than this factor, where no plan meets the budget. */
-const NOTABLY_MORE = 1.1
+const TRAFFIC_TOLERANCE = 1.1
 /** Bytes of an exchange on the wire for each byte of the same columns as text. */
 const TEXT_SHRINKS_TO = 0.6
 
 /** What a query over these tables may move before it gives up parallelism to move less. */
-export function budgetOf(relations: readonly Relation[], share: number): number {
+export function budgetOf(relations: readonly Relation[], fraction: number): number {
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
     relation.kind === 'stored' &&
     bytesOfPieces(relation.pieces.filter(({ holders, spans }) => !spans && holders.length === 0)) >
       PART_BYTES.min
-  if (share === Infinity || relations.some(isRemote)) return Infinity
+  if (fraction === Infinity || relations.some(isRemote)) return Infinity
   const sizeOf = (relation: Relation): number =>
     relation.kind === 'stored'
       ? relation.scan.files.flatMap(({ blocks }) => blocks).reduce((sum, { bytes }) => sum + bytes, 0)
       : relation.bytes
-  return share * relations.reduce((sum, relation) => sum + sizeOf(relation), 0)
+  return fraction * relations.reduce((sum, relation) => sum + sizeOf(relation), 0)
 }
 
 /** Of a table that every task reads in full. The workers of a peer share their copies of Parquet files, and nothing else. */
 export function broadcastBytes(table: ReadTable, peers: readonly string[], mesh: Workers): number {
   const { relation, columns } = table
-  if (relation.kind === 'exchange') return peers.length * fromOthers(relation.bytes, mesh)
+  if (relation.kind === 'exchange') return peers.length * remoteBytes(relation.bytes, mesh)
   const held = heldOfTables([table])
   const bytes = bytesOf(relation, columns)
-  const readers = relation.shares === undefined ? peers : [...new Set(peers)]
+  const readers = relation.columnFractions === undefined ? peers : [...new Set(peers)]
   return readers.reduce((sum, peer) => sum + bytes - (held.get(peer) ?? 0), 0)
 }
 
 /** Of a table of which each task reads a part. */
 export function scanBytes(input: Input, peers: readonly string[], mesh: Workers): number {
-  if (!('pieces' in input)) return fromOthers(input.relation.bytes, mesh)
+  if (!('pieces' in input)) return remoteBytes(input.relation.bytes, mesh)
   const lacked = peers.reduce((sum, peer, task) => {
     const pieces = ofPart(input.pieces, task)
     return sum + bytesOfPieces(pieces) - (heldBytes(pieces).get(peer) ?? 0)
   }, 0)
-  return shareOf(input.relation, input.columns) * lacked
+  return readFractionOf(input.relation, input.columns) * lacked
 }
 
 /** Of a table that is scanned where it lies, and shuffled. Filters are not known to leave out anything. */
 export function shuffleBytes({ relation, columns }: ReadTable, mesh: Workers): number {
-  const bytes = fromOthers(bytesOf(relation, columns), mesh)
+  const bytes = remoteBytes(bytesOf(relation, columns), mesh)
   if (relation.kind === 'exchange') return 2 * bytes
-  return relation.shares ? bytes : (TEXT_SHRINKS_TO * bytes * columns.length) / relation.columns.length
+  return relation.columnFractions
+    ? bytes
+    : (TEXT_SHRINKS_TO * bytes * columns.length) / relation.columns.length
 }
 
 /** The part of bytes that lie all over the mesh which a peer has to fetch. */
-export function fromOthers(bytes: number, mesh: Workers): number {
+export function remoteBytes(bytes: number, mesh: Workers): number {
   return bytes * (1 - 1 / mesh.size)
 }
 
 /** A part of a mesh: so many peers, with at most so many workers of each. */
-export interface Width {
+export interface Parallelism {
   peers: number
   workersEach: number
 }
 
 /** Parts of the mesh that could process so many bytes, by falling number of workers. The first is all of it. */
-export function widthsOf(mesh: Workers, bytes: number): Width[] {
+export function parallelismLevels(mesh: Workers, bytes: number): Parallelism[] {
   const most = Math.max(...mesh.values())
-  const widths: Width[] = []
+  const levels: Parallelism[] = []
   for (let workersEach = most; workersEach >= 1; workersEach = Math.floor(workersEach / 2)) {
     for (let peers = mesh.size; peers >= 1; peers = Math.floor(0.9 * peers))
-      widths.push({ peers, workersEach })
+      levels.push({ peers, workersEach })
   }
-  const total = ({ peers, workersEach }: Width): number => peers * workersEach
-  return widths
+  const total = ({ peers, workersEach }: Parallelism): number => peers * workersEach
+  return levels
     .sort((a, b) => total(b) - total(a))
-    .filter((width, at) => at === 0 || total(width) * PART_BYTES.max >= bytes)
+    .filter((parallelism, at) => at === 0 || total(parallelism) * PART_BYTES.max >= bytes)
 }
 
 /**
@@ -85,17 +87,17 @@ export function widthsOf(mesh: Workers, bytes: number): Width[] {
  */
 export function narrowed(
   mesh: Workers,
-  { peers, workersEach }: Width,
+  { peers, workersEach }: Parallelism,
   wanted: readonly ReadTable[],
-  dealt?: ReadTable,
+  scanned?: ReadTable,
 ): Workers {
   const chosen = new Map<string, number>()
   if (peers === mesh.size) for (const [peer, count] of mesh) chosen.set(peer, Math.min(count, workersEach))
   const heldWanted = heldOfTables(chosen.size === 0 ? wanted : [])
-  let left = dealt?.relation.kind === 'stored' ? dealt.relation.pieces : []
-  const share = dealt?.relation.kind === 'stored' ? shareOf(dealt.relation, dealt.columns) : 0
+  let left = scanned?.relation.kind === 'stored' ? scanned.relation.pieces : []
+  const fraction = scanned?.relation.kind === 'stored' ? readFractionOf(scanned.relation, scanned.columns) : 0
   while (chosen.size < peers) {
-    const best = byHeld(heldBytes(left, share, new Map(heldWanted)), mesh).find(peer => !chosen.has(peer))!
+    const best = byHeld(heldBytes(left, fraction, new Map(heldWanted)), mesh).find(peer => !chosen.has(peer))!
     chosen.set(best, Math.min(mesh.get(best)!, workersEach))
     left = left.filter(({ holders }) => !holders.includes(best))
   }
@@ -112,5 +114,5 @@ export function firstAffordable<Plan extends { bytes: number }>(plans: Iterable<
     tried.push(plan)
   }
   const least = Math.min(...tried.map(({ bytes }) => bytes))
-  return tried.find(({ bytes }) => bytes <= NOTABLY_MORE * least)!
+  return tried.find(({ bytes }) => bytes <= TRAFFIC_TOLERANCE * least)!
 }

@@ -36,7 +36,7 @@ export const TUNING: SqlTuning = {
 export const PART_BYTES = { min: 4 * MIB, max: 512 * MIB } as const
 
 /** To write a byte into an exchange and read it there costs about as much as to read so many in place. */
-export const CUT_COST = 3
+export const SHUFFLE_COST = 3
 
 /** DuckDB keeps a file open for each bucket. */
 export const BUCKETS_MAX = 256

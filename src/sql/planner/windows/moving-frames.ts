@@ -4,9 +4,9 @@ import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { bareName } from '../../parser/nodes.ts'
 import { copied, rewritten, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
-import type { Facts } from '../facts.ts'
-import type { Planning } from '../planning.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
+import type { QueryAnalysis } from '../facts.ts'
+import type { PlannerContext } from '../planning.ts'
 import { tieBreaker } from '../sampled-ranges.ts'
 import { isOrigin } from '../scope.ts'
 import { reachOf } from './window-frames.ts'
@@ -36,8 +36,8 @@ export async function movingFrames(
   body: Select,
   { driving, inQuery, inTable }: RangeKeys,
   columns: readonly Column[],
-  { rows }: Facts,
-  { binder, catalog }: Planning,
+  { rows }: QueryAnalysis,
+  { binder, catalog }: PlannerContext,
 ): Promise<MovingFrames> {
   const reach = Math.max(1, ...windowsOf(body).map(each => reachOf(each)!))
   const view = {
@@ -50,7 +50,7 @@ export async function movingFrames(
     ],
   }
   if (columns.some(({ name }) => /^__(?:edge_|is_last)/i.test(name)))
-    throw new Unproven('a column has a reserved name')
+    throw new NotDistributable('a column has a reserved name')
   await binder.declare(view.name, view.columns)
   const names = nameList(columns)
   const key = `${inTable.partition} || ${inTable.order} || ${tieBreaker(columns)}`
@@ -66,7 +66,7 @@ export async function movingFrames(
     const found = [...rows.leaves[0]!.columns].find(
       ([, each]) => isOrigin(each) && each.column.name === column.name,
     )
-    if (found === undefined) throw new Unproven('a column of its table has no name')
+    if (found === undefined) throw new NotDistributable('a column of its table has no name')
     return { ...column, name: found[0] }
   })
   // Neighbours must agree on the order of rows that tie.

@@ -4,16 +4,16 @@ import { allOf, type Input, type Step } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { column, isPlainStar, signature } from '../../parser/nodes.ts'
 import { ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../../parser/unproven.ts'
 import { haveSameTypes } from '../aggregation.ts'
-import { ended, endedInEachTask, type Ending } from '../ending.ts'
-import type { Extractor } from '../extractor.ts'
-import type { Facts } from '../facts.ts'
+import { planModifiers, withModifiersPerTask, type ResultModifiers } from '../ending.ts'
+import type { ScanPlanner } from '../extractor.ts'
+import type { QueryAnalysis } from '../facts.ts'
 import type { Placement, Placer } from '../placement.ts'
-import { dealtOut, type Planning } from '../planning.ts'
+import { partitionInPlace, type PlannerContext } from '../planning.ts'
 import {
   ABOVE_KEYS,
-  cutByRanges,
+  partitionByRange,
   isHeavy,
   sampleOf,
   skewedSampleOf,
@@ -25,7 +25,7 @@ import {
 import { overOneTable } from '../scope.ts'
 import { movingFrames, OWN_ROWS, type MovingFrames } from './moving-frames.ts'
 import { runningTotals, type RunningTotals } from './running-totals.ts'
-import { maySplitPeers, rangingOf } from './window-frames.ts'
+import { maySplitPeers, sharedSpecOf } from './window-frames.ts'
 import { isWorthSampling, rangeKeysOf, type RangeKeys } from './window-keys.ts'
 
 /**
@@ -38,13 +38,13 @@ export interface Windowed {
   /** Without its ending, and with the hidden columns of that. */
   body: Select
   columns: Column[]
-  ending: Ending
-  facts: Facts
-  extractor: Extractor
+  modifiers: ResultModifiers
+  analysis: QueryAnalysis
+  scanPlanner: ScanPlanner
   placer: Placer
 }
 
-interface Proof {
+interface RangePlan {
   keys: RangeKeys
   queries: RunningTotals | MovingFrames
   /** Undefined for windows without keys. */
@@ -52,76 +52,76 @@ interface Proof {
 }
 
 /** The last step of the query. Undefined where the partitions are small, or where a window needs all of its partition. */
-export async function rangedWindows(windowed: Windowed, planning: Planning): Promise<Step | undefined> {
-  const proof = await unlessUnproven(
-    () => proofOf(windowed, planning),
+export async function rangedWindows(windowed: Windowed, planning: PlannerContext): Promise<Step | undefined> {
+  const plan = await withFallback(
+    () => rangePlanOf(windowed, planning),
     () => undefined,
   )
-  if (proof === undefined) return undefined
-  const { keys, queries } = proof
-  const { placement, ranges } = await placed(proof, windowed, planning)
+  if (plan === undefined) return undefined
+  const { keys, queries } = plan
+  const { placement, ranges } = await placed(plan, windowed, planning)
   const step =
     'totals' in queries
       ? await withTotals(queries, keys, placement, ranges, planning)
       : await withEdges(queries, keys, placement, planning)
   const body = { ...step, columns: windowed.columns }
   return followsRanges(keys, windowed)
-    ? endedInEachTask(body, windowed.ending)
-    : await ended(body, windowed.ending, planning)
+    ? withModifiersPerTask(body, windowed.modifiers)
+    : await planModifiers(body, windowed.modifiers, planning)
 }
 
 /** @throws Unproven */
-async function proofOf(
-  { body, columns, facts, extractor }: Windowed,
-  planning: Planning,
-): Promise<Proof | undefined> {
-  const ranging = rangingOf(windowsOf(body))
-  if (ranging === undefined || !isHeavy(weightOfAll(facts.rows.linear), planning)) return undefined
-  const keys = await rangeKeysOf(ranging, body, facts, planning)
+async function rangePlanOf(
+  { body, columns, analysis, scanPlanner }: Windowed,
+  planning: PlannerContext,
+): Promise<RangePlan | undefined> {
+  const spec = sharedSpecOf(windowsOf(body))
+  if (spec === undefined || !isHeavy(weightOfAll(analysis.rows.linear), planning)) return undefined
+  const keys = await rangeKeysOf(spec, body, analysis, planning)
   const { driving, inTable } = keys
   const isPartitioned = keys.partitions.length > 0
   if (isPartitioned ? !isWorthSampling(driving, planning) : !isHeavy(weightOfAll([driving]), planning))
     return undefined
-  const source = await extractor.scan(driving)
+  const source = await scanPlanner.scan(driving)
   const queries =
     keys.kind === 'running'
       ? await runningTotals(body, keys, planning)
-      : await movingFrames(body, keys, source.columns, facts, planning)
+      : await movingFrames(body, keys, source.columns, analysis, planning)
   if (!haveSameTypes(await planning.binder.describe(queries.result), columns))
-    throw new Unproven('its windows would change their types')
+    throw new NotDistributable('its windows would change their types')
   if (keys.terms.length === 0) return { keys, queries, sample: undefined }
-  const key = [inTable.partition, inTable.order, ...(keys.mayPartTies ? [tieBreaker(source.columns)] : [])]
+  const key = [inTable.partition, inTable.order, ...(keys.maySplitTies ? [tieBreaker(source.columns)] : [])]
   const sample = isPartitioned
     ? await skewedSampleOf(source, key.join(' || '), inTable.partition, planning)
     : await sampleOf(source, key.join(' || '), planning)
   // Without skew a cut by hash does, which needs no further step.
   if (sample === undefined) return undefined
   const split =
-    !keys.mayPartTies && windowsOf(body).every(maySplitPeers)
+    !keys.maySplitTies && windowsOf(body).every(maySplitPeers)
       ? withFrequentKeysSplit(sample, planning)
       : undefined
   if (split === undefined) return { keys, queries, sample }
   return {
-    keys: { ...keys, mayPartTies: true },
+    keys: { ...keys, maySplitTies: true },
     queries: await runningTotals(body, keys, planning, true),
     sample: split,
   }
 }
 
 async function placed(
-  { keys: { driving }, sample }: Proof,
-  { extractor, placer }: Windowed,
-  planning: Planning,
+  { keys: { driving }, sample }: RangePlan,
+  { scanPlanner, placer }: Windowed,
+  planning: PlannerContext,
 ): Promise<{ placement: Placement; ranges?: KeyRange[] }> {
   if (sample === undefined) {
-    const { input, parts } = dealtOut(driving, driving.relation, planning, true)
+    const { input, parts } = partitionInPlace(driving, driving.relation, planning, true)
     return {
-      placement: await placer.withOthers({ how: 'in place', parts, inputs: [input], isTogether: false }),
+      placement: await placer.withBroadcasts({ how: 'in place', parts, inputs: [input], isTogether: false }),
     }
   }
-  extractor.adopt(driving, sample.source)
-  const { input, ranges } = await cutByRanges(driving.name, sample, planning)
-  const placement = await placer.withOthers({
+  scanPlanner.dropPushedFilters(driving, sample.source)
+  const { input, ranges } = await partitionByRange(driving.name, sample, planning)
+  const placement = await placer.withBroadcasts({
     how: 'by range',
     key: 'the order of its windows',
     parts: ranges.length,
@@ -136,7 +136,7 @@ async function withTotals(
   { driving, inTable: { partition } }: RangeKeys,
   placement: Placement,
   ranges: readonly KeyRange[] | undefined,
-  { binder, runner }: Planning,
+  { binder, runner }: PlannerContext,
 ): Promise<Omit<Step, 'columns'>> {
   // Only partitions that cross a bound have other pieces.
   const crossing = (input: Input): Input => {
@@ -171,7 +171,7 @@ async function withEdges(
   { edges, view, result, prefix }: MovingFrames,
   { driving }: RangeKeys,
   placement: Placement,
-  { binder, runner }: Planning,
+  { binder, runner }: PlannerContext,
 ): Promise<Omit<Step, 'columns'>> {
   const inputs = placement.inputs.map(input =>
     input.name === driving.name ? { ...input, name: OWN_ROWS } : input,
@@ -190,14 +190,14 @@ async function withEdges(
 }
 
 /** Whether the query ends in nothing but an ORDER BY by which each range comes after the one before it. */
-function followsRanges({ driving, terms, mayPartTies }: RangeKeys, windowed: Windowed): boolean {
-  const { orders, isDistinct, distinctOn, limit, offset } = windowed.ending
+function followsRanges({ driving, terms, maySplitTies }: RangeKeys, windowed: Windowed): boolean {
+  const { orders, isDistinct, distinctOn, limit, offset } = windowed.modifiers
   if (orders.length === 0 || isDistinct || distinctOn.length > 0 || limit !== undefined || offset > 0n)
     return false
-  if (orders.length > terms.length && mayPartTies) return false
+  if (orders.length > terms.length && maySplitTies) return false
   return orders.slice(0, terms.length).every(({ position, direction }, at) => {
     const item = itemAt(position, windowed)
-    const found = item && overOneTable({ ...item, alias: '' }, windowed.facts.rows)
+    const found = item && overOneTable({ ...item, alias: '' }, windowed.analysis.rows)
     const term = terms[at]!
     return (
       found?.occurrence === driving &&
@@ -208,9 +208,9 @@ function followsRanges({ driving, terms, mayPartTies }: RangeKeys, windowed: Win
 }
 
 /** Undefined unless each item is one column, but for a leading `*` of one table. */
-function itemAt(position: number, { body, columns, facts }: Windowed): Expression | undefined {
+function itemAt(position: number, { body, columns, analysis }: Windowed): Expression | undefined {
   const [first, ...rest] = body.select_list
-  const starred = isPlainStar(first!) && facts.rows.leaves.length === 1
+  const starred = isPlainStar(first!) && analysis.rows.leaves.length === 1
   const items = starred ? rest : body.select_list
   const isOdd = (each: Expression): boolean =>
     each.class === 'STAR' || /^un(?:nest|list)$/.test(each.function_name ?? '')

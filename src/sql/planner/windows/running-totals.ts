@@ -1,12 +1,12 @@
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
-import { checkCarried } from '../steps/step-runner.ts'
+import { checkExchangeable } from '../steps/step-runner.ts'
 import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { directionOf } from '../ending.ts'
-import type { Planning } from '../planning.ts'
+import type { PlannerContext } from '../planning.ts'
 import { framesPeers, piecesOf, wholeNumberOf, type Pieces } from './window-frames.ts'
 import type { RangeKeys } from './window-keys.ts'
 
@@ -67,7 +67,7 @@ interface Parts {
 export async function runningTotals(
   body: Select,
   keys: RangeKeys,
-  planning: Planning,
+  planning: PlannerContext,
   splitsPeers = false,
 ): Promise<RunningTotals> {
   const { binder, catalog } = planning
@@ -108,10 +108,10 @@ export async function runningTotals(
   const head = await binder.parse(
     `SELECT ${partition} AS __key, ${PART_NUMBER}::INTEGER AS __part, ${items.join(', ')} GROUP BY 1`,
   )
-  if (head?.type !== 'SELECT_NODE') throw new Unproven('its windows have no totals')
+  if (head?.type !== 'SELECT_NODE') throw new NotDistributable('its windows have no totals')
   const totals: Select = { ...head, from_table: body.from_table, where_clause: body.where_clause }
   const columns = withUniqueNames(await binder.describe(totals))
-  checkCarried(columns)
+  checkExchangeable(columns)
   await binder.declare(name, columns)
   const results = rewritten({ select_list: body.select_list, qualify: body.qualify }, each =>
     formulas.get(each),
@@ -125,7 +125,7 @@ function countedBy(window: Expression): Counted {
   return pieces === '<' ? 'before or peers' : 'behind or peers'
 }
 
-async function overText({ partitions, orders }: RangeKeys, { binder }: Planning): Promise<string> {
+async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerContext): Promise<string> {
   const keys: string[] = []
   const terms: string[] = []
   for (const key of partitions) keys.push(await binder.printExpression(key))
@@ -205,6 +205,6 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
     case 'bool_or':
       return `greatest(${own}, ${parts.others(parts.call(window.function_name!), 'max(__total)', pieces)})`
     default:
-      throw new Unproven(`${window.function_name}() needs its whole partition`)
+      throw new NotDistributable(`${window.function_name}() needs its whole partition`)
   }
 }

@@ -12,12 +12,12 @@ export type WindowKind = 'running' | 'moving'
 export type Pieces = '<' | '<=' | '>' | '>=' | '<>'
 
 /** What the windows of one step have in common. */
-export interface Ranging {
+export interface SharedWindowSpec {
   kind: WindowKind
   partitions: Expression[]
   orders: Order[]
   /** No window needs the rows together that tie in the order. */
-  mayPartTies: boolean
+  maySplitTies: boolean
 }
 
 /** Every task reads so many rows of each end of each range, at most. */
@@ -36,7 +36,7 @@ const RANKINGS = new Map([
 const FRAMED = new Set(['WINDOW_AGGREGATE', 'WINDOW_FIRST_VALUE', 'WINDOW_LAST_VALUE', 'WINDOW_NTH_VALUE'])
 
 /** Undefined unless one step over ranges computes all these windows. */
-export function rangingOf(windows: readonly Expression[]): Ranging | undefined {
+export function sharedSpecOf(windows: readonly Expression[]): SharedWindowSpec | undefined {
   const ordered = windows.filter(each => !isOverAll(each))
   const kind = windows[0] && kindOf(windows[0])
   const partitions = windows[0]?.partitions ?? []
@@ -44,11 +44,11 @@ export function rangingOf(windows: readonly Expression[]): Ranging | undefined {
   const agree =
     windows.every(each => kindOf(each) === kind && signature(each.partitions) === signature(partitions)) &&
     ordered.every(each => signature(each.orders) === signature(orders))
-  const mayPartTies = kind === 'moving' || ordered.every(each => RANKINGS.get(each.type) ?? countsRows(each))
+  const maySplitTies = kind === 'moving' || ordered.every(each => RANKINGS.get(each.type) ?? countsRows(each))
   // Without keys all rows tie.
   const hasKeys = partitions.length + orders.length > 0
-  return kind !== undefined && agree && (hasKeys || mayPartTies)
-    ? { kind, partitions, orders, mayPartTies }
+  return kind !== undefined && agree && (hasKeys || maySplitTies)
+    ? { kind, partitions, orders, maySplitTies }
     : undefined
 }
 

@@ -1,19 +1,19 @@
 import { weightOfAll } from '../steps/relation.ts'
 import { conjuncts, isPlainStar, select, signature } from '../../parser/nodes.ts'
 import type { Expression, Select } from '../../parser/tree.ts'
-import { Unproven } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/unproven.ts'
 import { directionOf } from '../ending.ts'
 import { sizeOf } from '../extractor.ts'
-import type { Facts } from '../facts.ts'
-import { exceedsTask, largest, type Planning } from '../planning.ts'
+import type { QueryAnalysis } from '../facts.ts'
+import { exceedsTask, largest, type PlannerContext } from '../planning.ts'
 import { hasSortKey, isHeavy, sortKey, type SortTerm } from '../sampled-ranges.ts'
-import { overOneTable, type Occurrence } from '../scope.ts'
-import type { Ranging } from './window-frames.ts'
+import { overOneTable, type TableOccurrence } from '../scope.ts'
+import type { SharedWindowSpec } from './window-frames.ts'
 
 /** The keys of windows as expressions over the table that is partitioned by them. */
 
-export interface RangeKeys extends Ranging {
-  driving: Occurrence
+export interface RangeKeys extends SharedWindowSpec {
+  driving: TableOccurrence
   /** PARTITION BY, then ORDER BY, as the table names them. */
   terms: { own: Expression; direction: string }[]
   /** Sort keys of PARTITION BY and of ORDER BY: as the query names its columns, and as the table does. */
@@ -23,15 +23,15 @@ export interface RangeKeys extends Ranging {
 
 /** @throws Unproven */
 export async function rangeKeysOf(
-  ranging: Ranging,
+  spec: SharedWindowSpec,
   query: Select,
-  facts: Facts,
-  { binder }: Planning,
+  analysis: QueryAnalysis,
+  { binder }: PlannerContext,
 ): Promise<RangeKeys> {
-  const { partitions, orders } = ranging
-  const { rows } = facts
-  if (ranging.kind === 'moving' && scannedBy(query, facts) === undefined)
-    throw new Unproven('its windows look at the neighbours of rows that are joined or computed')
+  const { partitions, orders } = spec
+  const { rows } = analysis
+  if (spec.kind === 'moving' && scannedBy(query, analysis) === undefined)
+    throw new NotDistributable('its windows look at the neighbours of rows that are joined or computed')
   const expressions = [...partitions, ...orders.map(each => each.expression)]
   const directions = [...partitions.map(() => 'ASC NULLS LAST'), ...orders.map(directionOf)]
   const found = expressions.map(each => overOneTable(each, rows))
@@ -41,11 +41,11 @@ export async function rangeKeysOf(
     !rows.linear.includes(driving) ||
     found.some(each => each?.occurrence !== driving)
   )
-    throw new Unproven('the keys of its windows are not of one table')
-  if (found.some(each => isComputed(each!)) && scannedBy(query, facts) === undefined)
-    throw new Unproven('a key of its windows may fail for rows that the query drops')
+    throw new NotDistributable('the keys of its windows are not of one table')
+  if (found.some(each => isComputed(each!)) && scannedBy(query, analysis) === undefined)
+    throw new NotDistributable('a key of its windows may fail for rows that the query drops')
   const types = expressions.length === 0 ? [] : await binder.describe(select(expressions, query.from_table))
-  if (!types.every(hasSortKey)) throw new Unproven('a key of its windows has no sort key')
+  if (!types.every(hasSortKey)) throw new NotDistributable('a key of its windows has no sort key')
   const keysOf = async (some: readonly Expression[]): Promise<RangeKeys['inQuery']> => {
     const terms: SortTerm[] = []
     for (const [at, each] of some.entries())
@@ -61,7 +61,7 @@ export async function rangeKeysOf(
   }
   const terms = found.map((each, at) => ({ own: each!.own, direction: directions[at]! }))
   const inTable = await keysOf(terms.map(({ own }) => own))
-  return { ...ranging, driving, terms, inQuery: await keysOf(expressions), inTable }
+  return { ...spec, driving, terms, inQuery: await keysOf(expressions), inTable }
 }
 
 /** Such a key may fail, as a cast does. */
@@ -72,8 +72,8 @@ export function isComputed({ own }: { own: Expression }): boolean {
 /** The keys that all windows are partitioned by, of the largest table that has any. Undefined if there are none. */
 export function commonKeysOf(
   windows: readonly Expression[],
-  { rows }: Facts,
-): { driving: Occurrence; keys: { key: Expression; own: Expression }[] } | undefined {
+  { rows }: QueryAnalysis,
+): { driving: TableOccurrence; keys: { key: Expression; own: Expression }[] } | undefined {
   const [first = [], ...others] = windows.map(({ partitions = [] }) =>
     partitions.flatMap(key => {
       const found = overOneTable(key, rows)
@@ -95,8 +95,8 @@ export function commonKeysOf(
 /** The table whose rows FROM gives unchanged, if a scan of it can apply all of WHERE. */
 export function scannedBy(
   { from_table: from, where_clause: where }: Select,
-  { rows }: Facts,
-): Occurrence | undefined {
+  { rows }: QueryAnalysis,
+): TableOccurrence | undefined {
   const [only] = rows.linear
   const inner = from.type === 'SUBQUERY' ? from.subquery.node : undefined
   const isStarOfTable =
@@ -112,7 +112,7 @@ export function scannedBy(
 }
 
 /** Whether the skew of a table's keys is worth a scan to find out. To parse text once more pays only against running out of memory. */
-export function isWorthSampling(table: Occurrence, planning: Planning): boolean {
-  const isText = table.relation.kind === 'stored' && table.relation.shares === undefined
+export function isWorthSampling(table: TableOccurrence, planning: PlannerContext): boolean {
+  const isText = table.relation.kind === 'stored' && table.relation.columnFractions === undefined
   return (isText ? exceedsTask : isHeavy)(weightOfAll([table]), planning)
 }

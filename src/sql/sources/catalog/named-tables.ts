@@ -6,12 +6,12 @@ import { findStored, tablePath, viewSql } from './catalog.ts'
 import { listingSql, storedNames, type ListedName } from './listing.ts'
 import { filesSource, type NamedFiles, type TableLookup } from '../stored-table.ts'
 import type { TableSource } from '../table-source.ts'
-import type { Occasion } from '../../planner/steps/step-runner.ts'
+import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import { withPosition } from '../../parser/source-text.ts'
 import { LISTINGS, type Statement } from '../../parser/statement.ts'
 import {
   defaultAlias,
-  guessedTables,
+  candidateTables,
   isPathName,
   nameOf,
   namePosition,
@@ -72,12 +72,14 @@ export class NamedTables {
   async findAll(
     statement: Statement,
     lookup: TableLookup,
-    occasion: Occasion,
+    action: ActionContext,
   ): Promise<Map<string, TableSource>> {
     const { tree } = statement
     const names =
-      tree === undefined ? await this.#guess(statement, lookup) : outerTables(copied(tree)).map(nameOf)
-    const blame = (name: string) => (error: unknown) => {
+      tree === undefined
+        ? await this.#candidateNames(statement, lookup)
+        : outerTables(copied(tree)).map(nameOf)
+    const rethrowAt = (name: string) => (error: unknown) => {
       throw isAboutTable(error)
         ? withPosition(error, statement.origin(namePosition(statement.sql, name)))
         : error
@@ -85,19 +87,23 @@ export class NamedTables {
     const found = await Promise.all(
       [...new Set(names)].map(async name => {
         const key = isPathName(name) ? name : folded(name)
-        const source = this.#found.get(key) ?? (await this.#find(name, statement, lookup).catch(blame(name)))
+        const source =
+          this.#found.get(key) ?? (await this.#find(name, statement, lookup).catch(rethrowAt(name)))
         return [name, firstOf(this.#found, key, source)] as const
       }),
     )
     // The errors of a view or a registered query have positions in its own text.
-    for (const [name, source] of found) await source.columns(occasion).catch(blame(name))
+    for (const [name, source] of found) await source.columns(action).catch(rethrowAt(name))
     return new Map(found)
   }
 
-  async #guess({ sql, readers, versions }: Statement, { resolver, signal }: TableLookup): Promise<string[]> {
+  async #candidateNames(
+    { sql, readers, versions }: Statement,
+    { resolver, signal }: TableLookup,
+  ): Promise<string[]> {
     const stored = new Set((await storedNames(resolver, { signal })).map(({ name }) => name))
     const isOwn = (name: string): boolean => [readers, versions, LISTINGS].some(each => each.has(name))
-    return guessedTables(
+    return candidateTables(
       sql,
       (name, startsTable) =>
         isOwn(name) || this.#names.has(folded(name)) || (startsTable && stored.has(folded(name))),

@@ -1,14 +1,14 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { TableLookup } from '../stored-table.ts'
 import type { TableSource } from '../table-source.ts'
-import type { Occasion } from '../../planner/steps/step-runner.ts'
+import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { derivedTable } from '../../parser/nodes.ts'
-import { settleNames } from '../../parser/settled-values.ts'
+import { pinColumnNames } from '../../parser/settled-values.ts'
 import { withoutLine } from '../../parser/source-text.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
-import { become, type Query } from '../../parser/tree.ts'
+import { replaceNode, type Query } from '../../parser/tree.ts'
 
 /** Further views of a query are computed, each once, so that its tree stays small. */
 const INLINED_MAX = 100
@@ -17,7 +17,7 @@ type Sources = ReadonlyMap<string, TableSource>
 
 /** Finds the tables of a query. */
 interface Scope {
-  findAll(statement: Statement, lookup: TableLookup, occasion: Occasion): Promise<Sources>
+  findAll(statement: Statement, lookup: TableLookup, action: ActionContext): Promise<Sources>
   aliasOf(name: string, statement: Statement): string
 }
 
@@ -35,17 +35,17 @@ export class View implements TableSource {
     this.#query = query
   }
 
-  async columns(occasion: Occasion): ReturnType<TableSource['columns']> {
+  async columns(action: ActionContext): ReturnType<TableSource['columns']> {
     try {
-      return await this.#query.columns(occasion)
+      return await this.#query.columns(action)
     } catch (error) {
-      if (!(error instanceof ShoalError) || error === occasion.options.signal?.reason) throw error
+      if (!(error instanceof ShoalError) || error === action.options.signal?.reason) throw error
       throw new ShoalError(error.code, error.details, `in the view ${this.name}: ${withoutLine(error)}`)
     }
   }
 
-  relation(occasion: Occasion): ReturnType<TableSource['relation']> {
-    return this.#query.relation(occasion)
+  relation(action: ActionContext): ReturnType<TableSource['relation']> {
+    return this.#query.relation(action)
   }
 }
 
@@ -56,7 +56,7 @@ export class View implements TableSource {
 export async function inlineViews(
   tree: Query,
   given: Sources,
-  { binder, lookup, occasion }: { binder: Binder; lookup: TableLookup; occasion: Occasion },
+  { binder, lookup, action }: { binder: Binder; lookup: TableLookup; action: ActionContext },
 ): Promise<Sources> {
   if (!given.values().some(source => source instanceof View)) return given
   const sources = new Map(given)
@@ -68,8 +68,8 @@ export async function inlineViews(
     const statement = await readStatement(view.sql, new Map(), binder)
     const { tree: body } = statement
     if (body === undefined) continue
-    const own = await view.scope.findAll(statement, lookup, occasion)
-    await settleNames(body, binder)
+    const own = await view.scope.findAll(statement, lookup, action)
+    await pinColumnNames(body, binder)
     inlined++
     for (const inner of outerTables(body)) {
       const name = nameOf(inner)
@@ -80,7 +80,7 @@ export async function inlineViews(
       queue.push(inner)
     }
     const { alias, column_name_alias: names, sample } = table
-    become(table, { ...derivedTable(body, alias || table.table_name, names), sample })
+    replaceNode(table, { ...derivedTable(body, alias || table.table_name, names), sample })
   }
   return sources
 }

@@ -32,15 +32,15 @@ export async function fileConstants({ files, options, database }: FileLook): Pro
   for (const name of names) {
     const values = folders.map(each => each[name] ?? null)
     const fitting = FOLDER_TYPES.find(
-      ([, form]) => options.guessesFolderTypes && values.every(value => value === null || form.test(value)),
+      ([, form]) => options.infersFolderTypes && values.every(value => value === null || form.test(value)),
     )
     const named = Object.hasOwn(options.folderTypes, name) ? options.folderTypes[name] : undefined
     // A named type is a text of the user's, which only DuckDB may take for SQL.
-    const [told] =
+    const [described] =
       named === undefined
         ? []
         : await database.describe(`SELECT from_json(NULL, ${literal(JSON.stringify(named))})`)
-    constants.push({ name, type: told?.type ?? fitting?.[0] ?? 'VARCHAR', values })
+    constants.push({ name, type: described?.type ?? fitting?.[0] ?? 'VARCHAR', values })
   }
   return constants
 }

@@ -59,19 +59,19 @@ export function unreadable(
   copy: string,
   reason: string,
 ): ShoalError<'BAD_CONTENT'> {
-  const [said = ''] = reason.split(
+  const [summary = ''] = reason.split(
     /\n\s*(?:Possible |Column .* is being converted|file = |Try |The search space)/,
   )
-  const text = said
+  const text = summary
     .replaceAll(copy, () => path)
     .replace(/(?<=Original Line: .{100}).+/, '…')
     .trim()
     .replaceAll(/\.?\s*\n\s*/g, '; ')
     .replace(/\.$/, '')
   // DuckDB shows another line than the one with the wrong bytes.
-  const told = /Invalid unicode/.test(text) ? 'it is not all in UTF-8' : text
-  const advice = ADVICE[format].find(([sign]) => sign.test(said))?.[1]
-  return badContent(path, advice === undefined ? told : `${told}; ${advice}`)
+  const message = /Invalid unicode/.test(text) ? 'it is not all in UTF-8' : text
+  const advice = ADVICE[format].find(([sign]) => sign.test(summary))?.[1]
+  return badContent(path, advice === undefined ? message : `${message}; ${advice}`)
 }
 
 /** Undefined when the error names none of the files. */

@@ -10,19 +10,19 @@ import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
 
-export interface LookedFile extends FoundFile, ByteSource {
+export interface InspectedFile extends FoundFile, ByteSource {
   /** All its bytes, while they are in memory. */
   content?: Uint8Array
 }
 
-export interface LookedFiles {
-  files: readonly LookedFile[]
+export interface InspectedFiles {
+  files: readonly InspectedFile[]
   /** As `FileResolver.readSmall`. */
-  readSmall(files: readonly LookedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
+  readSmall(files: readonly InspectedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
 }
 
 /** What the planner has to find out how files are a table. */
-export interface FileLook extends LookedFiles {
+export interface FileLook extends InspectedFiles {
   options: ReaderOptions
   database: Database
 }
@@ -30,7 +30,7 @@ export interface FileLook extends LookedFiles {
 /** What it finds. */
 export interface Findings extends Pick<
   StoredTable,
-  'columns' | 'pieces' | 'shares' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
+  'columns' | 'pieces' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
 > {
   readings: Reading[]
   /** For each file, the index of its reading. */
@@ -41,11 +41,11 @@ const FILES_AT_ONCE = 16
 /** The first read of a Parquet footer has all of such a file. */
 export const SMALL_FILE_BYTES = 64 * 1024
 
-export function lookedFiles(
+export function inspectedFiles(
   found: readonly FoundFile[],
   resolver: FileResolver,
   { signal }: AbortOptions,
-): LookedFiles {
+): InspectedFiles {
   const files = found.map(file => {
     const sizeBytes = sizeOf(file.blocks)
     return {
@@ -60,15 +60,15 @@ export function lookedFiles(
 
 /** @param firstBytes So many of a small file are fetched ahead, together with those of others. */
 export async function ofEachFile<T>(
-  look: LookedFiles,
+  inspection: InspectedFiles,
   firstBytes: number,
-  inspect: (file: LookedFile) => Promise<T>,
+  inspect: (file: InspectedFile) => Promise<T>,
 ): Promise<T[]> {
   const found: T[] = []
-  const waiting: LookedFile[] = []
+  const waiting: InspectedFile[] = []
   const inspectWaiting = async (): Promise<number> =>
     found.push(...(await Promise.all(waiting.splice(0).map(inspect))))
-  for await (const file of prefetched(look, look.files, firstBytes))
+  for await (const file of prefetched(inspection, inspection.files, firstBytes))
     if (waiting.push(file) === FILES_AT_ONCE) await inspectWaiting()
   await inspectWaiting()
   return found
@@ -76,11 +76,11 @@ export async function ofEachFile<T>(
 
 /** The same files. The first bytes of the small ones are in memory, and come in batches as the files are taken. */
 export async function* prefetched(
-  look: LookedFiles,
-  files: readonly LookedFile[],
+  inspection: InspectedFiles,
+  files: readonly InspectedFile[],
   firstBytes: number,
-): AsyncGenerator<LookedFile, void> {
-  const heads = files.length > 1 ? look.readSmall(files, firstBytes) : undefined
+): AsyncGenerator<InspectedFile, void> {
+  const heads = files.length > 1 ? inspection.readSmall(files, firstBytes) : undefined
   if (heads === undefined) return yield* files
   let index = 0
   for await (const head of heads) {
@@ -89,7 +89,7 @@ export async function* prefetched(
   }
 }
 
-function withHead(file: LookedFile, head: Uint8Array): LookedFile {
+function withHead(file: InspectedFile, head: Uint8Array): InspectedFile {
   return {
     ...file,
     ...(head.length === file.sizeBytes && { content: head }),
@@ -101,7 +101,11 @@ function withHead(file: LookedFile, head: Uint8Array): LookedFile {
 }
 
 /** One piece for each block of a file that may be cut there, else one for all of it. */
-export function blockPieces({ blocks, holders = [] }: FoundFile, file: number, mayCut: boolean): Piece[] {
+export function blockPieces(
+  { blocks, holders = [] }: FoundFile,
+  file: number,
+  isSplittable: boolean,
+): Piece[] {
   let end = 0
   const pieces = blocks.map(({ blockId, bytes }, index) => ({
     file,
@@ -110,7 +114,7 @@ export function blockPieces({ blocks, holders = [] }: FoundFile, file: number, m
     blockId,
     holders: holders[index] ?? [],
   }))
-  return mayCut ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
+  return isSplittable ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
 }
 
 /** Bytes [start, end) of a file as one piece. @param blocks Those in which they lie. */

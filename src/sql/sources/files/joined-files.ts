@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { collect } from '../../../base/body.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import { checkRoom } from '../../duckdb/disk-room.ts'
+import { checkFreeSpace } from '../../duckdb/disk-room.ts'
 import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import type { Staging } from './staged-files.ts'
 
@@ -74,7 +74,7 @@ export async function stageJoined<P extends Part>(
     staged.push(parts.length === 1 ? staging : { ...staging, split: splitting(joined, stager) })
     uncheckedBytes += bytes
     if (uncheckedBytes < CHECKED_BYTES) return
-    checkRoom(CHECKED_BYTES, dirname(staging.path), staging.host)
+    checkFreeSpace(CHECKED_BYTES, dirname(staging.path), staging.host)
     uncheckedBytes = 0
   }
   for (const each of files) {

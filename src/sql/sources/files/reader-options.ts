@@ -14,7 +14,7 @@ export interface ReaderOptions {
   /** Whether folders name columns. Undefined: when all files have the same ones. */
   hasFolders: boolean | undefined
   folderTypes: Record<string, string>
-  guessesFolderTypes: boolean
+  infersFolderTypes: boolean
   /** So many records decide the types of text. */
   sampleRows: number
   /** ignore_errors and all_varchar. */
@@ -35,7 +35,7 @@ const OWN = [...TABLE_OPTIONS, 'encoding', 'sample_size', 'skip_empty_rows', 'sk
 const SHARED = ['ignore_errors', 'all_varchar', 'decimal_separator', 'thousands']
 const FOOTER_LINES_MAX = 100
 /** The content tells these, and DuckDB gets it unpacked and with one kind of line end. */
-const NEEDLESS = ['compression', 'new_line', 'files_to_sniff', 'maximum_sample_files']
+const IGNORED = ['compression', 'new_line', 'files_to_sniff', 'maximum_sample_files']
 /** They need tables or keys that outlast a task, or change which column is which. */
 const REFUSED = /^(?:store_rejects|rejects_\w+|encryption_config|schema)$/
 
@@ -76,9 +76,9 @@ export async function readerOptions(
     filename: /^(?:false|0)$/.test(filename) ? undefined : filename.replace(/^(?:true|1)$/, 'filename'),
     hasFolders: flag('hive_partitioning'),
     folderTypes: JSON.parse(values.get('hive_types') || '{}') as Record<string, string>,
-    guessesFolderTypes: flag('hive_types_autocast') ?? true,
+    infersFolderTypes: flag('hive_types_autocast') ?? true,
     sampleRows: sampleRows === -1 ? Infinity : sampleRows,
-    passed: new Map([...given].filter(([name]) => !OWN.includes(name) && !NEEDLESS.includes(name))),
+    passed: new Map([...given].filter(([name]) => !OWN.includes(name) && !IGNORED.includes(name))),
   }
 }
 

@@ -8,10 +8,10 @@ import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
 import type { StoredBlock } from '../../../rdd/plan/stored-file.ts'
 import { blankEndBytes, cleanText } from './clean-text.ts'
-import { checkRoom, spareBytesIn } from '../../duckdb/disk-room.ts'
+import { checkFreeSpace, spareBytesIn } from '../../duckdb/disk-room.ts'
 import type { FragmentHost } from '../../duckdb/fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
-import { isOverbooked } from '../../duckdb/task-attempts.ts'
+import { isOvercommitted } from '../../duckdb/task-attempts.ts'
 import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
 import { firstPages } from '../../duckdb/parquet/first-pages.ts'
 import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
@@ -81,9 +81,9 @@ export async function stageParquet(
     ({ blockId }) => isRemoteBlock(blockId) || !existsSync(blocks?.pathOf(blockId) ?? ''),
   )
   const spareBytes = (): number => spareBytesIn(dirname(path), host)
-  const order = { host, spareBytes, signal, path, source, footer, groups, chunks }
+  const request = { host, spareBytes, signal, path, source, footer, groups, chunks }
   // A second copy would fetch remote bytes again, and decompressing holds a whole chunk in memory.
-  if (shared && !isRemote && !isOverbooked(host) && (await copyDecompressed(order, shared))) return
+  if (shared && !isRemote && !isOvercommitted(host) && (await copyDecompressed(request, shared))) return
   using _claim = shared && isRemote ? await claimCopy(shared, signal) : undefined
   using copy = new ParquetCopy(path, shared, {
     sizeBytes: source.sizeBytes,
@@ -91,9 +91,9 @@ export async function stageParquet(
     tail: () => footer.tailFor(groups),
   })
   const missing = chunks.filter(({ column }) => !copy.has(column))
-  checkRoom(bytesOf(missing), dirname(path), host)
+  checkFreeSpace(bytesOf(missing), dirname(path), host)
   host.countRead(bytesOf(chunks) - bytesOf(missing))
-  await copyChunks(copy, missing, order)
+  await copyChunks(copy, missing, request)
 }
 
 function footerKey({ blocks, footer }: ScannedFile): string {
@@ -141,7 +141,7 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
     appendFileSync(staging.path, chunk)
     uncheckedBytes += chunk.length
     if (uncheckedBytes < CHECKED_BYTES) continue
-    checkRoom(CHECKED_BYTES, dirname(staging.path), host)
+    checkFreeSpace(CHECKED_BYTES, dirname(staging.path), host)
     uncheckedBytes = 0
   }
   odd.warnOfTotals(staging.path)

@@ -6,7 +6,7 @@ import { cleanText, countLines, isClean, quotesOf, withoutBlankEnd, withPlainLin
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
-import { prefetched, type FileLook, type LookedFile } from './file-look.ts'
+import { prefetched, type FileLook, type InspectedFile } from './file-look.ts'
 
 /** The first records of text files, which the planner fetches for DuckDB to tell their form and types. */
 
@@ -18,7 +18,7 @@ export const HEAD_BYTES = 16 * 1024
 const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
 
 /** When a sample has enough records, so many of the other files still add their beginnings. */
-const GLANCED = { files: 32, bytes: 8 * 1024 } as const
+const EXTRA_HEADS = { files: 32, bytes: 8 * 1024 } as const
 
 /** What DuckDB's sniffer tries as quotes, escapes and the start of a comment. */
 const CSV_MARKS = ['"', "'", '\\', '#']
@@ -59,7 +59,7 @@ function textOf(
 }
 
 /** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
-export async function headOf(file: LookedFile, format: 'csv' | 'json', encoding: string): Promise<string> {
+export async function headOf(file: InspectedFile, format: 'csv' | 'json', encoding: string): Promise<string> {
   const { content } = file
   if (content !== undefined && isClean(content, encoding))
     return Buffer.from(content.buffer, content.byteOffset, content.length).toString('latin1')
@@ -75,11 +75,11 @@ export async function headOf(file: LookedFile, format: 'csv' | 'json', encoding:
 
 /** Writes the first records of the files, one file after the other, into the directory of the planner's DuckDB. */
 export async function sampleOf(
-  files: readonly LookedFile[],
-  look: FileLook,
+  files: readonly InspectedFile[],
+  inspection: FileLook,
   { format, headBytes, rows }: SampleOptions,
 ): Promise<Sample> {
-  const { database, options } = look
+  const { database, options } = inspection
   const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
   const output = openSync(sample.path, 'w')
   using _closing = { [Symbol.dispose]: () => closeSync(output) }
@@ -88,14 +88,14 @@ export async function sampleOf(
     for (const mark of CSV_MARKS) if (buffer.includes(mark)) sample.marks.add(mark)
     writeFileSync(output, text)
   }
-  const stride = Math.ceil(files.length / GLANCED.files)
+  const stride = Math.ceil(files.length / EXTRA_HEADS.files)
   let bytes = 0
   const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
   let taken = 0
   const add = async (file: ByteSource): Promise<void> => {
     const isFirst = taken++ === 0
     const quotes = format === 'csv' ? new CsvQuotes() : undefined
-    const leastBytes = bytes + (isFirst ? 0 : GLANCED.bytes)
+    const leastBytes = bytes + (isFirst ? 0 : EXTRA_HEADS.bytes)
     let toSkip = isFirst ? 0 : headBytes
     let last = NEWLINE
     for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
@@ -121,12 +121,12 @@ export async function sampleOf(
     sample.lines++
     writeFileSync(output, '\n')
   }
-  for await (const file of prefetched(look, files, HEAD_BYTES)) {
+  for await (const file of prefetched(inspection, files, HEAD_BYTES)) {
     await add(file)
     if (isEnough()) break
   }
-  const glanced = files.filter((_, index) => index >= taken && (files.length - 1 - index) % stride === 0)
-  for await (const file of prefetched(look, glanced, HEAD_BYTES)) await add(file)
+  const extra = files.filter((_, index) => index >= taken && (files.length - 1 - index) % stride === 0)
+  for await (const file of prefetched(inspection, extra, HEAD_BYTES)) await add(file)
   sample.isComplete &&= taken === files.length
   return sample
 }
@@ -153,7 +153,7 @@ export async function* firstRecords(
   scan: Scan,
   reading: Reading,
   records: number,
-  onCut: () => void,
+  onTruncated: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   const quotes = reading.quoting && quotesOf(reading.quoting)
   let left = records + (reading.headLines ?? 0)
@@ -163,12 +163,12 @@ export async function* firstRecords(
       const line = chunk.subarray(at, chunk.indexOf(NEWLINE, at) + 1 || chunk.length)
       at += line.length
       if (recordEnd(line, quotes) === undefined || (--left > 0 && bytes + at < READ_BYTES.most)) continue
-      onCut()
+      onTruncated()
       return yield chunk.subarray(0, at)
     }
     yield chunk
     bytes += chunk.length
     // A quote that is never closed: DuckDB names the fault.
-    if (bytes >= SAMPLE_BYTES.enough) return onCut()
+    if (bytes >= SAMPLE_BYTES.enough) return onTruncated()
   }
 }

@@ -9,10 +9,10 @@ import { passedOn } from '../files/reader-options.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
-export async function parquetTable(look: FileLook): Promise<Findings> {
-  const { files, database } = look
-  const options = passedOn(look.options)
-  const footers = await ofEachFile(look, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
+export async function parquetTable(inspection: FileLook): Promise<Findings> {
+  const { files, database } = inspection
+  const options = passedOn(inspection.options)
+  const footers = await ofEachFile(inspection, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
   const kinds = new Map<
     string,
     { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
@@ -47,7 +47,7 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
       if (!isAllNull) kind.empty.delete(kind.columns[column]?.name ?? '')
     // Rows are numbered from the first row group that DuckDB sees.
-    pieces.push(groups.add(file, index, footer, columns, !look.options.passed.has('file_row_number')))
+    pieces.push(groups.add(file, index, footer, columns, !inspection.options.passed.has('file_row_number')))
   }
   // A file without rows counts only where its columns cannot fail the query.
   const filled = kinds.values().find(({ hasRows }) => hasRows)
@@ -60,12 +60,12 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     ({ hasRows, columns }) =>
       hasRows ||
       filled === undefined ||
-      look.options.isByName ||
+      inspection.options.isByName ||
       namesOf(columns) === namesOf(filled.columns),
   )
   const common = await commonColumns(schemas, {
     database,
-    isByName: look.options.isByName,
+    isByName: inspection.options.isByName,
     reader: 'read_parquet',
   })
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))

@@ -26,7 +26,7 @@ export class RowGroups {
     index: number,
     footer: ParquetFooter,
     columns: readonly Column[],
-    mayCut: boolean,
+    isSplittable: boolean,
   ): Piece[] {
     const { groups } = footer
     for (const { column, start, end, values, uncompressedBytes } of groups.flatMap(({ chunks }) => chunks)) {
@@ -35,21 +35,21 @@ export class RowGroups {
       this.#weights.set(name, (this.#weights.get(name) ?? 0) + uncompressedBytes + VALUE_BYTES * values)
     }
     if (file.blocks.length > 1) this.#footers.set(index, footer.bytes)
-    const isCut = mayCut && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
-    const blocks = blockPieces(file, index, isCut)
-    const pieces = isCut ? groupPieces(groups, blocks, columns) : blocks
+    const isSplit = isSplittable && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
+    const blocks = blockPieces(file, index, isSplit)
+    const pieces = isSplit ? groupPieces(groups, blocks, columns) : blocks
     this.#totalBytes += bytesOfPieces(pieces)
     return pieces
   }
 
   /** Of the files that were added. */
-  sizes(): Pick<StoredTable, 'shares' | 'weights' | 'footers'> {
+  sizes(): Pick<StoredTable, 'columnFractions' | 'weights' | 'footers'> {
     const relative = (sums: Map<string, number>): Map<string, number> =>
       new Map([...sums].map(([name, bytes]) => [name, bytes / this.#totalBytes]))
     const footerBytes = this.#footers.values().reduce((sum, { length }) => sum + length, 0)
     return {
       ...(footerBytes <= PLANNED_FOOTER_BYTES_MAX && { footers: this.#footers }),
-      shares: relative(this.#columnBytes),
+      columnFractions: relative(this.#columnBytes),
       weights: relative(this.#weights),
     }
   }
@@ -67,9 +67,9 @@ function groupPieces(
       const { name = '', type = '' } = columns[column] ?? {}
       return bounds !== undefined && RANGED_TYPE.test(type) ? [[name, bounds] as const] : []
     })
-    const behind = groups[at + 1]?.start ?? end
+    const next = groups[at + 1]?.start ?? end
     let last = block
-    while (blocks[last]!.end < behind) last++
-    return { ...pieceAcross(blocks.slice(block, last + 1), start, behind), rows, bounds: new Map(known) }
+    while (blocks[last]!.end < next) last++
+    return { ...pieceAcross(blocks.slice(block, last + 1), start, next), rows, bounds: new Map(known) }
   })
 }

@@ -14,7 +14,7 @@ const INTEGER = /^(?:U?TINYINT|U?SMALLINT|INTEGER|BIGINT)$/
 const LOCAL_TIMESTAMP = /^TIMESTAMP(?:_S|_MS|_NS)?$/
 const ZONED_TIMESTAMP = 'TIMESTAMP WITH TIME ZONE'
 
-export interface FittedFile {
+export interface AdaptedFile {
   /** Equal for files that one call of the reader can read. */
   kind: string
   /** All columns of the file. */
@@ -23,10 +23,10 @@ export interface FittedFile {
   values: ReadonlyMap<string, string>
 }
 
-export class TableSchema {
+export class SchemaAdapter {
   readonly #database: Database
   readonly #columns: readonly Column[]
-  readonly #bySchema = new Map<string | undefined, FittedFile>()
+  readonly #bySchema = new Map<string | undefined, AdaptedFile>()
   #types: Map<string, DuckDBType> | undefined
 
   /** @param columns Those that the query reads of the files. */
@@ -36,14 +36,14 @@ export class TableSchema {
   }
 
   /** @throws BAD_CONTENT for a column whose type in the file cannot become that of the table */
-  async fit(staged: Staged): Promise<FittedFile> {
+  async adapt(staged: Staged): Promise<AdaptedFile> {
     const schema = staged.footer?.schema
-    const fitted = this.#bySchema.get(schema) ?? (await this.#fit(staged))
-    this.#bySchema.set(schema, fitted)
-    return fitted
+    const adapted = this.#bySchema.get(schema) ?? (await this.#adapt(staged))
+    this.#bySchema.set(schema, adapted)
+    return adapted
   }
 
-  async #fit(staged: Staged): Promise<FittedFile> {
+  async #adapt(staged: Staged): Promise<AdaptedFile> {
     const values = new Map<string, string>()
     const names = staged.footer?.names() ?? []
     if (this.#columns.length === 0) return { kind: staged.footer?.schema ?? '', names, values }
@@ -57,7 +57,7 @@ export class TableSchema {
     for (const [name, to] of this.#types) {
       const [own, from] = entryNamed(stored, name) ?? []
       if (own === undefined || from === undefined) continue
-      values.set(name, fittedValue(identifier(own), from, to, { path: staged.file.path, names: [name] }))
+      values.set(name, adaptedValue(identifier(own), from, to, { path: staged.file.path, names: [name] }))
     }
     return { kind: stored.toString(), names, values }
   }
@@ -70,7 +70,7 @@ interface Place {
 }
 
 /** An expression whose cast to `to` changes no value. */
-function fittedValue(value: string, from: DuckDBType, to: DuckDBType, place: Place): string {
+function adaptedValue(value: string, from: DuckDBType, to: DuckDBType, place: Place): string {
   const [stored, wanted] = [from.toString(), to.toString()]
   if (stored === wanted || stored === 'SQLNULL') return value
   const below = (name: string): Place => ({ ...place, names: [...place.names, name] })
@@ -79,20 +79,20 @@ function fittedValue(value: string, from: DuckDBType, to: DuckDBType, place: Pla
     const fields = Array.from(entriesOf(to), ([name, type]) => {
       const found = entryNamed(from, name)
       const field =
-        found && fittedValue(`struct_extract(${value}, ${literal(found[0])})`, found[1], type, below(name))
+        found && adaptedValue(`struct_extract(${value}, ${literal(found[0])})`, found[1], type, below(name))
       return `${literal(name)}: ${field ?? 'NULL'}`
     })
     return `CASE WHEN ${value} IS NOT NULL THEN {${fields.join(', ')}} END`
   }
   if ('keyType' in from && 'keyType' in to) {
-    const key = fittedValue(`${item}.key`, from.keyType, to.keyType, below('key'))
-    const mapped = fittedValue(`${item}.value`, from.valueType, to.valueType, below('value'))
+    const key = adaptedValue(`${item}.key`, from.keyType, to.keyType, below('key'))
+    const mapped = adaptedValue(`${item}.value`, from.valueType, to.valueType, below('value'))
     return `map_from_entries(list_transform(map_entries(${value}), lambda ${item}: {'key': ${key}, 'value': ${mapped}}))`
   }
   if ('valueType' in from && 'valueType' in to && stored.endsWith(']') && wanted.endsWith(']'))
-    return `list_transform(${value}, lambda ${item}: ${fittedValue(item, from.valueType, to.valueType, below('element'))})`
+    return `list_transform(${value}, lambda ${item}: ${adaptedValue(item, from.valueType, to.valueType, below('element'))})`
   const isWider = 'scale' in from && 'scale' in to && from.scale <= to.scale
-  const scalar = isWider ? value : fittedScalar(value, stored, wanted)
+  const scalar = isWider ? value : adaptedScalar(value, stored, wanted)
   if (scalar !== undefined) return scalar
   throw badContent(
     place.path,
@@ -100,7 +100,7 @@ function fittedValue(value: string, from: DuckDBType, to: DuckDBType, place: Pla
   )
 }
 
-function fittedScalar(value: string, from: string, to: string): string | undefined {
+function adaptedScalar(value: string, from: string, to: string): string | undefined {
   if ((INTEGER.test(from) && INTEGER.test(to)) || (from === 'FLOAT' && to === 'DOUBLE')) return value
   if (from === 'BLOB' && to === 'VARCHAR') return `decode(${value})`
   if (from === 'VARCHAR' && to === 'BLOB') return `encode(${value})`

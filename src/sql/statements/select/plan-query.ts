@@ -1,21 +1,21 @@
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
-import { planRewritten } from '../../optimizer/pass.ts'
-import type { Rewrite } from '../../optimizer/rewrite.ts'
+import { planOptimized } from '../../optimizer/pass.ts'
+import type { OptimizerRule } from '../../optimizer/rewrite.ts'
 import { haveSameTypes } from '../../planner/aggregation.ts'
-import { Extractor } from '../../planner/extractor.ts'
-import { Facts } from '../../planner/facts.ts'
+import { ScanPlanner } from '../../planner/extractor.ts'
+import { QueryAnalysis } from '../../planner/facts.ts'
 import { InnerQueries } from '../../planner/inner-queries.ts'
 import { bytesRead, plainInputs } from '../../planner/needed-columns.ts'
 import { Placer } from '../../planner/placement.ts'
-import { exceedsTask, partsFor, type Planning, type Sizing } from '../../planner/planning.ts'
-import { cutSelect } from '../../planner/select-block.ts'
-import { cutSetOperation } from '../../planner/set-operation.ts'
+import { exceedsTask, partsFor, type PlannerContext, type Sizing } from '../../planner/planning.ts'
+import { planSelect } from '../../planner/select-block.ts'
+import { planSetOperation } from '../../planner/set-operation.ts'
 import { weightOfAll } from '../../planner/steps/relation.ts'
 import type { Input, Step } from '../../planner/steps/step.ts'
 import { copied, isExpression, isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
-import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../../parser/unproven.ts'
 
-type Basics = Pick<Planning, 'binder' | 'catalog'> & Sizing
+type Basics = Pick<PlannerContext, 'binder' | 'catalog'> & Sizing
 
 /** Rewrites of rewrites end here, should a rule match its own output. */
 const REWRITES_MAX = 48
@@ -25,43 +25,43 @@ const REWRITES_MAX = 48
  * Everything else runs whole: in one task, over tables that were filtered where they lie.
  * @param depth The rewrites that have led to this query.
  */
-export async function planQuery(query: Query, planning: Planning, depth = 0): Promise<Step> {
+export async function planQuery(query: Query, planning: PlannerContext, depth = 0): Promise<Step> {
   const { binder, catalog } = planning
   const small = await planSmall(query, planning)
   if (small !== undefined) return small
   const inputs = plainInputs(query, catalog)
   if (partsFor(bytesRead(inputs), weightOfAll(inputs), planning) === 1)
-    return await whole(query, inputs, 'one task is enough', planning)
+    return await singleTask(query, inputs, 'one task is enough', planning)
   const plan = (inner: Query): Promise<Step> => planQuery(inner, planning, depth)
-  const rewritten = async (stage: Rewrite['stage'], tree: Query): Promise<Step | undefined> =>
+  const rewritten = async (stage: OptimizerRule['stage'], tree: Query): Promise<Step | undefined> =>
     depth < REWRITES_MAX
-      ? await planRewritten(stage, tree, planning, made => planQuery(made, planning, depth + 1))
+      ? await planOptimized(stage, tree, planning, made => planQuery(made, planning, depth + 1))
       : undefined
-  let settled = query
-  return await unlessUnproven(
+  let inlined = query
+  return await withFallback(
     async () => {
       const written = await rewritten('written', query)
       if (written !== undefined) return written
-      checkSteady(query, planning)
+      checkRepeatable(query, planning)
       const outer = copied(query)
-      await new InnerQueries(planning, plan).settle(outer)
+      await new InnerQueries(planning, plan).materialize(outer)
       if (!haveSameTypes(await binder.describe(outer), await binder.describe(query)))
-        throw new Unproven('its inner queries would change their types')
-      settled = outer
+        throw new NotDistributable('its inner queries would change their types')
+      inlined = outer
       const rest = await planSmall(outer, planning)
       if (rest !== undefined) return { ...rest, how: 'merge', what: 'the query around its inner results' }
       if (outer.cte_map.map.length > 0 || outer.type === 'RECURSIVE_CTE_NODE')
-        throw new Unproven('its WITH is recursive, or cannot run by itself')
-      const step = (await rewritten('inlined', outer)) ?? (await rewritten('settled', outer))
+        throw new NotDistributable('its WITH is recursive, or cannot run by itself')
+      const step = (await rewritten('inlined', outer)) ?? (await rewritten('select', outer))
       if (step !== undefined) return step
       return outer.type === 'SELECT_NODE'
-        ? await cutSelect(copied(outer), planning)
-        : await cutSetOperation(outer, planning, plan)
+        ? await planSelect(copied(outer), planning)
+        : await planSetOperation(outer, planning, plan)
     },
     reason =>
-      unlessUnproven(
-        () => gathered(copied(settled), reason, planning),
-        () => whole(query, inputs, reason, planning),
+      withFallback(
+        () => singleTaskWithPrescans(copied(inlined), reason, planning),
+        () => singleTask(query, inputs, reason, planning),
       ),
   )
 }
@@ -72,34 +72,35 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
   const isSmall =
     inputs.length === 0 ||
     (bytesRead(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
-  return isSmall ? await whole(query, inputs, 'it is small', basics) : undefined
+  return isSmall ? await singleTask(query, inputs, 'it is small', basics) : undefined
 }
 
 /** Tasks, and attempts of one task, must agree on what each part of a query gives. */
-function checkSteady(query: Query, { functions }: Planning): void {
+function checkRepeatable(query: Query, { functions }: PlannerContext): void {
   for (const each of nodesIn(query, isExpression)) {
-    if (functions.isUnstable(each)) throw new Unproven(`it calls ${each.function_name}()`)
+    if (functions.isVolatile(each)) throw new NotDistributable(`it calls ${each.function_name}()`)
     // An exchange would lose it.
-    if (each.class === 'COLLATE') throw new Unproven('it has COLLATE')
+    if (each.class === 'COLLATE') throw new NotDistributable('it has COLLATE')
   }
   const sources = [...nodesIn(query, isFrom), ...nodesIn(query, isQuery)]
-  if (sources.some(each => 'sample' in each && each.sample !== null)) throw new Unproven('it draws a sample')
+  if (sources.some(each => 'sample' in each && each.sample !== null))
+    throw new NotDistributable('it draws a sample')
 }
 
-async function gathered(query: Query, reason: string, planning: Planning): Promise<Step> {
-  const facts = new Facts(query, planning)
-  const extractor = new Extractor(facts, planning)
-  await extractor.pruneFiles()
-  const placer = new Placer(facts, extractor, planning)
-  return await whole(
+async function singleTaskWithPrescans(query: Query, reason: string, planning: PlannerContext): Promise<Step> {
+  const analysis = new QueryAnalysis(query, planning)
+  const scanPlanner = new ScanPlanner(analysis, planning)
+  await scanPlanner.pruneFiles()
+  const placer = new Placer(analysis, scanPlanner, planning)
+  return await singleTask(
     query,
-    await Promise.all(facts.occurrences.map(each => placer.entire(each, 1))),
+    await Promise.all(analysis.occurrences.map(each => placer.broadcastInput(each, 1))),
     reason,
     planning,
   )
 }
 
-async function whole(query: Query, inputs: Input[], reason: string, { binder }: Basics): Promise<Step> {
+async function singleTask(query: Query, inputs: Input[], reason: string, { binder }: Basics): Promise<Step> {
   const columns = withUniqueNames(await binder.describe(query))
   return {
     how: 'whole',

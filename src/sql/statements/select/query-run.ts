@@ -7,14 +7,14 @@ import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
-import { Catalog } from '../../planner/planning.ts'
+import { QueryCatalog } from '../../planner/planning.ts'
 import type { TableLookup } from '../../sources/stored-table.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
 import { withFooters, type Relation } from '../../planner/steps/relation.ts'
-import { StepRunner, type Occasion } from '../../planner/steps/step-runner.ts'
+import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
@@ -24,11 +24,11 @@ import { isDeterministic } from '../../parser/determinism.ts'
 import { Functions } from '../../parser/functions.ts'
 import { limit } from '../../parser/nodes.ts'
 import { withPivotValues } from '../../parser/pivot-values.ts'
-import { settleClock, settleNames, settleSummary } from '../../parser/settled-values.ts'
+import { pinCurrentTime, pinColumnNames, wrapSummarize } from '../../parser/settled-values.ts'
 import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { tablesIn, type Query } from '../../parser/tree.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
+import { withFallback } from '../../parser/unproven.ts'
 import { inlineViews } from '../../sources/catalog/views.ts'
 
 /** A query as it was given, and the context that can run it. */
@@ -39,7 +39,7 @@ export interface QuerySpec {
   tuning: SqlTuning
   tables: NamedTables
   environment: FreezeEnvironment & { onWarning: (text: string) => void }
-  workers(occasion: Occasion): Promise<Workers>
+  workers(action: ActionContext): Promise<Workers>
 }
 
 /** A query whose columns are known. */
@@ -57,23 +57,21 @@ export interface BoundQuery {
  */
 export async function withBound<T>(
   spec: QuerySpec,
-  given: Occasion,
+  given: ActionContext,
   use: (query: BoundQuery) => Promise<T>,
   part?: Statement,
 ): Promise<T> {
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
-  const occasion = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
+  const action = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
   await using database = await Database.open(loadLibrary(), { signal })
   try {
-    await database.adopt(spec.settings)
+    await database.applySettings(spec.settings)
     const binder = new Binder(database)
     const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
     const before: SqlStep[] = []
-    const statement = await withPivotValues(written, binder, values =>
-      textsOf(values, spec, occasion, before),
-    )
-    return await use(await new QueryRun(spec, statement, binder, occasion).bind(before))
+    const statement = await withPivotValues(written, binder, values => textsOf(values, spec, action, before))
+    return await use(await new QueryRun(spec, statement, binder, action).bind(before))
   } catch (error) {
     throw withoutUrlSecrets(error instanceof DuckError ? sqlInvalid(error.reason) : error, spec.text)
   } finally {
@@ -85,21 +83,21 @@ export async function withBound<T>(
 async function textsOf(
   values: Statement,
   spec: QuerySpec,
-  { options }: Occasion,
-  told: SqlStep[],
+  { options }: ActionContext,
+  reports: SqlStep[],
 ): Promise<string[]> {
-  const occasion = { runsJobs: true, options }
+  const action = { runsJobs: true, options }
   const run = async (query: BoundQuery): Promise<string[]> => {
     const { last, before } = await query.plan()
-    const runner = new StepRunner(spec.environment, spec.settings, occasion)
+    const runner = new StepRunner(spec.environment, spec.settings, action)
     const rows = await runner.rowsOf<{ value: string }>({
       ...last,
       what: `the values of a PIVOT: ${last.what}`,
     })
-    told.push(...before, ...runner.told)
+    reports.push(...before, ...runner.reports)
     return rows!.map(({ value }) => value)
   }
-  return await withBound(spec, occasion, run, values)
+  return await withBound(spec, action, run, values)
 }
 
 /** The way from a statement to its steps. */
@@ -107,27 +105,27 @@ class QueryRun {
   readonly #spec: QuerySpec
   readonly #statement: Statement
   readonly #binder: Binder
-  readonly #occasion: Occasion
+  readonly #action: ActionContext
   readonly #runner: StepRunner
   readonly #relations = new Map<TableSource, Relation>()
   /** The keys of the bottlenecks that have been reported. */
   readonly #warned = new Set<string>()
 
-  constructor(spec: QuerySpec, statement: Statement, binder: Binder, occasion: Occasion) {
+  constructor(spec: QuerySpec, statement: Statement, binder: Binder, action: ActionContext) {
     this.#spec = spec
     this.#statement = statement
     this.#binder = binder
-    this.#occasion = occasion
-    this.#runner = new StepRunner(spec.environment, spec.settings, occasion, step => this.#warnOf(step))
+    this.#action = action
+    this.#runner = new StepRunner(spec.environment, spec.settings, action, step => this.#warnOf(step))
   }
 
   /** @param before Steps that have run for it already. */
   async bind(before: readonly SqlStep[]): Promise<BoundQuery> {
-    this.#runner.told.push(...before)
+    this.#runner.reports.push(...before)
     const { tree } = this.#statement
-    const sources = await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#occasion)
+    const sources = await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#action)
     if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
-    return await unlessUnproven(
+    return await withFallback(
       () => this.#bindTree(tree, sources),
       reason => this.#bindText(sources, reason),
     )
@@ -135,40 +133,40 @@ class QueryRun {
 
   get #lookup(): TableLookup {
     const { files: resolver, onWarning: warn } = this.#spec.environment
-    return { resolver, database: this.#binder.database, signal: this.#occasion.options.signal, warn }
+    return { resolver, database: this.#binder.database, signal: this.#action.options.signal, warn }
   }
 
   async #bindTree(tree: Query, named: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
     const binder = this.#binder
     const { tables, tuning } = this.#spec
-    const catalog = new Catalog(binder)
+    const catalog = new QueryCatalog(binder)
     const declared = new Map<string, TableSource>()
     const known = new Set<string>()
-    settleSummary(tree)
-    await settleNames(tree, binder)
-    const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, occasion: this.#occasion })
+    wrapSummarize(tree)
+    await pinColumnNames(tree, binder)
+    const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, action: this.#action })
     for (const table of outerTables(tree)) {
       const source = sources.get(nameOf(table))!
-      const columns = await source.columns(this.#occasion)
+      const columns = await source.columns(this.#action)
       for (const { name } of columns) known.add(folded(name))
       table.alias ||= tables.aliasOf(nameOf(table), this.#statement)
       Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
       declared.set(table.table_name, source)
     }
-    await settleClock(tree, known, binder)
+    await pinCurrentTime(tree, known, binder)
     const columns = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
     return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
       const needed = new NeededColumns(tree)
-      const skipped = await withoutSkippedFiles(tree, declared, binder, this.#occasion)
+      const skipped = await withoutSkippedFiles(tree, declared, binder, this.#action)
       for (const [name, source] of declared)
         catalog.relations.set(name, skipped.get(name) ?? checkingOnly(needed, await this.#relationOf(source)))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
       const [functions, mesh] = await Promise.all([
         Functions.of(binder.database),
-        this.#spec.workers(this.#occasion),
+        this.#spec.workers(this.#action),
       ])
       const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
       const { taskBytes } = mesh
@@ -187,7 +185,7 @@ class QueryRun {
     if (!columns.some(mayDiffer)) return columns
     const tables = new Map<string, string>()
     for (const [name, source] of sources) {
-      const items = (await source.columns(this.#occasion)).map(
+      const items = (await source.columns(this.#action)).map(
         each => `NULL::${each.type} AS ${identifier(each.name)}`,
       )
       tables.set(folded(name), `${identifier(name)} AS (SELECT ${items.join(', ')})`)
@@ -213,7 +211,7 @@ class QueryRun {
       ([name, source], index, all) =>
         index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
     )
-    for (const [name, source] of named) await this.#binder.declare(name, await source.columns(this.#occasion))
+    for (const [name, source] of named) await this.#binder.declare(name, await source.columns(this.#action))
     const step = async (): Promise<Step> => {
       const inputs = []
       for (const [name, source] of named) {
@@ -237,8 +235,8 @@ class QueryRun {
       isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
       plan: async rowsMax => {
         const step = await last(rowsMax)
-        if (this.#occasion.runsJobs) await this.#warnOf(step)
-        return { last: { ...step, columns }, before: this.#runner.told }
+        if (this.#action.runsJobs) await this.#warnOf(step)
+        return { last: { ...step, columns }, before: this.#runner.reports }
       },
     }
   }
@@ -248,7 +246,7 @@ class QueryRun {
     const bottlenecks = bottlenecksOf(step, tuning)
     if (bottlenecks.length === 0) return
     // No plan would be faster on one worker.
-    if ((tuning.parts ?? countOf(await this.#spec.workers(this.#occasion))) <= 1) return
+    if ((tuning.parts ?? countOf(await this.#spec.workers(this.#action))) <= 1) return
     for (const { key, warning } of bottlenecks) {
       if (!this.#warned.has(key)) environment.onWarning(warning)
       this.#warned.add(key)
@@ -266,12 +264,12 @@ class QueryRun {
       tablesIn(from).length === tablesIn(tree).length
     ) {
       // DESCRIBE needs no row.
-      const { relation } = await source.relation({ ...this.#occasion, runsJobs: false })
+      const { relation } = await source.relation({ ...this.#action, runsJobs: false })
       return relation.kind === 'stored' ? { ...relation, pieces: [] } : { ...relation, filled: [], bytes: 0 }
     }
-    const { relation, steps } = await source.relation(this.#occasion)
+    const { relation, steps } = await source.relation(this.#action)
     if (relation.kind === 'exchange') this.#runner.expectChanges()
-    this.#runner.told.push(...steps)
+    this.#runner.reports.push(...steps)
     this.#relations.set(source, relation)
     return relation
   }

@@ -1,9 +1,9 @@
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import { Facts } from '../../planner/facts.ts'
-import { Catalog } from '../../planner/planning.ts'
+import { QueryAnalysis } from '../../planner/facts.ts'
+import { QueryCatalog } from '../../planner/planning.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import type { Relation, StoredTable } from '../../planner/steps/relation.ts'
-import type { Occasion } from '../../planner/steps/step-runner.ts'
+import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { Functions } from '../../parser/functions.ts'
 import { isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
@@ -16,20 +16,19 @@ export async function withoutSkippedFiles(
   tree: Query,
   sources: ReadonlyMap<string, TableSource>,
   binder: Binder,
-  occasion: Occasion,
+  action: ActionContext,
 ): Promise<Map<string, Relation>> {
   const relations = new Map<string, Relation>()
   // The list of functions costs a tenth of a second.
   if (sources.values().every(source => source.skipping === undefined) || !hasConditions(tree))
     return relations
-  const catalog = new Catalog(binder)
-  for (const [name, source] of sources)
-    catalog.relations.set(name, withoutRows(await source.columns(occasion)))
-  const facts = new Facts(tree, { catalog, functions: await Functions.of(binder.database) })
-  for (const [name, [only, other]] of Map.groupBy(facts.occurrences, occurrence => occurrence.name)) {
+  const catalog = new QueryCatalog(binder)
+  for (const [name, source] of sources) catalog.relations.set(name, withoutRows(await source.columns(action)))
+  const analysis = new QueryAnalysis(tree, { catalog, functions: await Functions.of(binder.database) })
+  for (const [name, [only, other]] of Map.groupBy(analysis.occurrences, occurrence => occurrence.name)) {
     const conditions = other === undefined ? only!.conditions.map(({ own }) => own) : []
     const relation =
-      conditions.length > 0 && (await sources.get(name)!.skipping?.(conditions, binder, occasion))
+      conditions.length > 0 && (await sources.get(name)!.skipping?.(conditions, binder, action))
     if (relation) relations.set(name, relation)
   }
   return relations

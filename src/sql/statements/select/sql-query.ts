@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../../../rows/codec/index.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
-import { canCarry } from '../../duckdb/carried-types.ts'
+import { isExchangeable } from '../../duckdb/carried-types.ts'
 import { duckdbVersion } from '../../duckdb/library.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
@@ -18,11 +18,11 @@ import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptio
 import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
 import { reportOf } from '../../planner/steps/loads.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
-import { StepRunner, type Occasion } from '../../planner/steps/step-runner.ts'
+import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { planText } from '../../planner/steps/step-text.ts'
 import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
-import { unlessUnproven } from '../../parser/unproven.ts'
+import { withFallback } from '../../parser/unproven.ts'
 import type { ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 
@@ -30,7 +30,7 @@ type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
 
 /** Computes a lineage once, and gives one that reads its partitions from replicated files. */
-type Store = (lineage: Lineage, occasion: Occasion) => Promise<Lineage>
+type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
 interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
   store: Store
@@ -41,7 +41,7 @@ interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
 /** A table that is computed: a query or a dataset. */
 export interface ComputedSource extends TableSource {
   /** Stores its result unless that has been done, so that it needs its files no more. */
-  store(occasion: Occasion): Promise<void>
+  store(action: ActionContext): Promise<void>
 }
 
 /**
@@ -97,26 +97,26 @@ export class SqlQuery implements ComputedSource {
     return this.#isStored || this.#storedRows !== undefined
   }
 
-  async columns(occasion: Occasion): Promise<Column[]> {
-    return this.#columns ?? (await this.#bound(occasion, async ({ columns }) => columns))
+  async columns(action: ActionContext): Promise<Column[]> {
+    return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
   }
 
-  async steps(occasion: Occasion): Promise<SqlStep[]> {
-    const { before, last } = await this.#plan(occasion)
-    return [...before, reportOf(last, occasion.runsJobs)]
+  async steps(action: ActionContext): Promise<SqlStep[]> {
+    const { before, last } = await this.#plan(action)
+    return [...before, reportOf(last, action.runsJobs)]
   }
 
-  async explain(occasion: Occasion): Promise<string> {
-    return planText(await this.steps(occasion), occasion.runsJobs)
+  async explain(action: ActionContext): Promise<string> {
+    return planText(await this.steps(action), action.runsJobs)
   }
 
   /** Its elements are the rows. @param rowsMax Others than so many of the first may be left out. */
-  async rows(occasion: Occasion, rowsMax?: number): Promise<Lineage> {
+  async rows(action: ActionContext, rowsMax?: number): Promise<Lineage> {
     if (this.#storedRows !== undefined) return this.#storedRows
     const { last } =
       rowsMax === undefined
-        ? await this.#plan(occasion)
-        : (this.#planned ?? (await this.#bound(occasion, query => query.plan(rowsMax))))
+        ? await this.#plan(action)
+        : (this.#planned ?? (await this.#bound(action, query => query.plan(rowsMax))))
     const lineage = fragmentOf(
       last,
       { kind: 'rows', options: rowOptionsOf(this.#options) },
@@ -127,8 +127,8 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** Its elements are the numbers of rows, as `{ rows }`. */
-  async counts(occasion: Occasion): Promise<Lineage> {
-    const { last } = await this.#plan(occasion)
+  async counts(action: ActionContext): Promise<Lineage> {
+    const { last } = await this.#plan(action)
     const counting = {
       ...last,
       sql: `SELECT count(*) FROM (${last.sql})`,
@@ -138,8 +138,8 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** The elements of each partition are the bytes of a file. @param isSingle Those of all partitions, in order, are one file. */
-  async files(saved: SavedFormat | TableFiles, isSingle: boolean, occasion: Occasion): Promise<Lineage> {
-    const { last } = await this.#plan(occasion)
+  async files(saved: SavedFormat | TableFiles, isSingle: boolean, action: ActionContext): Promise<Lineage> {
+    const { last } = await this.#plan(action)
     if (this.#storedRows !== undefined)
       this.#spec.environment.onWarning(
         'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
@@ -147,7 +147,7 @@ export class SqlQuery implements ComputedSource {
       )
     if (!isSingle || last.parts === 1 || saved.format === 'json') return this.#written(last, saved)
     if (saved.format !== 'csv')
-      return this.#written(reading((await this.#exchanged(occasion)).relation, 'one file'), saved)
+      return this.#written(reading((await this.#exchanged(action)).relation, 'one file'), saved)
     const rows = this.#written(last, { ...saved, header: false })
     if (saved.header === false) return rows
     const { columns } = last
@@ -172,26 +172,26 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** The first result, for other queries. */
-  async relation(occasion: Occasion): Promise<Result> {
-    if (await this.#needsStoring(occasion)) await this.store(occasion)
-    return await this.#exchanged(occasion)
+  async relation(action: ActionContext): Promise<Result> {
+    if (await this.#needsStoring(action)) await this.store(action)
+    return await this.#exchanged(action)
   }
 
   /**
    * Makes all later actions give the same rows.
    * @param isAlways Stores a deterministic query too, so that it needs its files no more.
    */
-  async pin(occasion: Occasion, isAlways = false): Promise<void> {
-    if (this.isStored || !(isAlways || (await this.#needsStoring(occasion)))) return
-    const { last } = await this.#plan(occasion)
-    if (last.columns.every(({ type }) => canCarry(type))) return await this.store(occasion)
-    const rows = await this.#store(await this.rows(occasion), occasion)
+  async pin(action: ActionContext, isAlways = false): Promise<void> {
+    if (this.isStored || !(isAlways || (await this.#needsStoring(action)))) return
+    const { last } = await this.#plan(action)
+    if (last.columns.every(({ type }) => isExchangeable(type))) return await this.store(action)
+    const rows = await this.#store(await this.rows(action), action)
     this.#storedRows ??= rows
   }
 
-  async #needsStoring(occasion: Occasion): Promise<boolean> {
-    if (!occasion.runsJobs) return false
-    this.#isDeterministic ??= await this.#bound(occasion, async query => {
+  async #needsStoring(action: ActionContext): Promise<boolean> {
+    if (!action.runsJobs) return false
+    this.#isDeterministic ??= await this.#bound(action, async query => {
       const isDeterministic = await query.isDeterministic()
       // The caller needs the plan next, and binding takes time.
       const planned = this.#planned ?? (await query.plan())
@@ -202,9 +202,9 @@ export class SqlQuery implements ComputedSource {
   }
 
   /** Of two actions that store at the same time, both go on with what the first has stored. */
-  async store(occasion: Occasion): Promise<void> {
+  async store(action: ActionContext): Promise<void> {
     if (this.#isStored) return
-    const result = await stored(await this.#exchanged(occasion), this.#store, occasion)
+    const result = await stored(await this.#exchanged(action), this.#store, action)
     if (this.#isStored) return
     this.#isStored = true
     this.#isDeterministic = false
@@ -214,32 +214,32 @@ export class SqlQuery implements ComputedSource {
     this.#spec = { ...this.#spec, tables: this.#spec.tables.emptied() }
   }
 
-  async #exchanged(occasion: Occasion): Promise<Result> {
+  async #exchanged(action: ActionContext): Promise<Result> {
     if (this.#result !== undefined) return this.#result
-    const { before, last } = await this.#plan(occasion)
+    const { before, last } = await this.#plan(action)
     const { environment, settings, tuning } = this.#spec
     // What runs whole may draw random numbers.
     const runner = new StepRunner(
       environment,
       last.how === 'whole' ? { ...settings, nonce: randomUUID() } : settings,
-      occasion,
+      action,
     )
-    const relation = await unlessUnproven(
+    const relation = await withFallback(
       () => resultOf(last, { runner, tuning }),
       reason => Promise.reject(sqlInvalid(`${reason}: cast them to another type`)),
     )
-    const result = { relation, steps: [...before, ...runner.told] }
-    return occasion.runsJobs ? (this.#result ??= result) : result
+    const result = { relation, steps: [...before, ...runner.reports] }
+    return action.runsJobs ? (this.#result ??= result) : result
   }
 
   /** Of two actions that plan at the same time, both go on with what the first has made. */
-  async #plan(occasion: Occasion): Promise<Planned> {
-    const planned = this.#planned ?? (await this.#bound(occasion, query => query.plan()))
-    return occasion.runsJobs ? (this.#planned ??= planned) : planned
+  async #plan(action: ActionContext): Promise<Planned> {
+    const planned = this.#planned ?? (await this.#bound(action, query => query.plan()))
+    return action.runsJobs ? (this.#planned ??= planned) : planned
   }
 
-  #bound<T>(occasion: Occasion, use: (query: BoundQuery) => Promise<T>): Promise<T> {
-    return withBound(this.#spec, occasion, query => {
+  #bound<T>(action: ActionContext, use: (query: BoundQuery) => Promise<T>): Promise<T> {
+    return withBound(this.#spec, action, query => {
       checkColumns(query.columns, this.#options)
       this.#columns = query.columns
       return use(query)
@@ -300,29 +300,29 @@ export class DatasetSource implements ComputedSource {
     return fragmentOf(step, output, plainSettings())
   }
 
-  async relation(occasion: Occasion): Promise<Result> {
-    if (this.#context.mayChange && occasion.runsJobs) await this.store(occasion)
-    return this.#stored ?? (await this.#exchanged(occasion))
+  async relation(action: ActionContext): Promise<Result> {
+    if (this.#context.mayChange && action.runsJobs) await this.store(action)
+    return this.#stored ?? (await this.#exchanged(action))
   }
 
-  async store(occasion: Occasion): Promise<void> {
+  async store(action: ActionContext): Promise<void> {
     if (this.#stored !== undefined) return
-    const result = await stored(await this.#exchanged(occasion), this.#context.store, occasion)
+    const result = await stored(await this.#exchanged(action), this.#context.store, action)
     this.#stored ??= result
     // The dataset may hold stored results of its own.
     this.#step = { ...this.#step, inputs: [] }
   }
 
-  async #exchanged(occasion: Occasion): Promise<Result> {
-    const runner = new StepRunner(this.#context.environment, plainSettings(), occasion)
-    return { relation: await resultOf(this.#step, { runner, tuning: TUNING }), steps: runner.told }
+  async #exchanged(action: ActionContext): Promise<Result> {
+    const runner = new StepRunner(this.#context.environment, plainSettings(), action)
+    return { relation: await resultOf(this.#step, { runner, tuning: TUNING }), steps: runner.reports }
   }
 }
 
 /** The same buckets as files. The bucket of sizes is left out. */
-async function stored({ relation, steps }: Result, store: Store, occasion: Occasion): Promise<Result> {
+async function stored({ relation, steps }: Result, store: Store, action: ActionContext): Promise<Result> {
   const { lineage: parent, filled } = relation
-  const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, occasion)
+  const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, action)
   return {
     relation: { ...relation, lineage, filled: [...filled.keys()] },
     steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
