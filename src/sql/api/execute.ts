@@ -14,7 +14,7 @@ import type { SqlOptions, TableRegistry } from './table-registry.ts'
 import { writeTable, type Table } from './table.ts'
 
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
-  /** The rows of a query or of EXPLAIN. Its tables are looked up and its columns checked, but it runs with its first action. */
+  /** The rows of a query or of EXPLAIN. The query is bound, but does not run until its first action. */
   table?: Table<Row>
 }
 
@@ -22,7 +22,7 @@ export interface ExecuteOptions<Row extends object = Record<string, unknown>>
   extends Omit<SqlOptions, 'columns'>, ActionOptions {
   /** Called with the kinds of all statements, before the first one runs. If it throws, none does. */
   onStart?: (commands: readonly StatementCommand[]) => unknown
-  /** Called after each statement, and awaited. With it, a query runs only if you run it. */
+  /** Called and awaited after each statement. If it is set, a query runs only when you call an action on it. */
   onResult?: (result: StatementResult<Row>) => unknown
 }
 
@@ -64,7 +64,7 @@ export async function execute<Row extends object>(
         if (saved.format === 'json') return table.saveAsJsonLines(path, { ...saved, ...action, mode })
         return table.saveAsParquet(path, { ...saved, ...action, mode })
       },
-      // A table's own count would skip the columns, and with them an error() that is to stop the script.
+      // `Table.count` would prune the columns, including an error() call that should stop the script.
       drain: () => RDD.prototype.count.call(scope.query(sql, { ...options, asText: true }, origin), action),
     }
   }

@@ -44,7 +44,7 @@ export class LocalDatasets extends SqlContext implements AsyncDisposable {
 
 export interface LocalOptions
   extends Omit<DatasetOptions, 'runner' | 'files'>, Omit<LocalRunnerOptions, 'files'> {
-  /** Tells the workers of each peer, by which queries are cut. @default one worker */
+  /** Returns the number of workers of each peer, by which queries are partitioned. @default one worker */
   workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
   /** Text files by path. */
   files?: Readonly<Record<string, string | Uint8Array>>

@@ -2,8 +2,8 @@ import type { ComputedSource, ActionContext, TableSource } from './query-engine.
 import type { Lazy } from '../../rdd/dataset/lazy.ts'
 
 /**
- * A deterministic result can be computed again only while its files are there. A small one is cheap to store, so that is done
- * in the background: after a delay, which spares short programs and short-lived names.
+ * A deterministic result can be recomputed only while its input files exist. Small results are cheap to store, so they
+ * are stored in the background, after a delay that exempts short programs and short-lived names.
  */
 const BACKGROUND = { bytesMax: 64 * 2 ** 20, delayMs: 3_000 } as const
 
@@ -12,13 +12,13 @@ export interface HeldSource {
   release(): void
 }
 
-/** A query or a dataset under a name. Queries that were made with the name go on reading it after it is released. */
+/** A named query or dataset. Queries that already refer to it can still read it after the name is released. */
 export class NamedResult implements TableSource {
   readonly #held: HeldSource
   #isRegistered: boolean
   #storing: NodeJS.Timeout | undefined
 
-  /** @param isRegistered False for a name in one query. */
+  /** @param isRegistered False if the name is scoped to a single query. */
   constructor(held: HeldSource, isRegistered: boolean) {
     this.#held = held
     this.#isRegistered = isRegistered

@@ -19,23 +19,23 @@ import { allOf } from '../planner/steps/step.ts'
 
 export interface Preview {
   columns: Column[]
-  /** As DuckDB formats them; long values are cut. */
+  /** Formatted by DuckDB. Long values are truncated. */
   rows: (string | null)[][]
   moreRows: boolean
   moreColumns: boolean
   warnings: string[]
-  /** Of CSV that `mesh.csv` reads alike: its first line is its header, and it has the usual quotes. */
+  /** Set for CSV that `mesh.csv` parses the same way: a header in the first line, and standard quoting. */
   delimiter?: string
 }
 
 const ROWS = 100
-/** Of text. Blank lines count as records, but are no rows. */
+/** Records to read from a text file. Blank lines count as records but yield no rows. */
 const RECORDS = 4 * ROWS
 const COLUMNS = 200
 const CELL_CHARS = 500
 /** DuckDB decodes 2,048 rows at a time. */
 const DECODED_ROWS = 4_096
-/** Further row groups or files are read only while those before them are so few and so small. */
+/** No further row groups or files are read once either limit is reached. */
 const PIECES = { count: 16, bytes: 2 ** 20 } as const
 const MEMORY_BYTES = 512 * 2 ** 20
 
@@ -69,7 +69,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   }
 }
 
-/** One more than are shown, if there is one. */
+/** Fetches one extra row, to detect whether there are more. */
 async function firstRows(
   table: StoredTable,
   columns: Column[],
@@ -119,7 +119,7 @@ async function tableAt(
   }
 }
 
-/** Text is read from the start of its file, whatever the piece. */
+/** Text is always read from the start of its file, so only each file's first piece is used. */
 function startingPieces({ pieces, scan }: StoredTable): Piece[] {
   return scan.format === 'parquet' ? pieces : pieces.filter(({ start }) => start === 0)
 }
@@ -163,7 +163,7 @@ function hostOf(
         bytes: (start: number, end: number) =>
           resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
       }
-      // A JSON document (reading 1) cannot be cut, and small files among others are joined as they are stored.
+      // A JSON document (reading 1) cannot be truncated, and small files are concatenated from their stored bytes.
       const { reading } = files.find(({ path }) => path === file.path)!
       const isDocument = format === 'json' && reading === 1
       const isJoined = files.length > 1 && sizeBytes <= JOINED.fileBytes

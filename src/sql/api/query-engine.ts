@@ -1,4 +1,4 @@
-/** What datasets need of SQL. They load it with their first query. */
+/** The parts of the SQL engine that the API loads lazily, on the first query. */
 export { writablePath } from '../sources/catalog/catalog.ts'
 export { storedNames } from '../sources/catalog/listing.ts'
 export { preview, type Preview } from './preview.ts'

@@ -43,8 +43,8 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * Rows of Parquet files as objects by column. A stored partition of the file is a partition: of the row groups that begin in it,
-   * which may be none. Integers of 64 bits are bigints. The directory of a Delta table gives the rows of that table.
+   * Reads Parquet files as row objects. Each stored partition yields one RDD partition with the row groups that start
+   * in it, possibly none. 64-bit integers become bigints. The directory of a Delta table yields that table's rows.
    */
   parquet<T = Record<string, unknown>>(
     path: string | readonly string[],
@@ -96,7 +96,7 @@ export class SqlContext extends DatasetContext {
     return await storedNames(this.#environment.files, options)
   }
 
-  /** Gives a path, a query or a dataset of objects a name in the later queries of this context. Case does not matter. */
+  /** Registers a path, a query or a dataset of objects under a case-insensitive name for later queries. */
   registerTable(name: string, content: TableContent): void {
     this.#tables.register(name, content)
   }

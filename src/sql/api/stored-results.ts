@@ -10,12 +10,12 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { writeParts } from '../../rdd/dataset/saving.ts'
 
 /**
- * Results that would come out differently if they were computed again, as replicated files of the session. Any lazy query or RDD
- * that the program still holds may read one, so only the garbage collector knows when its files can go.
+ * Stores nondeterministic results as replicated files of the session. Any lazy query or RDD that the program still
+ * references may read one, so only the garbage collector knows when its files can be removed.
  */
 
 const COLLECT_AFTER_MS = 1_000
-/** Forced collections take at most one part in so many of the program's time. */
+/** The pause after a forced collection, as a multiple of its duration. */
 const COLLECT_PAUSE_FACTOR = 50
 
 const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; path: string }>(
@@ -32,7 +32,7 @@ let storedCount = 0
 let noCollectionBeforeMs = 0
 let nextCollection: NodeJS.Timeout | undefined
 
-/** Computes a lineage once. @returns one with the same partitions, which reads them from files */
+/** Materializes a lineage. @returns a lineage that reads the same partitions from files */
 export async function storeResult(
   environment: DatasetEnvironment,
   lineage: Lineage,
@@ -58,7 +58,7 @@ export async function storeResult(
     files.discard(path)
     throw error
   }
-  // A loop that makes one result after the other leaves garbage on the peers' disks, but little in this heap.
+  // A loop that stores many results fills the peers' disks, but allocates too little here to trigger a collection.
   freeUnreachableResults()
   storedCount++
   tablesOfResults.set(
@@ -70,7 +70,7 @@ export async function storeResult(
   return stored
 }
 
-/** The versions of Delta tables that a plan reads, also through stored results. Each is named once. */
+/** The distinct Delta table versions that a plan reads, directly or through stored results. */
 export function tablesReadBy(files: FileResolver, nodes: readonly PlanNode[]): TableVersion[] {
   const tables = nodes.flatMap(node => {
     if (node.op === 'files') return node.table ?? tablesOfResults.get(files)?.get(node.path) ?? []
@@ -82,7 +82,7 @@ export function tablesReadBy(files: FileResolver, nodes: readonly PlanNode[]): T
   return [...new Map(tables.map(table => [JSON.stringify(table), table])).values()]
 }
 
-/** Soon removes the stored results that nothing can read any more. */
+/** Schedules a garbage collection, which removes unreachable stored results. */
 export function freeUnreachableResults(): void {
   if (storedCount === 0) return
   const delayMs = Math.max(COLLECT_AFTER_MS, noCollectionBeforeMs - performance.now())

@@ -35,9 +35,9 @@ const TYPED_ROWS = { rows: true, columns: true } satisfies OptionNames<TypedRows
 export type TableContent = string | RDD<object> | TypedRows
 
 export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
-  /** Names for this query, beside the registered ones. */
+  /** Tables visible to this query only, in addition to the registered ones. */
   tables?: Readonly<Record<string, TableContent>>
-  /** What each column of `Row` is. The query is refused, before it runs, when its real columns differ. */
+  /** The expected kind of each column of `Row`. If the actual columns differ, the query fails before it runs. */
   columns?: DeclaredColumns<Row>
 }
 
@@ -87,9 +87,9 @@ export class TableRegistry {
     return Array.from(this.#registered.values(), ({ name, shown }) => ({ name, source: shown }))
   }
 
-  /** Names and values mean what they mean now, whenever the queries of this text run. */
+  /** Captures the current names and parameter values, so later changes do not affect these lazy queries. */
   scope(text: string, { tables = {}, ...given }: QueryOptions & Pick<SqlOptions, 'tables'>): QueryScope {
-    // A query holds only the results that it may read. Errors still list the other names.
+    // A query retains only the results that it may read. Errors still list the other names.
     const names = new Map(
       [...this.#registered].map(([key, { source }]) => [
         key,
@@ -143,7 +143,7 @@ export class TableRegistry {
   }
 }
 
-/** False only where the text of a query cannot have that name. One with other than plain characters may be written with escapes. */
+/** False only if the query certainly does not mention the name. Special characters may be written as escapes. */
 function mayName(text: unknown, key: string): boolean {
   if (typeof text !== 'string' || !/^\w+$/.test(key) || text.includes('\\')) return true
   return new RegExp(`\\b${key}\\b`, 'i').test(text)
@@ -157,7 +157,7 @@ function copyOf<Options>(options: Options): Options {
   }
 }
 
-/** Its rows become Parquet where they are computed, and wait for all steps and queries that read them. */
+/** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
 async function ofDataset(
   name: string,
   { rows, columns }: TypedRows,

@@ -31,9 +31,9 @@ type WriteOptions = TableWrite & ActionOptions & { replication?: number }
 /** Rows with known columns. */
 interface OpenRows extends Disposable {
   columns: readonly GivenColumn[]
-  /** Accumulators have counted them. */
+  /** The rows have already updated their accumulators. */
   isCounted: boolean
-  /** Its elements are the files. */
+  /** Returns a lineage whose elements are the contents of the data files. */
   lineageOf(files: TableFiles): Lineage
 }
 
@@ -86,7 +86,7 @@ function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpen
   }
 }
 
-/** @throws PLAN_INVALID for options that make no sense, and as `writeRows` does */
+/** @throws PLAN_INVALID for invalid options, and the errors of `writeRows` */
 export async function saveAsTable(
   environment: DatasetEnvironment,
   name: string,

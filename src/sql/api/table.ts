@@ -31,11 +31,14 @@ import { freeUnreachableResults } from './stored-results.ts'
 import type { TableSaveOptions, TypedColumns } from '../../rdd/dataset/table-sink.ts'
 
 export interface ExplainOptions extends AbortOptions {
-  /** Runs all steps but the last, to report their real sizes and the fullest task of each step. @default false: sizes are guessed, unless an action has run */
+  /**
+   * Runs all steps but the last, to report their actual sizes and the fullest task of each step. @default false: sizes
+   * are estimated, unless an action has run
+   */
   analyze?: boolean
 }
 
-/** The query of a table, for queries that read it. Until it is released, all actions of the table give the same rows. */
+/** Retains a table's query for other queries to read. Until it is released, all actions return the same rows. */
 export let holdQuery: (table: Table<object>) => HeldSource
 
 /** Writes the rows of a query to the Delta table at a path of the mesh. Undefined if it exists, and the mode is 'ignore'. */
@@ -46,15 +49,15 @@ export let writeTable: (
 ) => Promise<WrittenTable | undefined>
 
 /**
- * The result of a query: an RDD of objects by column, which knows its columns and is saved without rows in JavaScript.
- * Its methods reject with SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND and BAD_CONTENT, beside the errors of any job.
+ * The result of a query: an RDD of row objects with a known schema. Saving it does not convert rows to JavaScript. Its
+ * methods reject with SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND, BAD_CONTENT, or any job error.
  */
 export class Table<Row extends object = Record<string, unknown>> extends RDD<Row> {
   readonly #newQuery: () => Promise<SqlQuery>
   /** The statement as the user wrote it. */
   readonly #text: string
   #query: Lazy<SqlQuery>
-  /** Registered names and options `tables` that stand for it. */
+  /** How many registered names and `tables` options refer to this table. */
   #referenceCount = 0
 
   constructor(environment: DatasetEnvironment, text: string, newQuery: () => Promise<SqlQuery>) {
@@ -82,7 +85,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       )
   }
 
-  /** A name must not hold the table, for that holds all tables that its query names. */
+  /** The reference is weak because the table retains every table that its query mentions. */
   static #releaser(reference: WeakRef<Table<object>>): () => void {
     return () => {
       const table = reference.deref()
@@ -94,30 +97,30 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     }
   }
 
-  /** Names and types, in order. The query does not run for it. */
+  /** The column names and types, in order. Does not run the query. */
   async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
     return structuredClone(await (await this.#query.get(options)).columns(action))
   }
 
-  /** What `explain` tells, as data. */
+  /** The output of `explain` as data. */
   async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
     const action = this.#planningContext(analyze, { signal })
     return await (await this.#preparedQuery(action)).steps(action)
   }
 
-  /** The steps of the query: how each is cut or why it is not, and what it passes on. */
+  /** Describes each step of the query: how it is partitioned or why it is not, and the size of its output. */
   override async explain({ analyze = false, signal }: ExplainOptions = {}): Promise<string> {
     const action = this.#planningContext(analyze, { signal })
     return await (await this.#preparedQuery(action)).explain(action)
   }
 
-  /** It depends on what earlier steps pass on, so these run. */
+  /** Runs all steps but the last, because the number depends on their output. */
   override async getNumPartitions(options?: AbortOptions): Promise<number> {
     return (await this.steps({ ...options, analyze: true })).at(-1)!.parts
   }
 
-  /** Plans the query with a LIMIT, so that it neither reads nor sorts more than it must. */
+  /** Pushes a LIMIT into the plan, to avoid needless reading and sorting. */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
     if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
     return await this.#derive<Row>((query, action) => query.rows(action, num)).take(num, options)
@@ -130,7 +133,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   override async count(options?: ActionOptions): Promise<number> {
-    // People count to fill a cache.
+    // count() is the usual way to fill a cache, so it has to compute the rows.
     if (this.#isCached) return await super.count(options)
     const counts = await this.#derive<{ rows: number }>((query, action) => query.counts(action)).collect({
       name: 'count',
@@ -139,7 +142,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return counts.reduce((sum, { rows }) => sum + rows, 0)
   }
 
-  /** With the types of the columns; whole numbers of 128 bits become DECIMAL(38,0). */
+  /** Preserves the column types, except that 128-bit integers become DECIMAL(38,0). */
   override async saveAsParquet(
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
@@ -174,7 +177,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     )
   }
 
-  /** All rows as one file, for a stream of this machine: CSV with a header, JSON lines, or Parquet. */
+  /** Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. */
   bytes(format: SavedFormat['format'], options?: ActionOptions): AsyncGenerator<Uint8Array, void, undefined>
   /** With the options of `saveAsCsv`. */
   bytes(format: 'csv', options?: ActionOptions & CsvSaveOptions): AsyncGenerator<Uint8Array, void, undefined>
@@ -203,7 +206,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return this
   }
 
-  /** Queries that read the table, and its saves, no longer need its files either. */
+  /** Afterwards, saves of the table and queries over it no longer need its input files either. */
   override async checkpoint(path?: string, options: ActionOptions = {}): Promise<this> {
     await this.#pin(options, true)
     return await super.checkpoint(path, options)
@@ -228,7 +231,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return { runsJobs, options }
   }
 
-  /** The query, with its result stored where the table has to keep its rows. */
+  /** Returns the query, after pinning its result if the table is cached or registered. */
   async #preparedQuery(action: ActionContext): Promise<SqlQuery> {
     beginQuery(action.options, this.#text)
     const query = await this.#query.get(action.options)
@@ -236,12 +239,12 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return query
   }
 
-  /** The next action asks the query again where its rows come from. */
+  /** Drops the cached lineage, so that the next action requests it from the query again. */
   #replan(): void {
     delete insideOf(this).lineage.marks.made
   }
 
-  /** Leaves a stored result to the queries that were made while the table was held. */
+  /** Releases the stored result. Queries created while the table was retained still reference it. */
   #releaseResult(): void {
     if (this.#isHeld || this.#query.value?.isStored !== true) return
     this.#query = new Lazy(this.#newQuery)
@@ -263,7 +266,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await save(insideOf(files), path, tableSink(sink, options), options)
   }
 
-  /** Another dataset of the same query. */
+  /** Derives another RDD from the same query. */
   #derive<T>(make: (query: SqlQuery, action: ActionContext) => Promise<Lineage>): RDD<T> {
     return new RDD(
       insideOf(this).environment,
@@ -272,7 +275,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 }
 
-/** The header of CSV waits for the first rows, so that a query that fails at once writes nothing. */
+/** Delays the CSV header until the first rows arrive, so that a query that fails immediately writes nothing. */
 async function* withFirstHeld(chunks: AsyncGenerator<Uint8Array, void>): AsyncGenerator<Uint8Array, void> {
   const first = await chunks.next()
   if (first.done === true) return

@@ -9,7 +9,7 @@ import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { storeResult } from './stored-results.ts'
 
-/** A dataset of objects as a table with these columns. Its rows become Parquet where they are computed. */
+/** Wraps a dataset of objects as a table. The tasks that compute its rows encode them as Parquet. */
 export async function typedSource(
   { operator, subject }: { operator: string; subject: string },
   dataset: Dataset,
@@ -27,7 +27,7 @@ export async function typedSource(
   const fn = builtin('parquetBytes', [], [{ columns: { ...types }, codec: 'UNCOMPRESSED' }, operator])
   const { environment } = dataset
   const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, environment, options)
-  // Functions of the user may draw random numbers, and so may a query among the ancestors.
+  // User functions and upstream queries may be nondeterministic.
   const mayChange = runsUserCode(dataset.lineage) || nodes.some(({ op }) => op === 'fragment')
   const { datasetSource } = await import('./query-engine.ts')
   return datasetSource(

@@ -1,23 +1,23 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
 import { identifier } from './sql-text.ts'
 
-/** How values cross an exchange unchanged. Parquet does not have all of DuckDB's types, and DuckDB converts without a word. */
+/** Lossless encoding of values for exchanges. Parquet lacks some DuckDB types, which DuckDB would silently convert. */
 
 const LOSSLESS =
   /^(?:BOOLEAN|U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|JSON|BLOB|UUID|DATE|TIME|TIMESTAMP(?:_NS| WITH TIME ZONE)?)$/
-/** Their text has all of them. */
+/** These types round-trip through VARCHAR. */
 const AS_TEXT = /^(?:UHUGEINT|BIGNUM|BIT|TIME WITH TIME ZONE|TIME_NS|TIMESTAMP_M?S|ENUM\(.*\))$/s
 
 export function isExchangeable(type: string): boolean {
   return type === 'HUGEINT' || type === 'INTERVAL' || AS_TEXT.test(type) || isLossless(type)
 }
 
-/** No table of DuckDB holds a struct without names of fields, as `(a, b)` and `list_zip` make it. */
+/** A DuckDB table cannot store unnamed structs, as produced by `(a, b)` and `list_zip`. */
 export function fitsTable(type: string): boolean {
   return !/STRUCT\((?:\w+|"NULL")(?:[,()[]| WITH )/.test(type)
 }
 
-/** Nested types are kept when all types in them are. The innermost struct or map is looked at first. */
+/** A nested type is lossless if all its leaves are. Structs and maps are reduced from the inside out. */
 function isLossless(type: string): boolean {
   let rest = type
     .replaceAll(/"(?:[^"]|"")*"/g, 'name')
@@ -33,10 +33,10 @@ function isLossless(type: string): boolean {
   return LOSSLESS.test(rest)
 }
 
-/** The item of a SELECT that makes a column fit for Parquet. */
+/** The select item that encodes a column for Parquet. */
 export function encodedColumn({ name, type }: Column): string {
   const it = identifier(name)
-  // Every sum of whole numbers has 128 bits, and nearly all of them need no more than 64.
+  // Every integer sum is a HUGEINT, but nearly all fit in 64 bits.
   if (type === 'HUGEINT')
     return `{small: TRY_CAST(${it} AS BIGINT), large: CASE WHEN TRY_CAST(${it} AS BIGINT) IS NULL THEN ${it}::VARCHAR END} AS ${it}`
   if (type === 'INTERVAL') {
@@ -54,7 +54,7 @@ export function decodedColumn({ name, type }: Column): string {
   return `${it}::${type} AS ${it}`
 }
 
-/** Options of COPY that keep −0: a dictionary of DuckDB's takes it for 0. */
+/** COPY options that preserve −0, which DuckDB's dictionary encoding turns into 0. */
 export function negativeZeroOptions(columns: readonly Column[]): string[] {
   return columns.some(({ type }) => /\b(?:DOUBLE|FLOAT)\b/.test(type)) ? ['dictionary_size_limit 0'] : []
 }

@@ -22,11 +22,11 @@ import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
 import { temporaryPrefix } from './temporary-folders.ts'
 
-/** Opening an instance costs more than a small query, so some wait for the next one. */
+/** Idle instances are pooled, because opening one costs more than a small query. */
 const IDLE_MAX = 2
 /** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
 const INTERRUPT_EVERY_MS = 20
-/** What Shoal sets for each use. All other settings are locked. */
+/** The settings that Shoal changes per use. All others are locked. */
 const UNLOCKED_SETTINGS = [
   'threads',
   'memory_limit',
@@ -36,17 +36,17 @@ const UNLOCKED_SETTINGS = [
   'partitioned_write_flush_threshold',
   'allocator_bulk_deallocation_flush_threshold',
 ] as const
-/** The folder in its directory for what it has no memory for. */
+/** The subfolder to which DuckDB spills. */
 const SPILL = 'spill'
 
 interface Instance {
   duckdb: DuckDBInstance
-  /** The only one that it may read and write. It exists while the instance is in use. */
+  /** The only directory that the instance may access. It exists while the instance is in use. */
   directory: string
   settings: Map<string, string>
 }
 
-/** By the prefix of their directories. */
+/** Keyed by directory prefix. */
 const idle = new Map<string, Instance[]>()
 
 export interface DatabaseOptions extends AbortOptions {
@@ -54,7 +54,7 @@ export interface DatabaseOptions extends AbortOptions {
   prefix?: string
 }
 
-/** A DuckDB for one user at a time. It sees nothing of the machine but an empty directory, and loads no extension. */
+/** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
 export class Database implements AsyncDisposable {
   readonly library: Library
   readonly #instance: Instance
@@ -90,7 +90,7 @@ export class Database implements AsyncDisposable {
     return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
   }
 
-  /** Most uses of an instance want what the one before had, and each statement costs a millisecond. */
+  /** Skips unchanged settings: they rarely differ between uses, and each statement costs a millisecond. */
   async set(name: (typeof UNLOCKED_SETTINGS)[number], value: string): Promise<void> {
     const { settings } = this.#instance
     if (settings.get(name) === value) return
@@ -99,7 +99,7 @@ export class Database implements AsyncDisposable {
     settings.set(name, value)
   }
 
-  /** Its instance closes with it, which returns all its memory to the system. */
+  /** Closes the instance on disposal instead of pooling it, which returns its memory to the system. */
   discard(): void {
     this.#isDiscarded = true
   }
@@ -115,7 +115,7 @@ export class Database implements AsyncDisposable {
     }
   }
 
-  /** Its directory, which is made when it is first asked for, and goes when the database is closed. */
+  /** The sandbox directory. It is created on first use and removed on close. */
   directory(): string {
     const { directory } = this.#instance
     this.#checkOpen()
@@ -145,7 +145,7 @@ export class Database implements AsyncDisposable {
     )
   }
 
-  /** All rows of a small result. `Row` says what the caller's own query gives. */
+  /** Fetches all rows of a small result. `Row` is not validated. */
   async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
     const result = await this.#enqueue(() => this.#connection.run(sql))
     const rows: JS[][] = []
@@ -159,12 +159,12 @@ export class Database implements AsyncDisposable {
     return rows.map(([name, type]) => ({ name, type }))
   }
 
-  /** Of the first column of a query without rows. */
+  /** The type of the first column. The query should return no rows. */
   async typeOf(sql: string): Promise<DuckDBType> {
     return (await this.#enqueue(() => this.#connection.run(sql))).columnType(0)
   }
 
-  /** The result as DuckDB computes it, no faster than it is taken. */
+  /** Streams the result, with backpressure. */
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
     const connection = this.#connection
     const result = await this.#enqueue(() =>
@@ -176,12 +176,12 @@ export class Database implements AsyncDisposable {
       yield chunk
     }
     if (result.returnType !== this.library.ResultReturnType.INVALID) return
-    // A stream that fails just ends, and the library does not say why. Computed again in one go, it does.
+    // A failed stream ends without an error. Running the query again without streaming raises it.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
     throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
   }
 
-  /** A thread cannot be ended while a native call of it is under way, so it computes in short calls. */
+  /** Executes in short native calls, because a worker thread cannot be terminated during one. */
   async #stepwise(started: Promise<DuckDBPendingResult>): Promise<DuckDBResult> {
     const pending = await started
     const { RESULT_READY, NO_TASKS_AVAILABLE } = this.library.DuckDBPendingResultState
@@ -228,7 +228,7 @@ export class Database implements AsyncDisposable {
     const { duckdb, directory } = this.#instance
     this.#connection.closeSync()
     const waiting = idle.get(this.#prefix) ?? []
-    // An instance that has spilled counts on its directory to stay.
+    // An instance that has spilled expects its directory to persist, so it cannot be reused.
     const isReusable = !this.#isDiscarded && waiting.length < IDLE_MAX && !existsSync(join(directory, SPILL))
     if (isReusable) idle.set(this.#prefix, [...waiting, this.#instance])
     else duckdb.closeSync()

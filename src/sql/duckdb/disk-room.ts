@@ -5,12 +5,12 @@ import type { FragmentHost } from './fragment-host.ts'
 
 const MIB = 2 ** 20
 
-/** What the disk of a directory has beyond the peer's reserve. */
+/** Free space on the directory's disk, minus the peer's reserve. */
 export function spareBytesIn(directory: string, { native }: FragmentHost): number {
   return Math.max(0, freeBytesOf(statfsSync(directory)) - native.diskReserveBytes)
 }
 
-/** A query that runs whole brings all its inputs to one disk. Small ones may use the reserve. @throws DISK_FULL */
+/** A single-task query stages all its inputs on one disk. Small inputs may use the reserve. @throws DISK_FULL */
 export function checkFreeSpace(bytes: number, directory: string, host: FragmentHost): void {
   if (bytes < MIB) return
   const spareBytes = spareBytesIn(directory, host)

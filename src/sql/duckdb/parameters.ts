@@ -4,18 +4,18 @@ import type { Library } from './library.ts'
 import { literal } from './sql-text.ts'
 import { sqlInvalid } from './sql-errors.ts'
 
-/** What a parameter of a query may be. */
+/** The value of a query parameter. */
 export type SqlValue = null | boolean | number | bigint | string | Date | Uint8Array | readonly SqlValue[]
 
 /** A value is bound to a variable of the connection once, so any piece of the query can name it. */
 export function parameterText(name: string, value: unknown): string {
-  // These two take their type from where they stand, which a variable cannot.
+  // NULL and the empty list take their type from the context, which a variable cannot do.
   if (value === null) return 'NULL'
   if (Array.isArray(value) && value.length === 0) return 'list_value()'
   return `getvariable(${literal(name)})`
 }
 
-/** @throws SQL_INVALID for what is no SqlValue */
+/** @throws SQL_INVALID if the value is not an SqlValue */
 export function boundValue(
   duckdb: Library,
   name: string,

@@ -1,10 +1,10 @@
 import { ShoalError } from '../../base/errors.ts'
 
-/** What DuckDB has refused. Who catches it knows whether the query, a file or the memory is to blame. */
+/** A raw DuckDB error. The caller attributes it to the query, a file or the memory limit. */
 export class DuckError extends Error {
   /** DuckDB's class of the error: 'Binder', 'Conversion', 'Out of Memory'. */
   readonly kind: string
-  /** The message without the line of SQL, which is Shoal's own text more often than the user's. */
+  /** The message without the quoted SQL line, which is usually generated text. */
   readonly reason: string
 
   constructor(cause: unknown) {

@@ -1,6 +1,6 @@
 import type { Column, Scan } from '../../rdd/plan/fragment.ts'
 
-/** Names and texts as SQL has them. Whatever comes from a user or a file enters a query through one of these. */
+/** SQL quoting. Every name or string from a user or a file enters a query through these functions. */
 
 export function identifier(name: string): string {
   return `"${name.replaceAll('"', '""')}"`
@@ -18,7 +18,7 @@ export function literalList(texts: readonly (string | null)[]): string {
   return `[${texts.map(literal).join(', ')}]`
 }
 
-/** Names are equal whatever the case of their ASCII letters: DuckDB tells Ä from ä. */
+/** Case-folds an identifier. Only ASCII letters are folded, because DuckDB distinguishes Ä from ä. */
 export function folded(name: string): string {
   return name.replaceAll(/[A-Z]+/g, letters => letters.toLowerCase())
 }
@@ -27,7 +27,7 @@ export function nameList(columns: readonly Column[]): string {
   return columns.map(({ name }) => identifier(name)).join(', ')
 }
 
-/** A query as an item of FROM whose columns have these names. */
+/** Wraps a query as a derived table with these column names. */
 export function renamed(sql: string, columns: readonly Column[]): string {
   return `(${sql}) AS __q(${nameList(columns)})`
 }
@@ -38,7 +38,7 @@ export function noRows(columns: readonly Column[]): string {
   return `SELECT ${items.join(', ')} WHERE false`
 }
 
-/** A call of DuckDB's reader over files of this machine. */
+/** A call of DuckDB's reader function over local files. */
 export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
   return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
 }
@@ -48,7 +48,7 @@ export function columnsOption(columns: readonly Column[]): string {
   return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
 }
 
-/** Results may have a name twice, but rows and files may not: the second `k` becomes `k_1`, as in DuckDB's own subqueries. */
+/** Deduplicates column names for rows and files. A second `k` becomes `k_1`, as in DuckDB's subqueries. */
 export function withUniqueNames(columns: readonly Column[]): Column[] {
   const taken = new Set<string>()
   return columns.map(column => {

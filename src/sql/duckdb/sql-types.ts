@@ -6,7 +6,7 @@ import {
 } from '../../rdd/io/formats/parquet/parquet-types.ts'
 import { identifier } from './sql-text.ts'
 
-/** The structure of a type that DESCRIBE has named. `text` is always its whole name. */
+/** A parsed type from DESCRIBE. `text` is always the full type name. */
 export type SqlType = { text: string } & (
   | { kind: 'scalar' }
   | { kind: 'list'; item: SqlType }
@@ -50,7 +50,7 @@ function commaSeparated(text: string): string[] {
   return [...parts, text.slice(start).trim()]
 }
 
-/** A value with lists in place of its fixed arrays, which CASE cannot give. Parquet stores both alike. */
+/** Casts fixed-size arrays to lists, because CASE cannot return arrays. Parquet stores both the same way. */
 export function withLists(value: string, type: string): { value: string; type: SqlType } {
   const text = type.replaceAll(new RegExp(`${QUOTED}|\\[\\d+\\]`, 'g'), token =>
     token.startsWith('[') ? '[]' : token,

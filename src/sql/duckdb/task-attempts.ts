@@ -2,26 +2,26 @@ import { setTimeout } from 'node:timers/promises'
 import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
 import type { FragmentHost } from './fragment-host.ts'
 
-/** The ways in which the task of a fragment is tried, each with the memory that its peer grants. */
+/** The sequence of attempts to run a fragment, each with a memory grant from the peer. */
 
 const MIB = 2 ** 20
-/** With less for each, more threads only run out of memory sooner. */
+/** The minimum memory per thread. Below it, more threads only run out of memory sooner. */
 const THREAD_BYTES = 256 * MIB
-/** A task tries with this before it waits for memory. Scans of narrow columns into few groups need no more. */
+/** A task tries this limit before it waits for a grant. It suffices for narrow scans into few groups. */
 const TRIAL_BYTES = 24 * MIB
-/** After so long a task runs without its grant. */
+/** After `maxMs`, a task runs without its grant. */
 const WAIT = { everyMs: 20, maxMs: 300_000 } as const
-/** Peers grant memory in such steps. */
+/** The granularity of memory grants. */
 const GRANT_BYTES = 16 * MIB
 
 export interface Attempt {
-  /** A trial may not use the disk. A frugal attempt copies its inputs and is split where it may be. */
+  /** A trial may not spill. A frugal attempt copies its inputs into tables and, if possible, runs in slices. */
   way: 'trial' | 'plain' | 'frugal'
   bytes: number
   threads: number
 }
 
-/** Ask for the next one when the one before has run out of memory. */
+/** The caller takes the next attempt after the previous one runs out of memory. */
 export async function* attemptsOf(
   fragment: Fragment,
   host: FragmentHost,
@@ -30,7 +30,7 @@ export async function* attemptsOf(
   const { workers, tasksBytes } = host.native
   const { kind } = fragment.output
   const isAlone = host.partitions === 1
-  // The least that DuckDB gets is more than a share here. That is harmless unless tasks use it all, so these take turns.
+  // DuckDB's minimum exceeds a worker's share here. That matters only for tasks that fill it, so those take turns.
   if (isOvercommitted(host) && fillsMemory(fragment, host) && !isAlone && !isStreamed(fragment)) {
     if (readsOnlyFiles(fragment) && !host.reserve(minimumGrantBytes(host), true))
       yield { way: 'trial', bytes: TRIAL_BYTES, threads: 1 }
@@ -38,7 +38,7 @@ export async function* attemptsOf(
     yield { way: 'plain', bytes: FRAGMENT_BYTES_MIN, threads: 1 }
   } else {
     const bytes = granted(host, isAlone ? tasksBytes : tasksBytes / workers)
-    // One thread writes the same bytes each time. If an exchange differs, as after a split, its readers start again.
+    // Single-threaded output is deterministic. If an exchange changes, as after slicing, its readers must restart.
     const threads = isAlone && kind !== 'exchange' ? Math.min(workers, Math.floor(bytes / THREAD_BYTES)) : 1
     yield { way: 'plain', bytes, threads: Math.max(1, threads) }
     await awaitGrant(host, signal)
@@ -50,12 +50,12 @@ export function isOvercommitted({ native }: FragmentHost): boolean {
   return native.tasksBytes / native.workers < FRAGMENT_BYTES_MIN
 }
 
-/** Its step has more rows than a worker's share of the memory holds. */
+/** Whether the step's input exceeds one worker's share of the memory. */
 export function fillsMemory({ weightBytes = 0 }: Fragment, { native }: FragmentHost): boolean {
   return weightBytes > Math.max(FRAGMENT_BYTES_MIN, native.tasksBytes / native.workers)
 }
 
-/** It scans files, and its rows go on as they are read, or are few enough for one task. */
+/** Whether the fragment only scans files, and either streams its rows or writes a single bucket. */
 export function isStreamed(fragment: Fragment): boolean {
   const { output } = fragment
   return (
@@ -68,7 +68,7 @@ function readsOnlyFiles({ inputs }: Fragment): boolean {
   return inputs.every(({ source }) => source.kind === 'files')
 }
 
-/** @param heldBytes What the task has already, and does not give up. */
+/** @param heldBytes The task's current reservation, which is never reduced. */
 function granted(host: FragmentHost, wantedBytes: number, heldBytes = 0): number {
   for (
     let bytes = Math.floor(wantedBytes);

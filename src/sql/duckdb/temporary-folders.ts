@@ -6,8 +6,8 @@ import { join } from 'node:path'
 let shared: string | undefined
 
 /**
- * How the paths of this process's DuckDB folders in the system's temporary directory begin. A killed process cannot remove its
- * own, so their names say whose they are, and the first call removes those of dead processes.
+ * The path prefix of this process's temporary DuckDB folders. A killed process cannot clean up, so the names include
+ * the pid, and the first call removes the folders of dead processes.
  */
 export function temporaryPrefix(): string {
   if (shared === undefined) {

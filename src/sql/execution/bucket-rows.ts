@@ -3,7 +3,7 @@ import type { BucketRows } from '../../rdd/plan/fragment.ts'
 import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import type { WrittenExchange } from './written-files.ts'
 
-/** The rows that a task has written for each bucket. The footers tell them, so no row is read again. */
+/** Counts the rows written to each bucket, from the Parquet footers. */
 export async function bucketRowsOf({ rows, files, unpartitionedRows }: WrittenExchange): Promise<BucketRows> {
   if (unpartitionedRows !== undefined) return unpartitionedRows
   const counts: BucketRows = []

@@ -11,13 +11,13 @@ import type { StreamFunction } from '../../rdd/task/stream-step.ts'
 import type { TaskContext } from '../../rdd/engine/task-context.ts'
 import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
 
-/** The rest of a task's memory is left to the operators behind a fragment. */
+/** The rest of a task's memory is left to the operators downstream of the fragment. */
 const CHARGED_FRACTION_MAX = 3 / 4
 
-/** V8 lets 64 MiB of dead buffers and more pile up. A task that is short of memory collects them after so many bytes. */
+/** V8 lets over 64 MiB of dead buffers accumulate. Under memory pressure, a task collects after this many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 2 ** 20
 
-/** Gives the elements of one partition of a fragment of SQL. Only a worker that gets one loads DuckDB. */
+/** The task source for one partition of an SQL fragment. DuckDB is loaded on first use. */
 export function fragmentSource(
   task: TaskContext,
   driver: Pick<BranchRunner, 'drive'>,
@@ -56,7 +56,7 @@ export function fragmentSource(
     reserve: (totalBytes, isNeeded) => ports.reserveMemory(totalBytes, isNeeded),
     economize(totalBytes) {
       isEconomizing = true
-      // Rows may go to a function of the user's, which cannot use the disk instead.
+      // Rows may feed a user function, which cannot spill.
       if (node.fragment.output.kind !== 'rows')
         held.hold(Math.min(totalBytes, CHARGED_FRACTION_MAX * held.limitBytes) - held.bytes)
     },
@@ -69,7 +69,7 @@ export function fragmentSource(
     const { runFragment } = await import('./run-fragment.ts')
     for await (const elements of runFragment(node.fragment, host, signal)) {
       yield elements
-      // Files go on in pieces, one at a time.
+      // Files are emitted one piece at a time.
       if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
     }
   }

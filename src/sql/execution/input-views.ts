@@ -29,15 +29,15 @@ import { SchemaAdapter } from '../sources/parquet/table-schema.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
-/** Fetches the inputs of one task into the directory of its DuckDB, and gives them their names there. */
+/** Stages a task's inputs in DuckDB's directory, and creates a view for each. */
 export class InputViews {
-  /** What stands for stored files, by range. A table that a query names twice is fetched once. */
+  /** Staged files by range, so that a table referenced twice is fetched once. */
   readonly staged = new Map<string, Staged[]>()
   readonly #database: Database
   readonly #host: FragmentHost
   readonly #signal: AbortSignal
   readonly #inputs: readonly FragmentInput[]
-  /** The result of the task has whole structs, not only fields that the query names. */
+  /** The task returns whole structs, not just fields that the query names. */
   readonly #givesStructs: boolean
   readonly #scans: CheckedScan[] = []
 
@@ -54,7 +54,7 @@ export class InputViews {
     this.#signal = signal
   }
 
-  /** A WITH would be cheaper, but over one DuckDB refuses some joins in correlated subqueries. */
+  /** CTEs would be cheaper than views, but DuckDB rejects some joins over them in correlated subqueries. */
   async create(): Promise<void> {
     const views: string[] = []
     for (const { name, columns, source, where } of this.#inputs) {
@@ -75,7 +75,7 @@ export class InputViews {
     for (const scan of this.#scans) await scan.warn(this.#database)
   }
 
-  /** DuckDB's error as one about a stored file. Undefined if no file is to blame. */
+  /** Attributes a DuckDB error to a stored file. Undefined if no file caused it. */
   async asFileError(error: DuckError): Promise<ShoalError | undefined> {
     for (const scan of this.#scans) {
       const fault = await scan.blame(error, this.#database)
@@ -122,7 +122,7 @@ export class InputViews {
       for (const staging of await this.#stage(group, scan, wanted)) {
         const fitted = await schema?.adapt(staging)
         const names = fitted?.names ?? reading.names
-        // A column of that name hides the number by which one reader tells its files apart.
+        // A column of this name shadows the virtual column that identifies a reader's files.
         const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
         if (reading.mayHaveMore === true) unsure.push(staging)
         // Matching one small file costs more than checking it in SQL, but far less than a reader of its own.
@@ -227,7 +227,7 @@ export class InputViews {
     this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
   }
 
-  /** Names of the columns that any input has of these files, in lower case. */
+  /** The lower-case names of the columns that any input reads from these files. */
   #wantedOf({ files }: Scan): Set<string> {
     const same = this.#inputs.filter(
       ({ source }) => source.kind === 'files' && source.scan.files[0]?.path === files[0]?.path,
@@ -237,12 +237,12 @@ export class InputViews {
 }
 
 interface RangeGroup {
-  /** Equal for ranges whose rows the query cannot tell apart by their file. */
+  /** Equal for ranges with the same reading, filter and used per-file constants. */
   kind: string
   group: ScannedRange[]
 }
 
-/** Each range by itself, but for neighbouring small files of one kind. */
+/** Groups adjacent small files of the same kind. Every other range is its own group. */
 function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): RangeGroup[] {
   const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
   const groups: RangeGroup[] = []

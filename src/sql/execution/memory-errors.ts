@@ -3,14 +3,14 @@ import type { Fragment, Scan } from '../../rdd/plan/fragment.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { namesGroupRows } from './written-files.ts'
 
-/** TASK_MEMORY of fragments. DuckDB does not say which operator ran out, so the message names those that the query has. */
+/** TASK_MEMORY errors. DuckDB does not name the operator that ran out, so the message lists the query's candidates. */
 
 const MIB = 2 ** 20
-/** Aggregates whose state grows with their values. The variance is merged through a short list. */
+/** Holistic aggregates, whose state grows with their input. Excludes the short list used to merge variances. */
 const HOLISTIC =
   /(?<!list_reduce\()\b(list|array_agg|string_agg|group_concat|listagg|median|mad|mode|quantile(?:_cont|_disc)?|histogram|entropy|json_group_\w+)"?\(/gi
 
-/** A full disk has the same kind. */
+/** DuckDB also reports a full spill directory as 'Out of Memory'. */
 export function isOutOfMemory(error: unknown): boolean {
   return (
     error instanceof DuckError &&

@@ -7,9 +7,9 @@ import { withLists, type SqlType } from '../duckdb/sql-types.ts'
 const FOUND = 'a negative zero needs a file without dictionaries'
 
 /**
- * Writes Parquet that keeps −0. DuckDB's dictionaries take it for 0, and can only be turned off for all columns, which makes
- * files with text much larger. So the first attempt uses them and stops at the first −0, and only then a second one does without.
- * @param write Copies a query to a file, with these further options.
+ * Writes Parquet that preserves −0. DuckDB's dictionary encoding turns it into 0, and can only be disabled for all
+ * columns, which inflates text. So the first attempt uses dictionaries and aborts at a −0, and the retry disables them.
+ * @param write Copies a query to a file, with these extra options.
  */
 export async function withNegativeZeros<T>(
   sql: string,

@@ -5,7 +5,7 @@ import type { Library } from '../duckdb/library.ts'
 import { sqlFailed } from '../duckdb/sql-errors.ts'
 import { identifier, renamed } from '../duckdb/sql-text.ts'
 
-/** What the values of a column are in JavaScript, where they are not null. */
+/** The JavaScript type of a column's non-null values. */
 export type ValueKind = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes' | 'array' | 'object'
 
 /** Undefined for UNION and VARIANT, whose values are of several kinds. */
@@ -13,7 +13,7 @@ export function kindOf(
   type: string,
   { integers, decimals, dates, asText }: RowOptions,
 ): ValueKind | undefined {
-  // Of a struct without names, such as (1, 2), the library would give the last field only.
+  // For an unnamed struct such as (1, 2), the library would return only the last field.
   if (asText === true || /STRUCT\([A-Z_]+(?:[,()[]| WITH TIME)/.test(type)) return 'string'
   if (type.endsWith(']')) return 'array'
   if (/^(?:STRUCT|MAP)\(/.test(type)) return 'object'
@@ -25,7 +25,7 @@ export function kindOf(
   return type === 'BOOLEAN' ? 'boolean' : type === 'BLOB' ? 'bytes' : 'string'
 }
 
-/** The rows of a query as objects by column, some thousand at a time. */
+/** Streams a query's rows as objects, one DuckDB chunk at a time. */
 export async function* rowsOf(
   database: Database,
   sql: string,
@@ -37,7 +37,7 @@ export async function* rowsOf(
     return identifier(name) + (fetched === type ? '' : `::${fetched}`)
   })
   const converters = columns.map(({ name }) => converter(database.library, name, options))
-  // Copies of it have all their properties, also one named __proto__.
+  // Spreading a template creates own properties, even one named __proto__.
   const blank: Record<string, unknown> = Object.fromEntries(columns.map(({ name }) => [name, null]))
   for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
     const rows = Array.from({ length: chunk.rowCount }, () => ({ ...blank }))
@@ -101,7 +101,7 @@ function converter(duckdb: Library, column: string, options: RowOptions): (value
   return convert
 }
 
-/** Since 1970, rounded down. Undefined for what is no date or timestamp. */
+/** Epoch milliseconds, rounded down. Undefined unless the value is a date or timestamp. */
 function millisecondsOf(duckdb: Library, value: DuckDBValue): number | undefined {
   const floor = (count: bigint, perMs: bigint): number => Number(count / perMs) - (count % perMs < 0n ? 1 : 0)
   if (value instanceof duckdb.DuckDBDateValue) return value.days * DAY_MS
@@ -113,12 +113,12 @@ function millisecondsOf(duckdb: Library, value: DuckDBValue): number | undefined
   return value instanceof duckdb.DuckDBTimestampSecondsValue ? Number(value.seconds) * 1_000 : undefined
 }
 
-/** Each number with fewer digits comes back from the nearest double unchanged. */
+/** Decimals of up to 15 digits round-trip through a double. */
 const EXACT_BELOW = 1e15
-/** Powers of ten up to this are doubles, so that one division rounds once. */
+/** Powers of ten up to this are exact doubles, so a division rounds only once. */
 const EXACT_SCALE_MAX = 22
 
-/** The nearest number, if it says the same as the decimal. */
+/** The nearest double, if it round-trips to the same decimal. */
 function numberOf(decimal: DuckDBDecimalValue): number | undefined {
   const digits = Number(decimal.value)
   if (Math.abs(digits) < EXACT_BELOW && decimal.scale <= EXACT_SCALE_MAX) return digits / 10 ** decimal.scale

@@ -14,10 +14,10 @@ import { withinMemory } from './within-memory.ts'
 import { exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 
 const MIB = 2 ** 20
-/** Copies of Parquet columns wait for the next query in this part of the spare disk, and in no more than so much. */
+/** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */
 const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
 
-/** Runs one task of a fragment, and gives the elements that its output asks for. */
+/** Runs one task of a fragment in DuckDB, and yields the elements for its kind of output. */
 export async function* runFragment(
   fragment: Fragment,
   host: FragmentHost,
@@ -32,7 +32,7 @@ export async function* runFragment(
   try {
     const spareBytes = spareBytesIn(database.directory(), host)
     checkFreeSpace(fragment.fetchedBytes, database.directory(), host)
-    // Rounded, it seldom changes from task to task.
+    // Rounded, so that the setting rarely changes between tasks.
     const spillBytes = Number(spareBytes.toPrecision(2))
     await database.applySettings(settings)
     if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)

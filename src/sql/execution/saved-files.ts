@@ -14,8 +14,8 @@ interface FileRows {
 }
 
 /**
- * The elements of a task that saves its rows.
- * @param columns Those of the files, followed by the partition columns as text.
+ * Writes a task's rows as files, and yields their contents.
+ * @param columns The data columns, followed by the partition columns as text.
  * @returns the number of rows
  */
 export async function* savedFiles(
@@ -50,8 +50,8 @@ export async function* savedFiles(
 }
 
 /**
- * The rows wait in a sorted table, which DuckDB spills to disk. Its own partitioned COPY would hold a row group for each of a
- * hundred open files, and begin a new file whenever it reopens one.
+ * Buffers the rows in a sorted table, which can spill. DuckDB's partitioned COPY would buffer a row group for each of a
+ * hundred open files, and start a new file whenever it reopens one.
  */
 async function rowsByFolder(
   database: Database,

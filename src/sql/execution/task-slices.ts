@@ -3,15 +3,17 @@ import type { Database } from '../duckdb/database.ts'
 import { isOutOfMemory } from './memory-errors.ts'
 import { identifier, noRows } from '../duckdb/sql-text.ts'
 
-/** Splits a task: its query runs over one slice of its inputs after the other, and a slice that fails is split again. */
+/**
+ * Recursive hash partitioning, as in a Grace hash join: runs a task slice by slice, and splits slices that do not fit.
+ */
 
 const FAN_OUT = 4
 const RESULT = '__result'
 
 /**
- * Computes the rows of a task into a table, which DuckDB moves to disk as needed.
- * @param isSplit False tries all rows as one slice, and nothing else.
- * @returns the query that reads them
+ * Computes a task's rows into a table, which spills as needed.
+ * @param isSplit If false, runs the whole input as one slice, without retries.
+ * @returns the query that reads the rows
  */
 export async function computeInSlices(
   database: Database,
@@ -24,7 +26,7 @@ export async function computeInSlices(
   const split = async (slice: number, slices: number): Promise<void> => {
     const finer = FAN_OUT * slices
     for (let own = slice; own < finer; own += slices) {
-      // The remainder of the whole hash has chosen the bucket.
+      // Uses the high bits, because the hash modulo the bucket count has already selected the bucket.
       for (const [at, { input, hash }] of splitBy.entries())
         await database.run(
           `CREATE OR REPLACE TEMP VIEW ${identifier(input)} AS FROM __unsplit${at} WHERE (${hash} >> 32) % ${finer} = ${own}`,

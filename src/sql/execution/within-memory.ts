@@ -14,18 +14,20 @@ import {
 import { computeInSlices } from './task-slices.ts'
 import type { WriteBuffers } from './written-files.ts'
 
-/** Runs the task of a fragment in ever more frugal ways until one fits. */
+/** Runs a fragment's task, and retries with strategies that need less memory when it runs out. */
 
 const MIB = 2 ** 20
-/** An idle DuckDB retains what it has used. Where workers are short of memory, it is closed after a task that took more. */
+/** An idle DuckDB retains its memory. On an overcommitted peer, it is closed after a task that used more than this. */
 const IDLE_BYTES_MAX = 64 * MIB
-/** Freed memory returns to the system from so much on. That costs time, so only tasks that will fill theirs do it early. */
+/**
+ * Thresholds for returning freed memory to the system. That is slow, so only tasks under memory pressure do it early.
+ */
 const ALLOCATOR_FLUSH = { early: '16MiB', late: '512MiB' } as const
-/** Of writers in large steps. Those of exchanges are the same on all peers, so that plain attempts write the same bytes. */
+/** Write buffers for large steps. They are equal on all peers, so that plain attempts write identical exchanges. */
 const BUFFERS = { exchangeBytes: 32 * MIB, flushRows: 65_536 } as const
-/** A row group of a saved file has this part of the task's memory at most, so that such a task can read it again. */
+/** Caps a saved row group at this fraction of the task's memory, so that a similar task can read it back. */
 const SAVED_GROUP_FRACTION = 1 / 16
-/** Only a last resort: the writer holds a description of each row group, and narrow rows would make too many. */
+/** A last resort: the writer buffers metadata for each row group, and narrow rows would create too many. */
 const WIDE_ROW_BUFFERS = { exchangeBytes: 4 * MIB, flushRows: 2_048 } as const
 
 export interface FragmentTask {
@@ -33,11 +35,11 @@ export interface FragmentTask {
   fragment: Fragment
   host: FragmentHost
   signal: AbortSignal
-  /** The disk that DuckDB may use. */
+  /** The disk space that DuckDB may use for spilling. */
   spillBytes: number
   /** Fetches the inputs. That takes memory too, so it waits for the first grant. */
   stage(): Promise<void>
-  /** Gives the task's elements of the rows of a query. */
+  /** Converts the rows of a query to the task's output elements. */
   outputOf(sql: string, buffers: WriteBuffers | undefined): AsyncIterable<readonly unknown[]>
 }
 
@@ -45,7 +47,7 @@ export interface FragmentTask {
 export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly unknown[], void> {
   const { database, fragment, host, signal } = task
   const { output, splitBy = [] } = fragment
-  // Rows that were handed over cannot be taken back, so a task that may have to be split computes all of them first.
+  // Emitted rows cannot be retracted, so a task that may need slicing materializes its result first.
   const isAtRisk = output.kind === 'rows' && fillsMemory(fragment, host) && !isStreamed(fragment)
   const residentBytes = process.memoryUsage.rss()
   let staging: Promise<void> | undefined
@@ -112,15 +114,15 @@ async function* outputOf(
   try {
     yield* task.outputOf(sql, buffers)
   } catch (error) {
-    // An exchange is written before any of it is handed over.
+    // Retrying is safe, because an exchange is fully written before any of it is emitted.
     if (!isFrugal || output.kind !== 'exchange' || !isOutOfMemory(error)) throw error
     yield* task.outputOf(sql, { ...buffers, ...WIDE_ROW_BUFFERS })
   }
 }
 
 /**
- * A reader of Parquet needs memory for whole pages, which a sort or a join does not leave to it. DuckDB reads its own tables in
- * small blocks, and moves them to disk.
+ * Copies file inputs into tables. The Parquet reader needs memory for whole pages, which a sort or join may not leave,
+ * whereas DuckDB's own tables are read in small blocks and can spill.
  */
 async function copyFiles({ database, fragment, host }: FragmentTask, limitBytes: number): Promise<void> {
   for (const [at, { name, source }] of fragment.inputs.entries()) {

@@ -12,24 +12,24 @@ import { negativeZeroOptions, encodedColumn } from '../duckdb/carried-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
 
-/** What fragments write: the buckets of exchanges, and saved files. */
+/** Writes a fragment's output: exchange buckets and saved files. */
 
-/** The second version's encodings make files as small as compression would, in less time. */
+/** Parquet V2 encodings shrink files as much as compression would, in less time. */
 const EXCHANGE_FORMAT = [
   'format parquet',
   'parquet_version v2',
   'compression uncompressed',
   'write_bloom_filter false',
 ]
-/** DuckDB holds a row group for each bucket: so many rows of all together, within its own default for one. */
+/** DuckDB buffers one row group per bucket. `all` is divided among them, and `max` is DuckDB's default size. */
 const BUFFERED_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
 
-/** A file of one bucket has row groups of this part of the buffers, so that its readers need little memory too. */
+/** A single-bucket file divides the buffer into this many row groups, so that its readers need little memory too. */
 const SINGLE_BUCKET_GROUPS = 4
-/** DuckDB's default of the rows that it collects before it deals them out to the files of buckets. */
+/** DuckDB's default for partitioned_write_flush_threshold. */
 const FLUSH_ROWS = 524_288
 
-/** Bounds of what a writer holds. Without them DuckDB counts only rows, however wide they are. They need a single thread. */
+/** Limits of a writer's buffers. By default DuckDB counts only rows, whatever their width. Requires a single thread. */
 export interface WriteBuffers {
   /** One row group of a saved file. */
   savedBytes: number
@@ -45,11 +45,11 @@ export interface WrittenExchange {
   files: { bucket: number; path: string }[]
   /** The buckets that any attempt of this task may fill. Readers are planned once, and skip the others. */
   filled: number[]
-  /** Of rows that were too few to cut: how many belong to each bucket. */
+  /** The row count per bucket, if the rows were too few to partition and went into one file. */
   unpartitionedRows?: BucketRows
 }
 
-/** @param groupBytes The most that a row group of Parquet has. */
+/** @param groupBytes The maximum size of a Parquet row group. */
 async function writeFile(
   database: Database,
   sql: string,
@@ -63,7 +63,7 @@ async function writeFile(
   if (isExpanded) await database.run(`CREATE OR REPLACE TEMP TABLE __pivoted AS ${sql}`)
   const query = isExpanded ? 'FROM __pivoted' : sql
   try {
-    // DuckDB takes that option only without this setting. A single thread keeps the order all the same.
+    // row_group_size_bytes requires this setting to be off. A single thread preserves the order anyway.
     if (groupBytes !== undefined) await database.set('preserve_insertion_order', 'false')
     return { path, rows: await database.run(`COPY (${query}) TO ${literal(path)} (${all.join(', ')})`) }
   } catch (error) {
@@ -72,7 +72,7 @@ async function writeFile(
   }
 }
 
-/** Row groups of a size that the user has named stay so. */
+/** A row group size set by the user is never overridden. */
 export async function writeSaved(
   database: Database,
   sql: string,
@@ -123,7 +123,7 @@ export async function writeExchange(
         `FROM (FROM ${source} LIMIT ${cut.rowsMin}) GROUP BY 1 ORDER BY 1`,
     )
     const count = unpartitionedRows.reduce((sum, [, rows]) => sum + rows, 0)
-    // Each slice may repeat a partial group, so one attempt may cut the rows that another leaves uncut.
+    // Each slice may repeat a partial group, so one attempt may partition rows that another writes to a single file.
     if ((isFrugal || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
       mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
     if (count < cut.rowsMin) {

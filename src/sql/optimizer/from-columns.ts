@@ -14,27 +14,27 @@ import {
 import { NotDistributable } from '../parser/unproven.ts'
 import { named, qualified } from './trees.ts'
 
-/** A column that `*` gives. */
+/** A column in the expansion of `*`. */
 export interface FromColumn {
   name: string
-  /** The item of FROM whose value it has. Undefined where a FULL join has merged two. */
+  /** The FROM item that supplies the value. Undefined if a FULL join coalesces two. */
   leaf: From | undefined
-  /** By USING. */
+  /** Whether USING has merged the column. */
   isMerged: boolean
 }
 
-/** The items of a FROM that are no joins. */
+/** The leaves of a join tree. */
 export function leavesOf(from: From): From[] {
   if (from.type === 'JOIN') return [...leavesOf(from.left), ...leavesOf(from.right)]
   return from.type === 'EMPTY' ? [] : [from]
 }
 
-/** From the top down. */
+/** The joins of a join tree, in pre-order. */
 export function joinsOf(from: From): Join[] {
   return from.type === 'JOIN' ? [from, ...joinsOf(from.left), ...joinsOf(from.right)] : []
 }
 
-/** The joins that have a part of a FROM on one of their sides. */
+/** The ancestors of a node in the join tree. */
 export function joinsAbove(part: From, from: From): Join[] {
   return joinsOf(from).filter(join => [join.left, join.right].some(side => isWithin(part, side)))
 }
@@ -52,8 +52,8 @@ export function namesUsing(expression: Expression | null, { using_columns: using
 }
 
 /**
- * Whether a name may mean one column in a part of FROM and another one in WHERE, where the USING of a join beside the part
- * wins. NATURAL must have become USING.
+ * Whether a name could resolve differently inside a join subtree and in WHERE, where a USING column of a sibling join
+ * takes precedence. NATURAL joins must have been converted to USING.
  */
 export function isMergedBeside(expression: Expression | null, part: From, from: From): boolean {
   return joinsOf(from).some(
@@ -79,7 +79,7 @@ export class FromColumns {
     this.#names = names
   }
 
-  /** Changes the tree: each leaf gets an alias, and NATURAL becomes USING. @throws Unproven */
+  /** Mutates the tree: each leaf gets an alias, and NATURAL becomes USING. @throws NotDistributable */
   static async of(from: From, { binder, catalog }: PlannerContext): Promise<FromColumns> {
     const leaves = leavesOf(from)
     for (const leaf of leaves) leaf.alias ||= catalog.freshName('f')
@@ -92,7 +92,7 @@ export class FromColumns {
         (isPlain ? catalog.relations.get(leaf.table_name)?.columns : undefined) ??
         (await binder.describe(select([star()], leaf)).catch((error: unknown) => {
           if (!(error instanceof NotDistributable)) throw error
-          // It is lateral.
+          // A lateral item binds only within the whole FROM.
           return binder.describe(select([{ ...star(), relation_name: leaf.alias }], from))
         }))
       names.set(
@@ -113,7 +113,7 @@ export class FromColumns {
     return this.#names.get(leaf) ?? []
   }
 
-  /** What `*` gives of a part of the FROM. */
+  /** Expands `*` over a join subtree. */
   starOf(from: From): FromColumn[] {
     if (from.type !== 'JOIN') return this.namesOf(from).map(name => ({ name, leaf: from, isMerged: false }))
     const left = this.starOf(from.left)
@@ -129,7 +129,7 @@ export class FromColumns {
     return [...left, ...right]
   }
 
-  /** The column that a bare name means in a part of the FROM. Undefined if there is none, or several. */
+  /** Resolves an unqualified name in a join subtree. Undefined if it is unknown or ambiguous. */
   find(from: From, name: string): FromColumn | undefined {
     return meantBy(name, this.starOf(from))
   }
@@ -141,14 +141,14 @@ function meantBy(name: string, columns: readonly FromColumn[]): FromColumn | und
   return other === undefined ? only : undefined
 }
 
-/** A copy whose select list names each column. @throws Unproven for COLUMNS, RENAME, `#1` and the like */
+/** A copy whose select list names each column. @throws NotDistributable for COLUMNS, RENAME, `#1` and the like */
 export async function withoutStars(query: Select, planning: PlannerContext): Promise<Select> {
   const copy = copied(query)
   await expandStars(copy, planning)
   return copy
 }
 
-/** As `withoutStars`, but it changes the tree. */
+/** As `withoutStars`, but mutates the tree. */
 export async function expandStars(query: Select, planning: PlannerContext): Promise<void> {
   const { from_table: from } = query
   const items: Expression[] = []

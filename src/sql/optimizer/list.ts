@@ -5,7 +5,7 @@ import type { OptimizerRule } from './rewrite.ts'
 import { SUBQUERY_REWRITES } from './subqueries/index.ts'
 import { WINDOW_REWRITES } from './windows/index.ts'
 
-/** Within a stage, the first rule that matches wins. Order of the folders: expansions, subqueries, windows, groups, joins. */
+/** All optimizer rules. Within a stage, the first that matches wins. */
 export const OPTIMIZER_RULES: readonly OptimizerRule[] = [
   seededRandom,
   ...EXPANSIONS,

@@ -13,8 +13,8 @@ import type { OptimizerRule, RuleContext } from './rewrite.ts'
 const REWRITTEN_BY = '; rewritten by '
 
 /**
- * Tries the rules of a stage, and plans the first valid tree that one of them gives. Undefined if none does.
- * @param plan Plans a query from the top, so that further rules apply to it.
+ * Tries the optimizer rules of a stage, and plans the first valid result. Undefined if no rule applies.
+ * @param plan Plans a query from the start, so that further rules apply to it.
  */
 export async function planOptimized(
   stage: OptimizerRule['stage'],
@@ -62,7 +62,7 @@ async function applied(rule: OptimizerRule, query: Query, context: RuleContext):
   })
 }
 
-/** A copy in the form that the parser gives, in which no two places read a table under one name. */
+/** Returns a copy with flattened AND and OR, as the parser produces, and a unique name for each table reference. */
 async function normalized(query: Query, { catalog }: PlannerContext): Promise<Query> {
   const tree = copied(query)
   for (const node of nodesIn(tree, isExpression).toReversed()) {
@@ -78,11 +78,11 @@ async function normalized(query: Query, { catalog }: PlannerContext): Promise<Qu
   return tree
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function checked(query: Query, context: RuleContext): Promise<Query> {
   if (!haveSameTypes(await context.binder.describe(query), context.columns))
     throw new NotDistributable('a rewrite would change its types')
-  // A fenced query that stayed in place would match the same rule again. One that reads a WITH binds only once that has run.
+  // A fenced query that cannot be materialized would match the rule again. One that reads a CTE cannot bind yet.
   const isOwn = (inner: Query): boolean =>
     tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))
   for (const inner of nodesIn(Object.values(query), isQuery))

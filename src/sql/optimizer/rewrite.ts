@@ -6,14 +6,15 @@ import type { Step } from '../planner/steps/step.ts'
 import type { BaseTable, Query, Select } from '../parser/tree.ts'
 
 /**
- * A rule that turns a query into an equivalent one that distributes better. `apply` gets its own copy of the tree, and leaves
- * the query as it is by returning undefined or throwing `Unproven`. It decides whether it pays, and must not match its output.
+ * An SQL-to-SQL rule that turns a query into an equivalent one that distributes better. `apply` receives its own copy
+ * of the tree, and declines by returning undefined or throwing `NotDistributable`. A rule judges its own benefit, and
+ * must not match its output. The stages are:
  *
- * - 'written': the query as it stands, with WITH and volatile functions.
- * - 'inlined': its independent inner queries have run, no WITH is left, and all functions are stable.
- * - 'settled': the same, for a SELECT that is about to be partitioned.
+ * - 'written': the original query, with CTEs and volatile functions.
+ * - 'inlined': uncorrelated subqueries are materialized, and no CTE or volatile function is left.
+ * - 'select': the same, for a SELECT that is about to be partitioned.
  */
-export type OptimizerRule = { /** That of its file. */ name: string } & (
+export type OptimizerRule = { /** Its file name, which explain() shows. */ name: string } & (
   | {
       stage: 'written' | 'inlined'
       apply(query: Query, context: RuleContext): Promise<Query | undefined>
@@ -22,7 +23,7 @@ export type OptimizerRule = { /** That of its file. */ name: string } & (
 )
 
 export interface RuleContext extends PlannerContext {
-  /** Of the query's result. Names may repeat. */
+  /** The query's output columns. Names may repeat. */
   columns: Column[]
   /** Runs all steps of another query but the last. */
   plan: (query: Query) => Promise<Step>
@@ -31,8 +32,8 @@ export interface RuleContext extends PlannerContext {
 }
 
 export interface SelectRuleContext extends RuleContext {
-  /** Of the rule's copy of the query, as it is when they are first read. */
+  /** Computed on first access, from the rule's copy of the query in its state at that time. */
   readonly analysis: QueryAnalysis
-  /** Whether it is too large to send to every task. Filters are not considered. */
+  /** Whether a table is too large to broadcast, ignoring filters. */
   isLarge: (table: ReadTable) => boolean
 }

@@ -33,24 +33,25 @@ import {
 import { conjunction, fenced, named, qualified } from './trees.ts'
 
 /**
- * Makes a part of a FROM run first, as a derived table.
+ * Extracts a join subtree into a derived table that runs first, with predicate and projection pushdown.
  *
  *   SELECT u.name, topic FROM e JOIN u USING (user_id) JOIN p USING (page_id) WHERE e.n > 0
  *
- *   SELECT j.name, topic FROM (SELECT u.name, page_id FROM e JOIN u USING (user_id) WHERE e.n > 0) j JOIN p USING (page_id)
+ *   SELECT j.name, topic
+ *   FROM (SELECT u.name, page_id FROM e JOIN u USING (user_id) WHERE e.n > 0) j JOIN p USING (page_id)
  *
- * Bare names are never resolved. The derived table has each one that the rest of the query mentions and that means one column
- * in the part, so they mean what they meant. A reference that is missed no longer binds, and the rewrite is dropped.
+ * Unqualified names are never resolved. The derived table exposes each one that the query mentions and that is
+ * unambiguous in the subtree, so they keep their meaning. A missed reference fails to bind, which cancels the rule.
  */
 
 interface StageOptions {
-  /** Whether a conjunct of WHERE is to move inside, if it can. @default all do */
+  /** Selects the WHERE conjuncts to push down, where that is safe. @default all */
   moves?: (conjunct: Expression) => boolean
-  /** Expressions of the query that are to be computed inside. */
+  /** Expressions to compute inside the derived table. */
   computed?: readonly Expression[]
 }
 
-/** A copy of the query whose FROM and WHERE run first. Conjuncts that use aliases of its select list stay outside. @throws Unproven */
+/** A copy of the query whose FROM and WHERE run first. Conjuncts that use aliases of its select list stay outside. @throws NotDistributable */
 export async function fromFirst(query: Select, planning: PlannerContext): Promise<Select> {
   const copy = copied(query)
   await stage(copy, copy.from_table, planning)
@@ -62,7 +63,7 @@ export function selectsIn(query: Query): Select[] {
   return nodesIn(query, isQuery).filter(each => each.type === 'SELECT_NODE')
 }
 
-/** Changes `EXISTS (SELECT * …)` to need no column, so that its FROM passes on none for the `*` when it is staged. */
+/** Turns `EXISTS (SELECT * …)` into `SELECT 1`, so that staging its FROM does not project every column. */
 export function dropStarOfExists(holder: Select, query: Query, { functions }: PlannerContext): void {
   const isExists = nodesIn(query, isExpression).some(
     each => each.subquery_type === 'EXISTS' && each.subquery?.node === holder,
@@ -71,7 +72,7 @@ export function dropStarOfExists(holder: Select, query: Query, { functions }: Pl
     holder.select_list = [constant(1)]
 }
 
-/** Changes the tree. @param part A node of the query's FROM. @returns the SELECT that runs first @throws Unproven */
+/** Mutates the tree. @param part A node of the query's FROM. @returns the SELECT that runs first @throws NotDistributable */
 export async function stage(
   query: Select,
   part: From,
@@ -96,14 +97,16 @@ export async function stage(
   return inner
 }
 
-/** Whether a conjunct of WHERE may be applied to a part of FROM instead. */
+/**
+ * Whether a WHERE conjunct can be pushed into a join subtree. It cannot on the null-supplying side of an outer join.
+ */
 async function canPushDown(
   conjunct: Expression,
   from: From,
   part: From,
   { binder }: PlannerContext,
 ): Promise<boolean> {
-  // A name of USING has the value of the left side, or of the right one in a RIGHT join.
+  // A USING column takes its value from the left side, or from the right in a RIGHT join.
   const isSafe = joinsAbove(part, from).every(join => {
     const side = isWithin(part, join.left) ? 'left' : 'right'
     const { linear } = sidesOf(join)
@@ -117,7 +120,7 @@ async function canPushDown(
   )
 }
 
-/** The columns that a staged part of FROM gives to the rest of its query. */
+/** The columns that a staged subtree exposes to the rest of its query. */
 class ExposedColumns {
   readonly alias: string
   readonly #part: From
@@ -125,7 +128,7 @@ class ExposedColumns {
   readonly #planning: PlannerContext
   /** By folded alias. */
   readonly #leaves: ReadonlyMap<string, From>
-  /** By what they mean. */
+  /** Keyed by the column that each refers to. */
   readonly #items = new Map<string, Expression>()
 
   constructor(part: From, columns: FromColumns, planning: PlannerContext) {
@@ -157,7 +160,7 @@ class ExposedColumns {
       .map(term => term.expression)
       .filter(each => aliases.has(folded(bareName(each) ?? '.')))
     this.#redirectIn(query, new Set(), new Set(), results)
-    // A name of USING wins over the column of a later table. As a column of the derived table, it would be ambiguous.
+    // A USING column takes precedence over that of a later table. In the derived table it would become ambiguous.
     const own = ownExpressions([
       query.select_list,
       query.where_clause,
@@ -177,9 +180,9 @@ class ExposedColumns {
   }
 
   /**
-   * @param hidden Aliases that the tables of a nested query have, too.
-   * @param doubtful Names of its columns and of the parameters of lambdas, whose fields look like columns of a table.
-   * @param results Terms of ORDER BY that name a column of the result.
+   * @param hidden Table aliases that a nested query shadows.
+   * @param ambiguous Nested column names and lambda parameters, whose field accesses look like qualified columns.
+   * @param results ORDER BY terms that name an output column.
    */
   #redirectIn(
     query: Query,
@@ -243,7 +246,7 @@ class ExposedColumns {
     return true
   }
 
-  /** `e.x` and `x` stay one column where they were one, for GROUP BY may have either. */
+  /** `e.x` and `x` must remain the same column, because GROUP BY may use either. */
   #qualified(leaf: From, name: string): string {
     const meaning = JSON.stringify([leaf.alias, name])
     if (this.#columns.find(this.#part, name)?.leaf === leaf && this.#bare(name)) return name

@@ -13,12 +13,12 @@ import {
 } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/unproven.ts'
 
-/** Builders of the trees that rewrites return. */
+/** Syntax tree builders for optimizer rules. */
 
-/** What the bare columns and the tables of a template stand for. */
+/** Substitutions for the unqualified columns and tables of a template. */
 type Placeholders = Record<string, Expression | Expression[] | Query | From>
 
-/** A derived table that runs before the query around it, also if it is linear. */
+/** Wraps a query in an optimization fence: a derived table that is always materialized first. */
 export function fenced(query: Query, alias: string, names: string[] = []): From {
   const hasLimit = query.modifiers.some(({ type }) => type.startsWith('LIMIT'))
   return derivedTable(hasLimit ? query : { ...query, modifiers: [...query.modifiers, fence()] }, alias, names)
@@ -59,8 +59,8 @@ export async function expressionOf(
 }
 
 /**
- * Parses a template in which a bare column or a table `x` becomes a copy of `holes.x`, under the alias that the template gives.
- * An array is spliced into the list around it, and its items keep their aliases. What fills a hole is not searched for holes.
+ * Parses a template, replacing each unqualified column or table `x` by a copy of `placeholders.x` under the template's
+ * alias. An array is spliced into the enclosing list and keeps its own aliases. Substitution is not recursive.
  */
 export async function selectOf(
   binder: Binder,

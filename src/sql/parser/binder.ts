@@ -29,10 +29,10 @@ type Parsed =
   | { error: false; statements: { node: Query }[] }
   | { error: true; error_type: string; error_message: string; position?: string }
 
-/** By their text, of which so many characters are remembered. */
+/** Parsed queries by their text. The size is counted in characters. */
 const parsed = new LRUCache<string, Query>({ maxSize: 200_000, sizeCalculation: (_, sql) => sql.length + 1 })
 
-/** DuckDB as the planner's parser and type checker. Its tables have the columns of the real ones, and no row. */
+/** Uses DuckDB as the planner's parser and type checker, over empty tables with the real schemas. */
 export class Binder {
   readonly database: Database
   readonly #printed = new Map<string, string>()
@@ -51,7 +51,7 @@ export class Binder {
 
   async #parse(sql: string): Promise<Query | undefined> {
     const json = await this.#text(`json_serialize_sql(${literal(sql)})`)
-    // Places would tell equal trees apart, and JSON has no word for 1e400.
+    // Locations would make equal trees differ, and Infinity (from 1e400) is not valid JSON.
     const plain = json
       .replaceAll(/,"query_location":\d+/g, '')
       .replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
@@ -72,7 +72,7 @@ export class Binder {
     return query.select_list[0]!
   }
 
-  /** DuckDB prints some trees as other queries, so the text is parsed again. @throws Unproven where the trees differ */
+  /** Prints a tree and verifies the round trip, because DuckDB misprints some trees. @throws NotDistributable */
   async print(query: Query): Promise<string> {
     const wanted = signature(query)
     const known = this.#printed.get(wanted)
@@ -90,7 +90,7 @@ export class Binder {
     return (await this.print(select([{ ...expression, alias: '' }]))).slice('SELECT '.length)
   }
 
-  /** @throws Unproven when it does not bind on its own */
+  /** @throws NotDistributable when it does not bind on its own */
   async describe(query: Query): Promise<Column[]> {
     const sql = await this.print(query)
     try {
@@ -132,7 +132,7 @@ function keepingDigits(_key: string, value: unknown, { source }: { source?: stri
     : value
 }
 
-/** Says in another way what DuckDB would print wrongly: a cross join as a comma, which binds less, and 1e9 as a decimal. */
+/** Replaces nodes that DuckDB misprints: a cross join (as a comma, with lower precedence) and 1e9 (as a decimal). */
 function printable(query: Query): Query {
   walk(query, node => {
     if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {

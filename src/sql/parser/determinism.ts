@@ -36,8 +36,8 @@ const SUMS = new Set(['sum', 'avg', 'mean'])
 const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume_dist'])
 
 /**
- * Whether a query provably gives the same rows whenever it runs over the same tables, in whatever order it meets their rows.
- * The clock must be settled, and the tables declared to the binder.
+ * Whether a query provably returns the same rows for the same tables, regardless of input order. `pinCurrentTime` must
+ * have run, and the tables must be declared to the binder.
  */
 export async function isDeterministic(query: Query, binder: Binder): Promise<boolean> {
   const expressions = nodesIn(query, isExpression)
@@ -58,7 +58,7 @@ function isOrderFree({ function_name: name = '' }: Expression): boolean {
   return ORDER_FREE.has(name) || SUMS.has(name)
 }
 
-/** A sample, a LIMIT or a DISTINCT ON. Nothing proves that an ORDER BY beside it has no ties. */
+/** Whether the query has a sample, LIMIT or DISTINCT ON. An ORDER BY does not help, because it may have ties. */
 function picksRows(query: Query): boolean {
   if (query.type === 'SELECT_NODE' && query.sample !== null) return true
   // USING KEY keeps any one row of each key.
@@ -85,7 +85,7 @@ async function sumsAreExact(query: Query, binder: Binder): Promise<boolean> {
   const [row] = await binder.database.rows<[string]>(sql)
   if (!row![0].startsWith('{"error":false')) return false
   let areExact = true
-  // JSON has no word for the constants that DuckDB prints so.
+  // NaN and Infinity are not valid JSON.
   walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
     if ('name' in node && 'arguments' in node && SUMS.has(String(node.name)))
       areExact &&= !/"(?:FLOAT|DOUBLE)"/.test(JSON.stringify(node.arguments))

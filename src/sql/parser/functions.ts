@@ -7,7 +7,7 @@ const RANDOM_FUNCTIONS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid']
 
 let known: Functions | undefined
 
-/** What DuckDB says of its functions, and what follows for a SELECT that calls them. */
+/** Classifies functions from DuckDB's catalog, and the SELECTs that call them. */
 export class Functions {
   readonly tableFunctions: ReadonlySet<string>
   readonly #aggregates: ReadonlySet<string>
@@ -29,7 +29,7 @@ export class Functions {
     )
   }
 
-  /** The list takes DuckDB a tenth of a second, once in a process. */
+  /** Cached per process, because listing the functions takes about 100 ms. */
   static async of(database: Database): Promise<Functions> {
     const sql = `SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() WHERE function_type <> 'pragma'`
     return (known ??= new Functions(await database.rows<Listed>(sql)))
@@ -39,7 +39,7 @@ export class Functions {
     return kind === 'FUNCTION' && this.#aggregates.has(name)
   }
 
-  /** Two tasks may get different values of it. `age(x)` is counted from today. */
+  /** Whether two tasks may get different results. `age(x)` depends on the current date. */
   isVolatile({ function_name: name = '', children }: Expression): boolean {
     return this.#volatile.has(name) || (name === 'age' && children?.length !== 2)
   }
@@ -54,7 +54,7 @@ export class Functions {
     return isExplicit || this.aggregatesIn(resultsOf(query)).length > 0
   }
 
-  /** Each of its rows follows from one row of its FROM, and from nothing else. */
+  /** Whether each output row depends on a single row of FROM, so that the query distributes over UNION ALL. */
   isLinear(query: Query): boolean {
     if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
       return false
@@ -72,7 +72,7 @@ export function isUnnest({ function_name: name }: Expression): boolean {
   return name === 'unnest' || name === 'unlist'
 }
 
-/** What a SELECT computes of the rows that its WHERE has left. */
+/** The clauses evaluated after WHERE and GROUP BY. */
 export function resultsOf(query: Select): unknown[] {
   return [query.select_list, query.having, query.qualify, query.modifiers]
 }
@@ -81,7 +81,7 @@ export function windowsOf(query: Select): Expression[] {
   return ownExpressions(resultsOf(query)).filter(each => each.class === 'WINDOW')
 }
 
-/** Adds the macros that call any of them: `geomean` is an aggregate, too. */
+/** Adds the macros that transitively call any of the functions. For example, `geomean` is an aggregate. */
 function withCallers(names: Set<string>, macros: readonly Listed[]): Set<string> {
   for (let before = 0; before !== names.size;) {
     before = names.size

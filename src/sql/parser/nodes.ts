@@ -1,6 +1,6 @@
 import type { BaseTable, Expression, From, Modifier, Order, Query, Select } from './tree.ts'
 
-/** Nodes of the syntax tree, as DuckDB's parser would make them, and what simple ones say. */
+/** Constructors and accessors for syntax tree nodes, in the form that DuckDB's parser produces. */
 
 export function column(name: string): Expression {
   return { class: 'COLUMN_REF', type: 'COLUMN_REF', alias: '', column_names: [name] }
@@ -11,7 +11,7 @@ export function constant(value: number | string): Expression {
   return { class: 'CONSTANT', type: 'VALUE_CONSTANT', alias: '', value: { type, is_null: false, value } }
 }
 
-/** A value by its text. @param type One without arguments. */
+/** A cast of a string literal. @param type Must have no type parameters. */
 export function typed(text: string, type: string): Expression {
   return {
     class: 'CAST',
@@ -73,14 +73,14 @@ export function conjuncts(condition: Expression | null): Expression[] {
   return condition.type === 'CONJUNCTION_AND' ? (condition.children ?? []).flatMap(conjuncts) : [condition]
 }
 
-/** Those of `(a, b)`. Anything else is its own only field. */
+/** The fields of a row constructor `(a, b)`, or else the expression itself. */
 export function fieldsOf(expression: Expression): Expression[] {
   return expression.class === 'FUNCTION' && expression.function_name === 'row'
     ? expression.children!
     : [expression]
 }
 
-/** The name of a column that stands without its table. */
+/** The name of an unqualified column reference. */
 export function bareName({ column_names: names }: Expression): string | undefined {
   return names?.length === 1 ? names[0] : undefined
 }
@@ -96,7 +96,7 @@ export function isPlainStar(item: Expression): boolean {
   return item.class === 'STAR' && item.relation_name === '' && item.columns === false && !hasList
 }
 
-/** Equal for trees that say the same. Fields that are absent count as empty ones. */
+/** A key for structural equality of trees. Absent and empty fields are equivalent. */
 export function signature(tree: unknown): string {
   if (typeof tree !== 'object' || tree === null) return JSON.stringify(tree)
   if (Array.isArray(tree)) return `[${tree.map(signature).join(',')}]`

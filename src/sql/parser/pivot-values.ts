@@ -22,8 +22,8 @@ const VALUES_MAX = 10_000
 const MARK = '__pivot_values_'
 
 /**
- * The statement with a list of values in each PIVOT. It stays as it is where they cannot be listed.
- * @param run Gives the texts of a query with one column, in any order.
+ * Adds an explicit IN list to each PIVOT. Returns the statement unchanged if the values cannot be listed.
+ * @param run Returns the strings of a single-column query, in any order.
  */
 export async function withPivotValues(
   statement: Statement,
@@ -39,7 +39,7 @@ export async function withPivotValues(
   // A collation would decide the order of the values.
   if (lists.length === 0 || tokens.some(token => isWord(token, 'collate'))) return statement
   try {
-    // One at a time, for an outer PIVOT may read the columns of an inner one.
+    // One at a time, because an outer PIVOT may read the columns of an inner one.
     for (let left = lists.length; left > 0; left--) {
       const tree = await binder.parse(edited(statement.sql, lists).sql)
       const first = tree && (await firstUnknown(tree, binder))
@@ -58,7 +58,7 @@ export async function withPivotValues(
     const listed = editedAgain(statement, lists)
     return { ...statement, ...listed, tree: await binder.parse(listed.sql) }
   } catch (error) {
-    // The query itself fails in the user's own words.
+    // The original query will raise the error against the user's own text.
     if (error instanceof NotDistributable || hasCode(error, 'SQL_INVALID') || hasCode(error, 'NOT_FOUND'))
       return statement
     throw error
@@ -74,7 +74,7 @@ function isUnfit(value: string): boolean {
   return value.includes('\0') || value.startsWith(MARK)
 }
 
-/** Where the items of ON end that have no IN. */
+/** The end offsets of the ON items that lack an IN list. */
 function placesOfLists(tokens: readonly Token[]): number[] {
   return tokens.flatMap((token, index) => {
     if (!isWord(token, 'pivot', 'pivot_wider')) return []
@@ -96,7 +96,7 @@ function isStandardForm([open, ...rest]: readonly Token[]): boolean {
   return isSign(open, '(') && outermost(rest).some(each => isWord(each, 'for'))
 }
 
-/** Up to the end of the query that they begin in. Of brackets, only the closing one is left. */
+/** The top-level tokens up to the end of the current query. A bracketed group leaves only its closing bracket. */
 function outermost(tokens: readonly Token[]): Token[] {
   const own: Token[] = []
   let depth = 0

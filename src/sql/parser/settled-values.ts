@@ -21,7 +21,7 @@ const CLOCK_FUNCTIONS = new Set([
   'current_localtime',
   'current_localtimestamp',
 ])
-/** The parser takes these for columns. */
+/** The parser treats these keywords as column references. */
 const CLOCK_WORDS = new Set([
   'current_date',
   'current_time',
@@ -37,7 +37,7 @@ export function wrapSummarize(query: Query): void {
     replaceNode(query, select([star()], derivedTable({ ...query })))
 }
 
-/** Writes down the names that DuckDB would take from expressions, before the planner changes these. */
+/** Makes DuckDB's implicit column names explicit, before the planner changes the expressions. */
 export async function pinColumnNames(query: Query, binder: Binder): Promise<void> {
   const willChange = (each: Expression): boolean =>
     each.class === 'SUBQUERY' || each.function_name === 'getvariable' || clockText(each) !== undefined
@@ -54,7 +54,7 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
   }
 }
 
-/** Reads the clock once, so that all tasks have the same `now()`. @param columns Folded names of those that tables have. */
+/** Folds `now()` and the like into constants, so that all tasks agree. @param columns Folded names of table columns. */
 export async function pinCurrentTime(
   query: Query,
   columns: ReadonlySet<string>,

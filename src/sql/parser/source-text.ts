@@ -11,11 +11,11 @@ export interface Edit {
 
 export interface EditedText {
   sql: string
-  /** Where a position was before the edits. One inside new text is the start of its edit. */
+  /** Maps a position back to the original text. One inside inserted text maps to the start of its edit. */
   origin: (position: number) => number
 }
 
-/** An error shows so many characters on each side of its position. */
+/** Characters of context on each side of an error's position. */
 const SHOWN_CHARS = 60
 const S3_WITH_KEY = /s3a?:\/\/[^\s'"/:]*:[^\s'"]*@/i
 const QUOTED_LINE = /\nline \d+: .*\n *\^$| \(line \d+\)$/
@@ -56,7 +56,7 @@ export function withPosition(error: ShoalError, position: number, message = erro
   return new ShoalError(error.code, details, message, error.cause === undefined ? {} : { cause: error.cause })
 }
 
-/** With the position, and its line under the message. A line is not quoted where it may show a part of a URL's secret. */
+/** Adds the position and the source line to an error. The line is omitted if it could reveal a secret in a URL. */
 export function located(error: ShoalError, text: string, position: number): ShoalError {
   const lines = text.slice(0, position).split('\n')
   const message = withoutLine(error)

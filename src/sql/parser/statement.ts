@@ -17,17 +17,17 @@ export interface ReaderCall {
   options: Map<string, string>
 }
 
-/** A user's query that has been found to be one, and to read nothing but tables. */
+/** A validated user query: a single statement that reads only tables. */
 export interface Statement extends EditedText {
   /** As the user wrote it. `sql` has variables for its parameters, and names for readers, versions and SHOW TABLES. */
   text: string
-  /** DuckDB has none for a PIVOT whose data decide its columns. */
+  /** Undefined for a dynamic PIVOT, which DuckDB cannot serialize. */
   tree: Query | undefined
   readers: Map<string, ReaderCall>
   versions: Map<string, TableVersion>
 }
 
-/** The names that stand for SHOW TABLES, and whether it lists columns. */
+/** Placeholder table names for SHOW TABLES, mapped to whether they list columns. */
 export const LISTINGS: ReadonlyMap<string, boolean> = new Map([
   ['SHOW(…)', false],
   ['SHOW ALL(…)', true],
@@ -52,7 +52,7 @@ const QUERY_CHARS_MAX = 1_000_000
 
 const TO_RUN = 'mesh.execute() runs other statements, and saveAsTable() or saveAsParquet() stores a result'
 
-/** @param values Of the parameters, by name. @throws SQL_INVALID, SQL_REFUSED */
+/** @param values Parameter values by name. @throws SQL_INVALID, SQL_REFUSED */
 export async function readStatement(
   text: string,
   values: ReadonlyMap<string, unknown>,

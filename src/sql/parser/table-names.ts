@@ -3,10 +3,7 @@ import { shownPath } from '../../rdd/plan/remote-access.ts'
 import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
 import { isFrom, isQuery, walk, type BaseTable, type Query } from './tree.ts'
 
-/**
- * Gives each common table expression a name that nothing else in the query has, so that later steps need not know where which
- * name holds. @returns the tables that are none of them
- */
+/** Renames every CTE uniquely, so that later passes can ignore scoping. @returns the references to real tables */
 export function outerTables(query: Query): BaseTable[] {
   const outer: BaseTable[] = []
   let renamed = 0
@@ -46,7 +43,7 @@ export function isPathName(name: string): boolean {
   return /[/:]|\.(?:parquet|[ct]sv|(?:nd)?jsonl?|xlsx|gz|zst)$/i.test(name)
 }
 
-/** A file is called by its name up to the first dot, as in DuckDB. */
+/** A file's alias is its name up to the first dot, as in DuckDB. */
 export function defaultAlias(given: string): string {
   const name = shownPath(given)
   return /[*?[{]/.test(name) ? name : (/([^/:.]+)[^/:]*\/?$/.exec(name)?.[1] ?? name)
@@ -64,7 +61,7 @@ export function namePosition(sql: string, name: string): number {
   return (token ?? tokens.findLast(isName) ?? tokens[0])?.start ?? 0
 }
 
-/** What may name a table in a query that has no tree: paths where a table begins, and known names. */
+/** Finds likely table names in a query without a tree: paths in table position, and known names. */
 export function candidateTables(
   sql: string,
   isKnown: (name: string, startsTable: boolean) => boolean,

@@ -11,8 +11,8 @@ export interface TableVersion {
 }
 
 /**
- * Gives each table with an AT clause a name of its own, and removes the clause. It edits the text rather than the tree, because
- * a query that no rule can plan runs as text. @throws SQL_REFUSED
+ * Gives each time travel reference a unique name, and removes its AT clause. It edits the text rather than the tree,
+ * because a query that cannot be planned runs as text. @throws SQL_REFUSED
  */
 export function withNamedVersions(text: EditedText): EditedText & { versions: Map<string, TableVersion> } {
   const tokens = tokensOf(text.sql)

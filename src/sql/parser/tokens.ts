@@ -1,7 +1,7 @@
 import { folded } from '../duckdb/sql-text.ts'
 
 export interface Token {
-  /** `name` stands in double quotes, `text` in single ones or between dollars. */
+  /** `name` is a quoted identifier, `text` a single-quoted or dollar-quoted string, and `sign` punctuation. */
   kind: 'word' | 'name' | 'text' | 'parameter' | 'sign'
   /** A folded word; a name or a plain text without its quotes. */
   value: string
@@ -26,7 +26,7 @@ const TOKEN = new RegExp(
 )
 const KINDS = ['text', 'name', 'parameter', 'word'] as const
 
-/** Cuts SQL finely enough to tell what stands outside of quotes and comments. DuckDB alone says what it means. */
+/** A minimal tokenizer that separates code from quotes and comments. Parsing is left to DuckDB. */
 export function tokensOf(sql: string): Token[] {
   const tokens: Token[] = []
   for (let start = 0, end = 0; start < sql.length; start = end) {

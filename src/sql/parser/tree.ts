@@ -1,4 +1,4 @@
-/** DuckDB's syntax tree, as far as the planner looks at it. Nodes have more fields, which copies keep. */
+/** The subset of DuckDB's syntax tree that the planner uses. Copies preserve the undeclared fields. */
 
 export interface Expression {
   class: string
@@ -167,12 +167,12 @@ export function isFrom(node: object): node is From {
   return 'sample' in node && 'alias' in node
 }
 
-/** Numbers that keep their digits are frozen objects without a prototype. */
+/** Excludes the `JSON.rawJSON` objects that hold exact numbers. */
 function isNode(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !('rawJSON' in value)
 }
 
-/** Calls `visit` with each node, from the top down. It returns false to stay out of one. */
+/** Visits each node in pre-order. Returning false skips the node's children. */
 export function walk(tree: unknown, visit: (node: object) => boolean | void): void {
   if (!isNode(tree) || (!Array.isArray(tree) && visit(tree) === false)) return
   for (const child of Object.values(tree)) walk(child, visit)
@@ -198,7 +198,7 @@ export function ownExpressions(tree: unknown): Expression[] {
   return found
 }
 
-/** A copy in which each node is what `replace` gives for it, where that is anything. */
+/** A deep copy, substituting each node for which `replace` returns a value. */
 export function copied<Tree>(
   tree: Tree,
   replace: (node: object) => object | undefined = () => undefined,
@@ -215,7 +215,7 @@ export function copied<Tree>(
   return copy(tree) as Tree
 }
 
-/** A copy with whole expressions replaced. Subqueries stay as they are, for the same names may mean other columns there. */
+/** A copy with expressions replaced. It does not enter subqueries, where names may resolve differently. */
 export function rewritten<Tree>(
   tree: Tree,
   replace: (expression: Expression) => Expression | undefined,
@@ -227,7 +227,7 @@ export function rewritten<Tree>(
   })
 }
 
-/** Makes a node another one, wherever it stands. */
+/** Overwrites a node in place, so that all references to it see the replacement. */
 export function replaceNode(node: object, other: object): void {
   for (const key of Object.keys(node)) Reflect.deleteProperty(node, key)
   Object.assign(node, other)

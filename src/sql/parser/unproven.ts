@@ -1,7 +1,10 @@
-/** No rule shows that a query may be cut, so it runs whole. The message completes "because …" in `explain()`. */
+/**
+ * A transformation cannot be proven to preserve the result. The caller falls back to another plan, in the end to a
+ * single task. The message completes "because …" in `explain()`.
+ */
 export class NotDistributable extends Error {}
 
-/** What `attempt` gives, or else what `instead` makes of the reason. */
+/** Runs `attempt`, and calls `fallback` with the reason if it throws `NotDistributable`. */
 export async function withFallback<T>(
   attempt: () => Promise<T>,
   fallback: (reason: string) => T | Promise<T>,

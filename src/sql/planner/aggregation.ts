@@ -11,7 +11,7 @@ import { phasesOf, type PartialMode, type AggregationPhases } from './phases.ts'
 import type { Placement } from './placement.ts'
 import { bucketsFor, byKey, hashCut, fitsOneMerge, type PlannerContext } from './planning.ts'
 
-/** A SELECT with aggregates and without an ending, and where its tables are. */
+/** An aggregate query without its result modifiers, and the placement of its tables. */
 export interface Aggregation {
   query: Select
   columns: Column[]
@@ -27,7 +27,7 @@ interface BoundPhases extends AggregationPhases {
   view: { name: string; columns: Column[] }
 }
 
-/** Runs the first phase. @returns the step that merges it @throws Unproven */
+/** Two-phase aggregation: runs the partial phase. @returns the final step @throws NotDistributable */
 export async function planAggregation(aggregation: Aggregation, planning: PlannerContext): Promise<Step> {
   const phases = await withFallback(
     () => bindPhases(aggregation, 'groups', planning),
@@ -36,7 +36,7 @@ export async function planAggregation(aggregation: Aggregation, planning: Planne
   return await planMerge(aggregation, phases, planning)
 }
 
-/** The second phase has to bind over the first alone, and to give the types of the query. */
+/** Checks that the final phase binds over the partial results alone, and returns the query's types. */
 async function bindPhases(
   { query, columns, grouping, placement }: Aggregation,
   mode: PartialMode,
@@ -56,8 +56,8 @@ async function bindPhases(
 }
 
 /**
- * The second phase as two more, where its keys alone would not spread the work: a grouping set may lack them all, and a few groups
- * may have many distinct values. Undefined where it stays one.
+ * Splits the final phase in two if its keys alone would not spread the work: a grouping set may have no key, and a few
+ * groups may have many distinct values. Undefined if no split applies.
  */
 async function splitAgain(
   { columns, placement }: Aggregation,

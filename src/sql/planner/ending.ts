@@ -17,10 +17,10 @@ import {
 } from './planning.ts'
 import { partitionByRange, hasSortKey, isHeavy, sampleOf, sortKey, tieBreaker } from './sampled-ranges.ts'
 
-/** DISTINCT, ORDER BY and LIMIT of a query, apart from it. Each task does what it can of them, and one task the rest, if that is little. */
+/** A query's DISTINCT, ORDER BY and LIMIT. Each task applies them partially, and one task merges a small remainder. */
 export interface ResultModifiers {
   columns: Column[]
-  /** Expressions of ORDER BY and DISTINCT ON that are not in the result. They travel behind its columns. */
+  /** ORDER BY and DISTINCT ON expressions that are not in the result. They are appended as extra columns. */
   hidden: Expression[]
   isDistinct: boolean
   /** Positions of the keys of DISTINCT ON. With them `isDistinct` is false. */
@@ -30,13 +30,13 @@ export interface ResultModifiers {
   offset: bigint
 }
 
-/** The result of the step before, as a merge calls it. */
+/** The view through which a merge reads the previous step. */
 const PARTS = '__parts'
 
-/** One task sorts rows of this weight in less time than another step takes, whatever the thresholds are. */
+/** Below this size, sorting in one task is faster than an extra step, regardless of tuning. */
 const SORT_BYTES_MIN = 32 * 1024
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 export async function resultModifiersOf(query: Query, binder: Binder): Promise<ResultModifiers> {
   const named = await binder.describe(query)
   const modifiers: ResultModifiers = {
@@ -74,7 +74,7 @@ export function directionOf({ type, null_order: nulls }: Order): string {
   )
 }
 
-/** In ORDER BY and DISTINCT ON a name is first that of a result, and only then that of a table's column. */
+/** In ORDER BY and DISTINCT ON, output names take precedence over input columns. */
 function placeOf(
   expression: Expression,
   query: Query,
@@ -112,8 +112,8 @@ async function amountOf(amount: Expression | null, binder: Binder): Promise<bigi
 }
 
 /**
- * Ends a step whose rows are those of the query, with the hidden columns.
- * @param isScan It passes on each row of one table, so it costs no more to run it again than to read its result.
+ * Applies the modifiers to a step that returns the query's rows and the hidden columns.
+ * @param isScan The step is an unfiltered scan, so running it again costs no more than reading its result.
  */
 export async function planModifiers(
   body: Step,
@@ -137,7 +137,7 @@ export async function planModifiers(
     return merged(await runner.exchange(each, { by: 'nothing' }), modifiers)
   const sorted = async (source: Step): Promise<Step> => {
     const key = sortKey(keys.map(term => ({ ...term, text: identifier(term.name) })))
-    // A task that runs again may keep other rows of those that tie at its LIMIT. Each range must keep its count.
+    // No tie breaker with LIMIT: a retried task may pick other tied rows, and each range must keep its row count.
     const sample = await sampleOf(
       source,
       limit === undefined ? `${key} || ${tieBreaker(body.columns)}` : key,
@@ -203,7 +203,7 @@ async function limited(
   return { ...sort, sql: `${sort.sql} LIMIT ${own(limits)} OFFSET ${own(offsets)}` }
 }
 
-/** For a step of one task, or one whose tasks have ranges of the ending's order. */
+/** Valid only if the step has one task, or is range-partitioned in the ORDER BY order. */
 export function withModifiersPerTask(body: Step, modifiers: ResultModifiers): Step {
   const sql = lastText(renamed(body.sql, body.columns), body.columns, modifiers)
   return { ...body, sql, columns: modifiers.columns }
@@ -216,13 +216,13 @@ function isLargeSort(weight: number, rows: number, planning: PlannerContext): bo
   )
 }
 
-/** DISTINCT [ON] without LIMIT: what each task leaves is shuffled by the keys, and reduced again. */
+/** DISTINCT [ON] without LIMIT: deduplicates per task, shuffles by the keys, and deduplicates again. */
 async function planDistinct(each: Step, modifiers: ResultModifiers, planning: PlannerContext): Promise<Step> {
   const { columns } = each
   const { isDistinct, distinctOn, orders } = modifiers
   const keys = isDistinct ? columns : distinctOn.map(position => columns[position]!)
   const buckets = bucketsFor(each.parts, weightOfAll(each.inputs), planning)
-  // Without ORDER BY, DISTINCT ON takes the first row of the files. Rows left uncut would lose their place in that order.
+  // Without ORDER BY, DISTINCT ON takes the first row in file order, which unpartitioned small outputs would disturb.
   const cut = hashCut(keys.map(keyText), buckets, planning, isDistinct || orders.length > 0)
   const relation = await planning.runner.exchange(each, cut)
   if (fitsOneMerge(relation, planning)) return merged(relation, modifiers)
@@ -253,7 +253,7 @@ function merged(parts: Exchange, modifiers: ResultModifiers): Step {
   }
 }
 
-/** Leaves out rows that cannot be in the result, whatever other tasks have. @param all With the hidden columns. */
+/** The per-task DISTINCT and top-N. @param all Includes the hidden columns. */
 function partialText(from: string, all: readonly Column[], modifiers: ResultModifiers): string {
   const { distinctOn, orders, limit, offset } = modifiers
   const rows = `${selectText(all, modifiers)} * FROM ${from}`

@@ -13,14 +13,14 @@ import { NeededColumns } from './needed-columns.ts'
 import { partitionInPlace, exceedsTask, isLargeInput, partsFor, type PlannerContext } from './planning.ts'
 import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
-/** A table sifts another one by its keys when it is at most this part of it. */
+/** The maximum size of a semi-join reducer, relative to the table that it filters. */
 const REDUCER_FRACTION_MAX = 1 / 2
-/** A sieve that moves only this part of the sifted table is worth trying, whatever else the query moves. */
+/** A reducer whose traffic is below this fraction of the filtered table is used regardless of the network budget. */
 const CHEAP_REDUCER_FRACTION = 1 / 16
 
 interface ScanOptions {
   keepsOrder?: boolean
-  /** @default those of `dealtOut` */
+  /** @default chosen by `partitionInPlace` */
   assignment?: ScanAssignment | undefined
 }
 
@@ -28,12 +28,15 @@ export function sizeOf({ relation, columns }: TableOccurrence): number {
   return bytesOf(relation, columns)
 }
 
-/** As people know it. */
+/** The table's name in `explain()`. */
 export function titleOf({ table }: TableOccurrence): string {
   return /^(?:__[a-z]+\d+)?$/.test(table.alias) ? 'an inner result' : table.alias
 }
 
-/** Reads tables where they lie, and passes on no more rows and columns than their query needs. */
+/**
+ * Plans data-local scans with predicate pushdown, projection pushdown and semi-join reduction. A prescan runs such a
+ * scan as a separate step. A reducer is a small table whose join keys filter a larger one.
+ */
 export class ScanPlanner {
   readonly #analysis: QueryAnalysis
   readonly #planning: PlannerContext
@@ -43,7 +46,7 @@ export class ScanPlanner {
     this.#planning = planning
   }
 
-  /** Leaves out the files whose folders fail a condition. */
+  /** Partition pruning: drops the files whose path-derived columns fail a predicate. */
   async pruneFiles(): Promise<void> {
     for (const occurrence of this.#analysis.occurrences) {
       const { relation } = occurrence
@@ -70,13 +73,13 @@ export class ScanPlanner {
           pieces: relation.pieces.filter(({ file }) => matching.has(file)),
         }
       } catch (error) {
-        // The query itself fails, if it comes to a row of that file.
+        // The query will raise the error itself if it reads a row of that file.
         if (!(error instanceof DuckError)) throw error
       }
     }
   }
 
-  /** Whether a step of its own costs less than so many tasks that each read all of the table. */
+  /** Whether a prescan is cheaper than `readers` tasks that each read the whole table. */
   isWorthPrescan(occurrence: TableOccurrence, readers: number): boolean {
     const { relation, conditions } = occurrence
     const isText = relation.kind === 'stored' && relation.columnFractions === undefined
@@ -89,36 +92,38 @@ export class ScanPlanner {
     const weight = weightOfAll([occurrence])
     const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
     if (isLarge || readers === 1 || workers.overNetwork === true) return true
-    // Each task of the step reads the sieves in full, which the readers of the table do again.
+    // Each prescan task reads the reducers in full, and the table's readers read them again.
     const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
     const reducerBytes = reducers.reduce((sum, reducer) => sum + sizeOf(reducer), 0)
     return sparedBytes - tasks * reducerBytes >= tuning.wholeBytes
   }
 
-  /** Whether the keys of a small table may leave few of its rows. */
+  /** Whether semi-join reduction applies to the table. */
   hasReducer(occurrence: TableOccurrence): boolean {
     return this.#reducersOf(occurrence).length > 0
   }
 
-  /** The most that each of so many tasks would read of a table: a step of its own leaves out columns that only filter. */
+  /** An upper bound on what each reader gets. A prescan drops the columns that only its filters use. */
   afterPrescan(occurrence: TableOccurrence, readers: number): ReadTable {
     if (!this.isWorthPrescan(occurrence, readers)) return occurrence
     return { relation: occurrence.relation, columns: this.#projection(occurrence) }
   }
 
-  /** The query may lose conditions by this: from now on it must read what comes out here. */
+  /** Runs the scan. This may remove predicates from the query, which must read the returned exchange from now on. */
   async prescan(occurrence: TableOccurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
     const step = await this.scan(occurrence, options)
     this.dropPushedFilters(occurrence, step)
     return await this.#planning.runner.exchange(step, cut)
   }
 
-  /** Removes the conditions from the query whose columns the scan leaves out. From now on it must read the rows of that scan. */
+  /**
+   * Removes the pushed predicates from the query if the scan drops their columns. The query must then read that scan.
+   */
   dropPushedFilters({ columns, conditions }: TableOccurrence, scan: Step): void {
     if (scan.columns !== columns) for (const { conjunct } of conditions) replaceNode(conjunct, trueLiteral())
   }
 
-  /** The step that reads what the query needs of a table. */
+  /** Plans the step that reads the needed rows and columns of a table. */
   async scan(
     occurrence: TableOccurrence,
     { keepsOrder = false, assignment }: ScanOptions = {},
@@ -153,8 +158,8 @@ export class ScanPlanner {
   }
 
   /**
-   * Conditions stay in the query, because DuckDB orders its joins by them. They leave it only where there is one join at
-   * most, and the columns that nothing else needs are most of what would travel.
+   * Pushed predicates normally stay in the query, because DuckDB orders joins by them. They are removed only if there
+   * is at most one join, and their otherwise unused columns make up most of the bytes.
    */
   #projection(occurrence: TableOccurrence): Column[] {
     const { table, relation, conditions, columns } = occurrence
@@ -165,7 +170,7 @@ export class ScanPlanner {
     return isWorthPrescan && rest.every(each => columns.includes(each)) ? rest : columns
   }
 
-  /** Small tables, likely to have few of the keys, of which a column of this one needs a match. */
+  /** Finds small, probably selective tables in which a column of this table must have a match. */
   #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: Column }[] {
     const bytesMax = Math.min(REDUCER_FRACTION_MAX * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
     return this.#analysis.occurrences
@@ -182,7 +187,7 @@ export class ScanPlanner {
       )
   }
 
-  /** A compact result may have few bytes, and yet more rows than the table that it would sift. */
+  /** A well-encoded result may have few bytes, yet more rows than the table that it would filter. */
   #outnumbers(reducer: TableOccurrence, target: TableOccurrence): boolean {
     if (reducer.relation.kind !== 'exchange' || target.relation.kind !== 'stored') return false
     const targetRows = target.relation.pieces.reduce((sum, { rows = Infinity }) => sum + rows, 0)
@@ -190,7 +195,7 @@ export class ScanPlanner {
     return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
   }
 
-  /** Every task of a scan reads its sieves in full, and they may turn out to sift nothing. */
+  /** Reducers are broadcast to all scan tasks, and may turn out to filter nothing. */
   #isAffordable(reducer: TableOccurrence, target: TableOccurrence): boolean {
     const { workers, budgetBytes } = this.#planning
     if (workers.overNetwork !== true) return true

@@ -33,7 +33,7 @@ import {
   type Term,
 } from './scope.ts'
 
-/** A row of `to` matters only if a row of `from` has an equal value. */
+/** A directed equi-join edge: a row of `to` affects the result only if a row of `from` has an equal value. */
 export interface JoinLink {
   from: Term
   to: Term
@@ -41,17 +41,19 @@ export interface JoinLink {
   isNullSafe: boolean
 }
 
-/** The rows of a FROM, or of a part of it. */
+/** The scope of a FROM clause or join subtree, and the tables by which it can be partitioned. */
 export interface FromScope extends Scope {
-  /** Each row comes from one row of such a table, whatever other rows it has: the rows of its parts add up to those of all. */
+  /**
+   * Tables over which the FROM distributes: evaluating it on each partition of one and concatenating gives all rows.
+   */
   linear: readonly TableOccurrence[]
-  /** The same holds for the two sides of a full join together, when both are cut by these keys. */
+  /** The same holds for both sides of a full join, when they are co-partitioned by these keys. */
   pairs: readonly JoinLink[]
 }
 
 type Side = 'left' | 'right'
 
-/** By the type of a join: the sides that it is linear in, and those whose rows vanish when they fail its condition. */
+/** For each join type: the sides in which it is linear, and those into which its condition can be pushed. */
 const JOINS: Record<string, { linear: Side[]; filtered: Side[] }> = {
   INNER: { linear: ['left', 'right'], filtered: ['left', 'right'] },
   LEFT: { linear: ['left'], filtered: ['right'] },
@@ -62,12 +64,14 @@ const JOINS: Record<string, { linear: Side[]; filtered: Side[] }> = {
 
 const NO_ROWS: FromScope = { leaves: [], merged: new Map(), linear: [], pairs: [] }
 
-/** What the text of a query proves about the rows that it needs of its tables. Where a name is in doubt, it proves nothing. */
+/**
+ * Static analysis of a query: pushable predicates, join keys and needed columns. Ambiguous names yield no conclusions.
+ */
 export class QueryAnalysis {
   readonly query: Query
-  /** Of the outermost SELECT. */
+  /** The FROM of the outermost SELECT. */
   readonly rows: FromScope
-  /** A subquery may have an aggregate over the rows around it, which makes one group of them. */
+  /** A subquery may aggregate outer columns, which turns the outer query into an aggregation. */
   hasOuterAggregate = false
   readonly links: JoinLink[] = []
   readonly graph = new JoinGraph()
@@ -99,8 +103,8 @@ export class QueryAnalysis {
   }
 
   /**
-   * The key itself, and one column of each table that follows it. Where the key's table has only some values, the others
-   * need only their rows with these values.
+   * Returns the key and its followers: one column of each table that is transitively equi-joined to it. A task with
+   * some values of the key needs only the followers' rows with those values.
    */
   followersOf(key: ColumnOrigin): ColumnOrigin[] {
     const joinGroup = [key]
@@ -114,12 +118,12 @@ export class QueryAnalysis {
     return joinGroup
   }
 
-  /** What names mean in the WHERE of a SELECT within the query. */
+  /** The scope of the WHERE clause of any SELECT in the query. */
   scopeOf(query: Select): FromScope {
     return this.#rowsOf.get(query) ?? NO_ROWS
   }
 
-  /** Whether a column of a SELECT within the query is no function of one table's row, as far as the text tells. */
+  /** Whether a SELECT has an output column that cannot be traced to a single table's row. */
   isOpaque(query: Select): boolean {
     return this.#itemsOf(query, this.scopeOf(query))?.some(([, term]) => term === undefined) ?? true
   }
@@ -160,7 +164,7 @@ export class QueryAnalysis {
     })
   }
 
-  /** @param lateral What a derived table sees of the tables before it. */
+  /** @param lateral The preceding tables, which a derived table may reference. */
   #from(from: From, lateral?: Scope): FromScope {
     if (from.type === 'EMPTY') return NO_ROWS
     const alias = folded(from.alias)
@@ -232,7 +236,7 @@ export class QueryAnalysis {
         link =>
           sides[from].linear.includes(link.from.occurrence) && sides[to].linear.includes(link.to.occurrence),
       )
-    // The nearest row is looked for among those with equal keys.
+    // ASOF searches for the nearest row among those with equal keys.
     if (isAsOf && linear[0] === 'left') this.links.push(...across('left', 'right'))
     if (isAsOf && join.join_type === 'INNER') this.links.push(...across('right', 'left'))
     const isFull = JOINS[join.join_type] === undefined && ['REGULAR', 'NATURAL'].includes(join.ref_type)
@@ -246,8 +250,8 @@ export class QueryAnalysis {
   }
 
   /**
-   * @param filterable Tables whose rows vanish when they fail the conjunct.
-   * @returns its links, if it is an equality: also those to other tables than these
+   * @param filterable The tables into which the conjunct can be pushed.
+   * @returns all links of an equality, including those to other tables
    */
   #analyzeConjunct(conjunct: Expression, scope: Scope, filterable: readonly TableOccurrence[]): JoinLink[] {
     const single = overOneTable(conjunct, scope)
@@ -256,7 +260,7 @@ export class QueryAnalysis {
     const { type, left, right } = conjunct
     if (type === 'COMPARE_EQUAL' || type === 'COMPARE_NOT_DISTINCT_FROM') {
       const [a, b] = [fieldsOf(left!), fieldsOf(right!)]
-      // Within rows, NULL equals NULL.
+      // Row comparisons are null-safe.
       const links =
         a.length > 1 && a.length === b.length
           ? a.flatMap((field, at) => this.#equal(field, scope, b[at]!, scope, true))
@@ -281,12 +285,12 @@ export class QueryAnalysis {
     return []
   }
 
-  /** Both ways. */
+  /** Returns the links in both directions. */
   #equal(a: Expression, scopeOfA: Scope, b: Expression, scopeOfB: Scope, isNullSafe: boolean): JoinLink[] {
     this.graph.add(a, scopeOfA, b, scopeOfB)
     const [ofA, ofB] = [this.#termOf(a, scopeOfA), this.#termOf(b, scopeOfB)]
     if (ofA === undefined || ofB === undefined || ofA.occurrence === ofB.occurrence) return []
-    // The NULL of an outer join comes from no row, and yet it would match.
+    // A NULL supplied by an outer join comes from no row, but would match a null-safe equality.
     const link = (from: Term, scope: Scope, to: Term): JoinLink[] =>
       isNullSafe && !isPreserved(from.occurrence, scope) ? [] : [{ from, to, isNullSafe }]
     return [...link(ofA, scopeOfA, ofB), ...link(ofB, scopeOfB, ofA)]
@@ -305,7 +309,7 @@ export class QueryAnalysis {
     return !ownExpressions(expression).some(each => functions.isVolatile(each) || functions.isAggregate(each))
   }
 
-  /** Undefined where the text does not tell how many there are. */
+  /** Undefined if the number of columns is not statically known. */
   #itemsOf({ select_list: list }: Select, rows: FromScope): Item[] | undefined {
     const [leaf, other] = rows.leaves
     const own = { ...rows, outer: undefined }
@@ -331,20 +335,20 @@ export function sidesOf({ join_type: type, ref_type: kind }: Join): { linear: Si
   return kind === 'ASOF' ? { linear: sides.linear.filter(side => side === 'left'), filtered: [] } : sides
 }
 
-/** The columns of a NATURAL join. Undefined where the text does not tell. */
+/** The columns of a NATURAL join. Undefined if they are not statically known. */
 function commonNames(left: FromScope, right: FromScope): string[] | undefined {
   if ([...left.leaves, ...right.leaves].some(({ isOpen }) => isOpen)) return undefined
   const names = new Set(left.leaves.flatMap(leaf => [...leaf.columns.keys()]))
   return [...names].filter(name => right.leaves.some(leaf => leaf.columns.has(name)))
 }
 
-/** A column of a leaf. The name is empty where DuckDB makes one up. */
+/** A column of a leaf. The name is empty if DuckDB generates it. */
 type Item = readonly [name: string, term: Term | undefined]
 
 function leafOf(alias: string, items: readonly Item[] | undefined, names: readonly string[] = []): Leaf {
   const columns = new Map(items?.map(([name, origin], index) => [folded(names[index] ?? name), origin]))
   if (columns.size === items?.length) return { alias, columns, isOpen: columns.has('') }
-  // The first column of a name keeps it. DuckDB numbers the others, as `id_1`, which may take the name of a later one.
+  // DuckDB renames duplicate columns to `id_1` and so on, which may collide with the name of a later column.
   const certain = names.length > 0 ? [] : (items ?? []).filter(([name]) => !/[_:]\d+$/.test(name))
   return {
     alias,

@@ -5,7 +5,7 @@ import { NotDistributable } from '../parser/unproven.ts'
 import type { PlannerContext } from './planning.ts'
 import { isMethodCall, originOf, type Scope } from './scope.ts'
 
-/** The groups of a SELECT as expressions over its FROM, however it names them: by number, by alias, or ALL. */
+/** The grouping keys of a SELECT, with ordinals, aliases and ALL resolved to expressions over its FROM. */
 export class Grouping {
   readonly keys: Expression[]
   /** Indexes of keys. More than one for ROLLUP, CUBE and GROUPING SETS. */
@@ -39,7 +39,7 @@ export class Grouping {
       throw new NotDistributable('it groups by constants')
   }
 
-  /** @throws Unproven */
+  /** @throws NotDistributable */
   static async of(query: Select, scope: Scope, planning: PlannerContext): Promise<Grouping> {
     const isOdd = (each: Expression): boolean =>
       each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'
@@ -51,12 +51,12 @@ export class Grouping {
     return new Grouping(query, scope, new Set(columns), planning)
   }
 
-  /** Those that all sets have. Rows that differ in one of them are never in one group. */
+  /** The keys in every grouping set. Rows that differ in one of them are never in the same group. */
   get commonKeys(): Expression[] {
     return this.keys.filter((_, index) => this.sets.every(set => set.includes(index)))
   }
 
-  /** Puts in what aliases stand for, where no column has their name. */
+  /** Inlines select aliases, unless an input column has the same name. */
   withoutAliases<Tree>(tree: Tree, open: readonly Expression[] = []): Tree {
     return rewritten(tree, each => {
       if (each.class === 'LAMBDA') return each

@@ -17,10 +17,10 @@ import { withFallback } from '../parser/unproven.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
 import type { PlannerContext } from './planning.ts'
 
-/** A small result in more buckets than this is put into one, or each of its readers would ask for each of them. */
+/** A small result with more buckets is coalesced, because every reader would fetch every bucket. */
 const SCATTERED_BUCKETS = 8
 
-/** Runs the queries within a query that bind on their own, and so see nothing of it. Their results take their places. */
+/** Materializes uncorrelated subqueries and CTEs, and substitutes their results. */
 export class InnerQueries {
   readonly #planning: PlannerContext
   readonly #plan: (query: Query) => Promise<Step>
@@ -30,7 +30,7 @@ export class InnerQueries {
     this.#plan = plan
   }
 
-  /** Changes the tree. The sides of a set operation are left to whoever plans it. */
+  /** Mutates the tree. The sides of a set operation are left to the caller. */
   async materialize(query: Query): Promise<void> {
     await this.#materializeCtes(query)
     const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
@@ -44,7 +44,7 @@ export class InnerQueries {
     for (const { holder, isTable, isExists } of inner) {
       const { node } = holder
       if (this.#isResult(node)) continue
-      // A linear derived table is cut with the query around it.
+      // A linear derived table is partitioned together with its outer query.
       const stays = tablesIn(node).length === 0 || (isTable && this.#planning.functions.isLinear(node))
       const asked = isExists ? anyRowOf(node) : node
       const result = stays ? undefined : await this.#result(asked)
@@ -58,7 +58,7 @@ export class InnerQueries {
     }
   }
 
-  /** It ran before the query was rewritten. */
+  /** Whether the subquery was already materialized, before an optimizer rule applied. */
   #isResult(query: Query): boolean {
     if (query.type !== 'SELECT_NODE' || query.from_table.type !== 'BASE_TABLE') return false
     const { catalog, functions } = this.#planning
@@ -66,7 +66,7 @@ export class InnerQueries {
     return isPlain && catalog.results.has(query.from_table.table_name)
   }
 
-  /** One that is named once becomes a derived table. One that is named more often runs once. */
+  /** Inlines a CTE with one reference, and materializes one with several. */
   async #materializeCtes(query: Query): Promise<void> {
     for (const entry of query.cte_map.map) {
       const {
@@ -99,7 +99,7 @@ export class InnerQueries {
     )
   }
 
-  /** Undefined for a query that has to stay where it is. */
+  /** Undefined if the query cannot be materialized. */
   async #result(query: Query): Promise<Exchange | undefined> {
     if (!(await this.#isUncorrelated(query))) return undefined
     return await withFallback<Exchange | undefined>(
@@ -109,7 +109,7 @@ export class InnerQueries {
   }
 }
 
-/** OFFSET 0, which changes no result. A derived table with it is not linear, and so runs before the query around it. */
+/** OFFSET 0, an optimization fence. It makes a derived table non-linear, so that it is materialized first. */
 export function fence(): Modifier {
   return { type: 'LIMIT_MODIFIER', limit: null, offset: constant(0) }
 }
@@ -122,12 +122,12 @@ export function unfenced(query: Query): Query {
   return copied(isFenced(query) ? { ...query, modifiers: query.modifiers.slice(0, -1) } : query)
 }
 
-/** @throws Unproven for an inner query that would stay where it is */
+/** @throws NotDistributable if the subquery cannot be materialized */
 export async function checkRunsFirst(query: Query, { binder }: PlannerContext): Promise<void> {
   checkExchangeable(await binder.describe(query))
 }
 
-/** Runs a step, so that other queries can read its rows in their order. */
+/** Materializes a step for other queries to read, preserving its row order. */
 export async function resultOf(
   step: Step,
   { runner, tuning }: Pick<PlannerContext, 'runner' | 'tuning'>,

@@ -6,7 +6,7 @@ import { termOf, type TableOccurrence, type Scope } from './scope.ts'
 /** A table, or undefined for a column whose table is not known, such as one of `unnest`. */
 type Vertex = TableOccurrence | undefined
 
-/** Which tables an equality joins, however loosely. It proves nothing: it tells joins by a key from cross products. */
+/** Tables connected by any equality. Only a heuristic, to distinguish equi-joins from cross products. */
 export class JoinGraph {
   readonly #neighbours = new Map<Vertex, Set<Vertex>>()
 

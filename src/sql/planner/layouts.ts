@@ -28,30 +28,32 @@ import {
 } from './planning.ts'
 import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
 
-/** The tables of a SELECT that are cut, and the rows that each task gets of them. */
+/** The partitioned tables of a SELECT, and each task's part of them. */
 export interface PartitionedInputs extends Pick<Step, 'how' | 'parts' | 'inputs'> {
-  /** What people are told that they are cut by. */
+  /** The partitioning key, as shown by `explain()`. */
   key?: string
-  /** Rows that are equal in the columns that were wished together are in one task. */
+  /** Rows that agree in the requested `together` columns are co-located in one task. */
   isTogether: boolean
 }
 
-/** One way to cut tables. Nothing has run for it yet. */
+/** A candidate physical partitioning with its cost. Nothing executes until `run`. */
 export interface Layout {
   how: Step['how']
-  /** Names of the tables that it cuts. */
+  /** The names of the tables that it partitions. */
   partitioned: string[]
   /** Where each task would run. */
   peers: string[]
-  /** What the cut tables would move between peers. */
+  /** The estimated network traffic for the partitioned tables. */
   bytes: number
   run(): Promise<PartitionedInputs>
 }
 
-/** A shuffle is worth scanning all replicas if it would move this part of the query's budget, and they save so much of that. */
+/**
+ * A shuffle scans all replicas if it would use this fraction of the network budget, and that saves at least `savedMin`.
+ */
 const REPLICAS = { budgetFractionMin: 0.7, savedMin: 1 / 6 } as const
 
-/** Makes the layouts of one SELECT: for all of the mesh, or for the part of it that a `width` leaves. */
+/** Builds the candidate layouts of one SELECT, on the whole mesh or with reduced parallelism. */
 export class Layouts {
   readonly #analysis: QueryAnalysis
   readonly #scanPlanner: ScanPlanner
@@ -63,7 +65,7 @@ export class Layouts {
     this.#planning = planning
   }
 
-  /** Each task gets a part of the table as it lies. */
+  /** Each task reads a part of the table as stored, without a shuffle. */
   inPlace(driving: TableOccurrence, keepsOrder: boolean, parallelism?: Parallelism): Layout {
     const others = this.#analysis.occurrences.filter(each => each !== driving)
     const planning = this.#on(parallelism, others, driving)
@@ -74,9 +76,9 @@ export class Layouts {
   }
 
   /**
-   * Undefined where no key has an order on disk that helps.
-   * @param families Keys, each with its followers.
-   * @param accepts Whether it will do to cut only the tables with these names.
+   * Partitions by key ranges without a shuffle. Undefined if the tables are not clustered by a useful key.
+   * @param keyGroups Keys, each with its followers.
+   * @param accepts Whether it suffices to partition only the named tables.
    */
   byRange(
     keyGroups: readonly ColumnOrigin[][],
@@ -95,7 +97,7 @@ export class Layouts {
       )
       if (ranges === undefined) return []
       const all = inputsByRange(joinGroup, ranges, isTogether)
-      // The ranges are those of the largest table. All rows of another one may lie in a few of them.
+      // The ranges come from the largest table, so another table may be skewed across them.
       const inputs = all.filter(input => isEven(input) || !isLargeInput(input, ranges.length, planning))
       if (inputs[0] !== all[0] || !accepts(inputs.map(({ name }) => name))) return []
       const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
@@ -115,8 +117,8 @@ export class Layouts {
 
   /**
    * Shuffles each table by the hash of its keys.
-   * @param sizes Tasks and buckets on all of the mesh.
-   * @param shrunk Tables that are in those buckets already.
+   * @param sizes The task and bucket counts at full parallelism.
+   * @param shrunk Tables that a prescan has already written to those buckets.
    */
   byKey(
     keys: CoPartitionGroup,
@@ -150,7 +152,7 @@ export class Layouts {
       const ready = shrunk.get(occurrence)
       if (ready !== undefined) return { member, cut, bytes: remoteBytes(ready.bytes, mesh) }
       const plain = { member, cut, bytes: shuffleBytes(occurrence, mesh) }
-      // To parse text several times costs more than to send it.
+      // Parsing text several times costs more than sending it.
       if (!mayUseReplicas || relation.kind !== 'stored' || relation.columnFractions === undefined)
         return plain
       const fraction = readFractionOf(relation, columns)
@@ -172,7 +174,7 @@ export class Layouts {
       )
       const keyed = byKey(exchanges, parts, planning)
       if (mesh.overNetwork !== true) return { ...keyed, ...properties }
-      // If the rows need more tasks, one for each bucket lets all buckets be read where they were planned to be.
+      // If more tasks are needed, one task per bucket keeps every bucket on its planned peer.
       const aligned = keyed.parts === parts ? keyed : byKey(exchanges, buckets, planning)
       const readers = Array.from({ length: aligned.parts }, (_, task) => peers[task % parts]!)
       return { ...this.#at(readers, aligned), ...properties }
@@ -186,7 +188,7 @@ export class Layouts {
     }
   }
 
-  /** A follower that an outer join fills with NULL has that value in every task. */
+  /** A null-supplied follower does not co-locate rows, because its NULLs appear in every task. */
   isTogether(joinGroup: readonly ColumnOrigin[], together: readonly ColumnOrigin[]): boolean {
     return joinGroup.some(
       key =>
@@ -222,7 +224,7 @@ export class Layouts {
   }
 }
 
-/** A task may get so many times its share of a table, or two of its pieces. */
+/** A task may get this multiple of an even share of a table, or two pieces. */
 const UNEVEN_MAX = 3
 
 function isEven(input: Input): boolean {

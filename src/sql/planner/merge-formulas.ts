@@ -3,8 +3,8 @@ import { MOMENTS_OF_ONE, MOMENTS_OF_TWO } from './aggregates/moments.ts'
 import { DISTINCT_COUNT } from './aggregates/sketches.ts'
 
 /**
- * Aggregates in two phases. In each formula the arguments and filters of the outer aggregates are computed by every task, over the
- * arguments x and y, and the rest over what the tasks found. All ignore the rows in which x is NULL.
+ * Decomposable aggregates, over the arguments x and y. In each formula, the partial phase computes the arguments and
+ * filters of the outer aggregates, and the final phase the rest. All ignore rows in which x is NULL.
  */
 
 const COUNT = 'sum(count(x))'
@@ -40,7 +40,7 @@ const FORMULAS: readonly Record<string, string>[] = [
   },
 ]
 
-/** Undefined for an aggregate that needs all its rows in one place. */
+/** Undefined if the aggregate cannot be decomposed. */
 export function formulaOf({
   function_name: name = '',
   children = [],

@@ -20,22 +20,22 @@ import {
 import type { QueryCatalog } from './planning.ts'
 
 /**
- * Finds the columns that a query needs of its tables: those whose names it mentions anywhere. That may be too many, but since
- * all tables keep a name that is mentioned, it means what it meant.
+ * Column pruning: a table keeps every column whose name appears anywhere in the query. This over-approximates, but
+ * cannot change how a name resolves.
  */
 export class NeededColumns {
   readonly #names = new Set<string>()
-  /** What stands without a table may be one: `SELECT t FROM t`. */
+  /** Unqualified names, which may refer to a whole row: `SELECT t FROM t`. */
   readonly #bare = new Set<string>()
   /** Each mention, as its names: ['t', 'item', 'price']. */
   readonly #paths: string[][] = []
-  /** Tables of which all columns count. */
+  /** Tables that need all their columns. */
   readonly #entire = new Set<BaseTable>()
-  /** Queries whose `*` gives only what is mentioned around them. */
+  /** Subqueries whose `*` needs only the columns that the outer query mentions. */
   readonly #passing = new Set<Query>()
   #hasStar = false
 
-  /** @param without Conditions that are to leave the query. */
+  /** @param without Predicates to ignore, because they will be removed. */
   constructor(query: Query, without: readonly Expression[] = []) {
     walk(query, node => {
       if (isFrom(node) && node.type === 'JOIN')
@@ -53,7 +53,7 @@ export class NeededColumns {
     for (const node of nodesIn(query, isQuery)) if (node.type === 'SELECT_NODE') this.#visitSelect(node)
   }
 
-  /** One at least, for the number of rows. */
+  /** Returns at least one column, to preserve the row count. */
   of(table: BaseTable, relation: Relation): Column[] {
     const { columns } = relation
     const needed = columns.filter(({ name }) => this.#entire.has(table) || this.#names.has(folded(name)))

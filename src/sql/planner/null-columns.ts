@@ -4,14 +4,14 @@ import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
 import type { PlannerContext } from './planning.ts'
 
 /**
- * A column of bare NULLs takes any type from the query around it, but is an INTEGER once it has been written down. So whoever
- * reads the result of such a query says NULL again.
+ * Builds the query that reads a materialized result. An untyped NULL column adapts to its context, but becomes INTEGER
+ * when materialized, so it is replaced by a NULL literal again.
  *
  *   SELECT max(note) FROM (SELECT k, NULL AS note FROM t GROUP BY k)
  *
  *   SELECT max(note) FROM (SELECT k, NULL AS note FROM result)
  *
- * @param result The table of the catalog that has the rows of the query.
+ * @param result The catalog table that holds the query's rows.
  */
 export async function standInFor(
   query: Query,

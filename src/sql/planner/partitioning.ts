@@ -6,16 +6,16 @@ import { bytesOfKeys, type Layout, type Layouts } from './layouts.ts'
 import { isLargeInput, largest, partsOfTables, type PlannerContext } from './planning.ts'
 import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
-/** The tables of a SELECT that can be cut alike, chosen by how much of the large ones that cuts. Nothing has run for it. */
+/** The tables of a SELECT to co-partition, chosen to cover the most bytes of its large tables. Nothing has run yet. */
 export type Partitioning = {
-  /** Those that it can cut. */
+  /** The tables that can be partitioned. */
   partitioned: TableOccurrence[]
-  /** Large ones that would go to every task. */
+  /** The large tables that would have to be broadcast. */
   broadcast: TableOccurrence[]
 } & (
   | { by: 'nothing' }
   | { by: 'full join'; joinGroup: CoPartitionGroup }
-  /** The family is empty where no table follows another. @param main The largest one that the SELECT is linear in. */
+  /** The group is empty if no table follows another. `main` is the largest table in which the SELECT is linear. */
   | { by: 'hash'; joinGroup: CoPartitionGroup; main: TableOccurrence }
   | {
       by: 'range'
@@ -25,7 +25,7 @@ export type Partitioning = {
     }
 )
 
-/** @param together It helps when rows are in one task that are equal in any one of these. */
+/** @param together Columns by any of which rows should preferably be co-located. */
 export async function partitioningOf(
   analysis: QueryAnalysis,
   { scanPlanner, layouts }: { scanPlanner: ScanPlanner; layouts: Layouts },
@@ -51,8 +51,8 @@ export async function partitioningOf(
   const keyGroups = driving.columns.map(column => analysis.followersOf({ occurrence: driving, column }))
   const tablesNamed = (names: readonly string[]): TableOccurrence[] =>
     occurrences.filter(({ name }) => names.includes(name))
-  // Ranges need no shuffle. They are taken unless they leave most of what a hash could cut to every task, or one more large
-  // table. One that a filter has yet to shrink does not count.
+  // Ranges need no shuffle, so they win unless they broadcast most of what hashing would partition, or one more large
+  // table. A table that a prescan will shrink does not count.
   const bytesMin = bytesOfKeys(hashed.partitioned.map(occurrence => ({ occurrence }))) / 2
   const isNoWorse = (names: readonly string[]): boolean => {
     const { broadcast } = partitioning(tablesNamed(names))
@@ -62,7 +62,7 @@ export async function partitioningOf(
     )
   }
   const forJoins = layouts.byRange(keyGroups, [], bytesMin, undefined, isNoWorse)
-  // The rewrites have made do with what the joins alone would leave uncut.
+  // The optimizer assumed the partitioning for the joins alone, so no further table may be broadcast.
   const { broadcast } = forJoins === undefined ? hashed : partitioning(tablesNamed(forJoins.partitioned))
   const layoutOn = (parallelism?: Parallelism): Layout | undefined =>
     layouts.byRange(keyGroups, together, bytesMin, parallelism, names =>
@@ -73,7 +73,7 @@ export async function partitioningOf(
   return { by: 'range', driving, ranged, layoutOn, ...partitioning(tablesNamed(ranged.partitioned)) }
 }
 
-/** That of the largest linear table, unless that of another one cuts more of the large tables. */
+/** The group of the largest linear table, unless another group partitions more bytes of the large tables. */
 function bestGroup(
   main: TableOccurrence,
   linear: readonly TableOccurrence[],
@@ -82,7 +82,7 @@ function bestGroup(
 ): CoPartitionGroup {
   const largeBytes = (tables: readonly TableOccurrence[]): number =>
     large.reduce((sum, each) => sum + (tables.includes(each) ? sizeOf(each) : 0), 0)
-  // A small table of tenants must not have large tables hashed by the tenant alone.
+  // A small tenants table must not cause large tables to be hashed by the tenant alone.
   const outranks = (follower: TableOccurrence, joinGroup: CoPartitionGroup): boolean =>
     large.includes(follower) || largest(tablesOf(joinGroup).slice(1), sizeOf) === follower
   const bestOf = (driving: TableOccurrence): CoPartitionGroup =>

@@ -14,13 +14,13 @@ import type { PlannerContext } from './planning.ts'
 import { isMethodCall } from './scope.ts'
 
 /**
- * What the first phase passes on.
- * - `groups`: partial results. The arguments of DISTINCT aggregates are keys beside those of the groups.
- * - `rows`: the arguments of the aggregates, row by row.
+ * The output of the partial phase:
+ * - `groups`: partial states. The arguments of DISTINCT aggregates become extra grouping keys.
+ * - `rows`: the unaggregated arguments.
  *
- * A second phase over many partial results can be split again.
- * - `sets`: like `groups`, but for each grouping set.
- * - `distinct groups`: partial results of DISTINCT aggregates too, for no two tasks have the same argument in one group.
+ * A final phase over many partial results can be split again:
+ * - `sets`: like `groups`, for each grouping set.
+ * - `distinct groups`: partial states of DISTINCT aggregates too, since each value of a group is now in one task.
  */
 export type PartialMode = 'groups' | 'rows' | 'sets' | 'distinct groups'
 
@@ -29,7 +29,7 @@ export interface AggregationPhases {
   first: Select
   /** Over these columns. It has no FROM yet. */
   second: Select
-  /** Names of its keys, of those that all its grouping sets have, and of the arguments. */
+  /** The names of all keys, of the keys in every grouping set, and of the arguments. */
   keys: string[]
   commonKeys: string[]
   arguments: string[]
@@ -66,8 +66,8 @@ class PartialColumns {
 }
 
 /**
- * Splits a SELECT with aggregates in two. What the second phase still wants of single rows stays in it, and does not bind.
- * @throws Unproven
+ * Splits an aggregate query into a partial and a final phase. A leftover reference to input rows makes the final phase
+ * fail to bind. @throws NotDistributable
  */
 export async function phasesOf(
   query: Select,
@@ -141,7 +141,7 @@ export async function phasesOf(
       if (each.class === 'LAMBDA' && functions.aggregatesIn(each).length > 0)
         throw new NotDistributable('a lambda has an aggregate')
       if (each.class === 'LAMBDA') return each
-      // A column that is not grouped cannot be meant here: `sum(a) AS a … HAVING a > 1`.
+      // Outside aggregates, an ungrouped name must be an alias: `sum(a) AS a … HAVING a > 1`.
       const item =
         mayBeAlias && !inKeys.has(folded(bareName(each) ?? '')) ? grouping.aliased(each) : undefined
       return item && overGroups(grouping.withoutAliases(item), false)
@@ -172,7 +172,7 @@ export async function phasesOf(
     hasSetForEachValue && values.names.length > 1 ? values.names.map(name => [name]) : [values.names]
   const sets = keySets.flatMap(some => valueSets.map(others => [...some, ...others]))
 
-  /** Over a derived table, for DuckDB takes a key and an argument that are written alike for one. */
+  /** Uses a derived table, because DuckDB unifies a key and an argument with the same expression. */
   const bySets = (): Select => {
     const inputs = new PartialColumns('__v', grouping)
     const items = partials.items
@@ -193,7 +193,7 @@ export async function phasesOf(
   return { first, second, keys: allKeys, commonKeys, arguments: values.names }
 }
 
-/** By their text. */
+/** Parses the formulas, keyed by their text. */
 async function formulasOf(
   aggregates: readonly Expression[],
   binder: Binder,

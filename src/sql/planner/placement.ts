@@ -26,23 +26,23 @@ import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.t
 export interface Placement extends Omit<PartitionedInputs, 'key'>, Pick<Step, 'what'> {}
 
 export interface PlacementHints {
-  /** It helps when rows are in one task that are equal in any one of these. */
+  /** Columns by any of which rows should preferably be co-located. */
   together: readonly ColumnOrigin[]
   keepsOrder: boolean
-  /** Tables that subqueries read for each group. They can be cut only if each group is in one task. */
+  /** Tables that subqueries read per group. They can be partitioned only if each group is in one task. */
   afterGroups?: readonly BaseTable[]
 }
 
-/** The layouts on a part of the mesh, or on all of it. The one that needs the least processor time comes first. */
+/** The candidate layouts for a degree of parallelism, the cheapest in processor time first. */
 type Choices = (parallelism?: Parallelism) => (Layout | undefined)[]
 
-/** Below this part of `broadcastBytes`, no number of tasks makes a cut worth its steps. */
+/** Below this fraction of `broadcastBytes`, a shuffle never pays, whatever the number of tasks. */
 const SHUFFLE_FRACTION_MIN = 1 / 16
 
 /**
- * Places the tables of a SELECT. One that it is linear in drives: each task gets a part of it. Tables that follow
- * a key of it may be cut alike; all others go to every task. On one machine processor time decides, and on several the bytes
- * between them.
+ * Chooses the join strategy of a SELECT. The driving table, in which the SELECT is linear, is partitioned. Tables
+ * joined on its key may be co-partitioned, and all others are broadcast. The cost is processor time on one machine, and
+ * network traffic on several.
  */
 export class Placer {
   readonly #analysis: QueryAnalysis
@@ -57,7 +57,7 @@ export class Placer {
     this.#layouts = new Layouts(analysis, scanPlanner, planning)
   }
 
-  /** @throws Unproven */
+  /** @throws NotDistributable */
   async place(hints: PlacementHints): Promise<Placement> {
     const layouts = this.#layouts
     const tools = { scanPlanner: this.#scanPlanner, layouts }
@@ -77,7 +77,7 @@ export class Placer {
     )
     return await this.#best(parallelism => {
       const narrow = parallelism && layoutOn(parallelism)
-      // The other tables may have been extracted by now.
+      // The other tables may already have been prescanned.
       const isSame = narrow?.partitioned.join() === ranged.partitioned.join()
       return parallelism === undefined || !mayBroadcast
         ? [isSame ? narrow : ranged]
@@ -85,7 +85,7 @@ export class Placer {
     })
   }
 
-  /** Undefined where no key has an order on disk that helps. @param families Keys, each with its followers. */
+  /** Undefined if the tables are not clustered by a useful key. @param keyGroups Keys, each with its followers. */
   async byRange(
     keyGroups: readonly ColumnOrigin[][],
     together: readonly ColumnOrigin[],
@@ -94,7 +94,7 @@ export class Placer {
     return layout && (await this.withBroadcasts(await layout.run()))
   }
 
-  /** Cuts one table by the hash of these expressions, so that rows which agree in them are in one task. */
+  /** Hash-partitions one table by these expressions, and broadcasts the others. */
   async byHash(occurrence: TableOccurrence, texts: readonly string[]): Promise<Placement> {
     const planning = this.#planning
     const { parts, buckets } = this.#sizesOf([{ occurrence }])
@@ -105,8 +105,8 @@ export class Placer {
   }
 
   /**
-   * Shrinks the other tables of the family first. What is left of them decides whether the main one can stay in place.
-   * @param main The largest one that the SELECT is linear in.
+   * Prescans the group's other tables. Their measured size then decides between a broadcast and a shuffle join.
+   * @param main The largest table in which the SELECT is linear.
    */
   async #bySize(main: TableOccurrence, all: CoPartitionGroup, hints: PlacementHints): Promise<Placement> {
     const planning = this.#planning
@@ -125,7 +125,7 @@ export class Placer {
         bytesOfAll(tables) * (parts - 1) > SHUFFLE_COST * (bytesOfAll(tables) + sizeOf(main)))
     const mayShuffle = (tables: readonly ReadTable[]): boolean =>
       isWorthShuffle(tables) || (planning.workers.overNetwork === true && !keepsOrder && isNotable(tables))
-    // Writing buckets costs three times as much as one file, and is in vain if every task then reads all of them.
+    // Writing buckets costs three times as much as one file, and is wasted if the table is then broadcast.
     const atMost = others.map(({ occurrence }) =>
       planning.workers.overNetwork === true ? occurrence : this.#scanPlanner.afterPrescan(occurrence, parts),
     )
@@ -172,14 +172,14 @@ export class Placer {
     )
   }
 
-  /** Whether the family's hash brings each group into one task, and the family as it has to be for that. */
+  /** Whether hashing by the join keys also co-locates each GROUP BY group. Adjusts the tables to that outcome. */
   #forGroups(
     joinGroup: CoPartitionGroup,
     { together, keepsOrder, afterGroups = [] }: PlacementHints,
   ): { joinGroup: CoPartitionGroup; isTogether: boolean } {
     const [driving, ...followers] = joinGroup
     if (driving === undefined) return { joinGroup, isTogether: false }
-    // A follower that an outer join fills with NULL has that value in every task.
+    // A null-supplied follower does not co-locate rows, because its NULLs appear in every task.
     const linear = joinGroup.filter(({ occurrence }) => this.#analysis.rows.linear.includes(occurrence))
     const isGroupKey = (at: number): boolean =>
       linear.some(({ occurrence, keys }) => {
@@ -189,16 +189,16 @@ export class Placer {
     const early = followers.filter(({ occurrence }) => !afterGroups.includes(occurrence.table))
     if (!driving.keys.every((_, at) => isGroupKey(at)))
       return { joinGroup: [driving, ...early], isTogether: false }
-    // Partial aggregates merge the group of NULL keys from all tasks. Where there are none, it has to stay in one.
+    // Two-phase aggregation can merge the NULL group from all tasks. Without it, that group must stay in one task.
     if (!keepsOrder && early.length === followers.length)
       return { joinGroup, isTogether: !spreadsNullKeys(driving) }
     return { joinGroup: [{ ...driving, unmatched: [] }, ...followers], isTogether: true }
   }
 
   /**
-   * Runs the first layout on one machine. On several it runs the one that moves the least, on as many workers as the query's
-   * budget allows.
-   * @param extracted All rows of tables that have been extracted already.
+   * On one machine, runs the first layout. On several, runs the one with the least traffic, at the highest parallelism
+   * within the network budget.
+   * @param prescanned Broadcast inputs for the tables that have already been prescanned.
    */
   async #best(choices: Choices, prescanned = new Map<TableOccurrence, Input>()): Promise<Placement> {
     const planning = this.#planning
@@ -211,7 +211,7 @@ export class Placer {
       tuning.parts === undefined ? undefined : 1,
     )
     const widest = choices(levels[0]).filter(layout => layout !== undefined)
-    // Filters come first: only what they leave has to be weighed.
+    // Prescan first, so that layouts are costed with the filtered sizes.
     const readers = partsFor(bytesOfAll(occurrences), weightOfAll(occurrences), planning)
     const wholes = new Map(
       await Promise.all(
@@ -244,10 +244,12 @@ export class Placer {
     return await this.withBroadcasts(await layout.run(), others)
   }
 
-  /** A filter may leave more to fetch than the peers lack of the Parquet files themselves. */
+  /**
+   * Reading the Parquet files, partly from local replicas, may cause less traffic than fetching the prescan's result.
+   */
   #cheaperSource(occurrence: TableOccurrence, whole: Input, peers: readonly string[]): Input {
     const { relation, columns } = occurrence
-    // With fewer columns extracted, the query has lost the filter.
+    // If the prescan dropped columns, its filter is no longer in the query.
     if (relation.kind !== 'stored' || !relation.columnFractions || whole.columns !== columns) return whole
     const { workers } = this.#planning
     const savedBytes = broadcastBytes(whole, peers, workers) - broadcastBytes(occurrence, peers, workers)
@@ -256,7 +258,7 @@ export class Placer {
       : whole
   }
 
-  /** Gives every task all that it needs of the tables that are not cut. @param ready Those that are extracted already. */
+  /** Adds the unpartitioned tables as broadcast inputs. @param ready Those that have already been prescanned. */
   async withBroadcasts(
     { how, key, parts, inputs, isTogether }: PartitionedInputs,
     ready: readonly Input[] = [],
@@ -278,14 +280,14 @@ export class Placer {
     return { how, what, parts, inputs: [...inputs, ...broadcastInput], isTogether }
   }
 
-  /** All rows of a table that matter, in their order, for each of so many tasks. */
+  /** The input that gives each of `readers` tasks all relevant rows of a table, in order. */
   async broadcastInput(occurrence: TableOccurrence, readers: number): Promise<Input> {
     if (!this.#scanPlanner.isWorthPrescan(occurrence, readers)) return allOf(occurrence, occurrence.relation)
     const exchange = await this.#scanPlanner.prescan(occurrence, { by: 'nothing' }, { keepsOrder: true })
     return allPrescanned(occurrence, exchange)
   }
 
-  /** For every task to get all of them. */
+  /** Whether the tables together are too large to broadcast. */
   #isTooLarge(tables: readonly ReadTable[]): boolean {
     const planning = this.#planning
     return bytesOfAll(tables) > planning.tuning.broadcastBytes || exceedsTask(weightOfAll(tables), planning)

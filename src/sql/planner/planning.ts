@@ -16,12 +16,12 @@ import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } f
 import type { Binder } from '../parser/binder.ts'
 import type { Functions } from '../parser/functions.ts'
 
-/** The tables of one query. Each place that reads one has a name of its own, so that it can be given its own rows and columns. */
+/** The tables of one query. Each reference has a unique name, so that it can be filtered and projected separately. */
 export class QueryCatalog {
   readonly relations = new Map<string, Relation>()
-  /** Tables that stand in for a subquery that has run. */
+  /** Tables that hold a materialized subquery. */
   readonly results = new Set<string>()
-  /** Tables that a step has reduced to the rows that their query needs. */
+  /** Tables that a prescan has already filtered. */
   readonly filtered = new Set<string>()
   readonly #binder: Binder
   #named = 0
@@ -31,7 +31,7 @@ export class QueryCatalog {
     this.#binder = binder
   }
 
-  /** Makes a name for a table whose rows come later. */
+  /** Declares a table whose relation is supplied later. */
   async declare(columns: readonly Column[]): Promise<string> {
     const name = `__t${++this.#named}`
     await this.#binder.declare(name, columns)
@@ -44,20 +44,20 @@ export class QueryCatalog {
     return name
   }
 
-  /** Another name for a table, for one more place that reads it. */
+  /** Registers a new name for another reference to a table. */
   async addAgain(name: string): Promise<string> {
     const other = await this.add(this.relations.get(name)!)
     for (const names of [this.results, this.filtered]) if (names.has(name)) names.add(other)
     return other
   }
 
-  /** For an alias, a column or a WITH: `__w7`. No other call gives the same. */
+  /** A unique name for an alias, column or CTE, such as `__w7`. */
   freshName(prefix: string): string {
     return `__${prefix}${++this.#fresh}`
   }
 }
 
-/** What all rules work with. */
+/** The per-query state that the planner and the optimizer share. */
 export interface PlannerContext {
   binder: Binder
   functions: Functions
@@ -65,14 +65,14 @@ export interface PlannerContext {
   runner: StepRunner
   tuning: SqlTuning
   workers: Workers
-  /** What a join may move between peers before it runs on fewer of them. */
+  /** The network budget. A join that would exceed it runs on fewer peers. */
   budgetBytes: number
 }
 
-/** Where the workers are not known yet, tasks are taken to have the least memory. */
+/** While the workers are unknown, tasks are assumed to have the minimum memory. */
 export type Sizing = Pick<PlannerContext, 'tuning'> & Partial<Pick<PlannerContext, 'workers'>>
 
-/** Rows that a task holds are to weigh this part of its memory. The rest is for hash tables, sort keys, readers and writers. */
+/** The fraction of a task's memory planned for rows. The rest is for hash tables, sort keys, readers and writers. */
 const MEMORY_FILL_FACTOR = 1 / 2
 /** However little memory a task has. */
 const BUCKETS_MIN = 4
@@ -81,12 +81,12 @@ function taskBytesOf({ tuning, workers }: Sizing): number {
   return tuning.taskBytes ?? Math.max(FRAGMENT_BYTES_MIN, workers?.taskBytes ?? 0)
 }
 
-/** Whether rows of this weight are more than the memory of one task. */
+/** Whether rows of this weight (estimated in-memory size) exceed one task's memory. */
 export function exceedsTask(weight: number, sizing: Sizing): boolean {
   return weight > taskBytesOf(sizing)
 }
 
-/** The weight of the rows that one task is to hold. */
+/** The target weight of one task's rows. */
 export function fitBytes(sizing: Sizing): number {
   return MEMORY_FILL_FACTOR * taskBytesOf(sizing)
 }
@@ -96,18 +96,18 @@ export function bucketsMax(sizing: Sizing): number {
   return Math.min(BUCKETS_MAX, Math.max(BUCKETS_MIN, Math.floor(taskBytesOf(sizing) / BUCKET_BYTES)))
 }
 
-/** Buckets for rows of this weight: one for each of so many tasks, or more where these could not hold them. */
+/** One bucket per task, or more if a bucket would not fit in a task's memory. */
 export function bucketsFor(parts: number, weight: number, planning: PlannerContext): number {
   const needed = Math.min(Math.ceil(weight / fitBytes(planning)), bucketsMax(planning))
   return Math.min(BUCKETS_MAX, Math.max(parts, planning.tuning.parts ?? needed))
 }
 
-/** Tasks for so many stored bytes: one for each worker where that is worth it, or as many rounds as it takes. */
+/** The task count for `bytes` of stored input: one per worker if that pays, or several waves for large inputs. */
 export function partsFor(bytes: number, weight: number, planning: PlannerContext): number {
   const { tuning, workers } = planning
   const all = Math.max(1, countOf(workers))
   const rounds = Math.ceil(bytes / Math.min(PART_BYTES.max, taskBytesOf(planning)) / all)
-  // Only a step of several tasks is planned so that each can be split.
+  // Only steps with several tasks are planned to allow slicing.
   const least = exceedsTask(weight, planning) ? 2 : 1
   return tuning.parts ?? Math.max(least, Math.min(rounds * all, Math.ceil(bytes / PART_BYTES.min)))
 }
@@ -123,7 +123,7 @@ export function partsOfTables(tables: readonly ReadTable[], planning: PlannerCon
 /** What a row costs in the hash table of a join, however well it compresses. */
 const ROW_BYTES_MIN = 16
 
-/** Whether a table is too large to send to each of so many tasks. A few tasks read it for less than a shuffle costs. */
+/** Whether a table is too large to broadcast to `parts` tasks. With few tasks, a broadcast beats a shuffle. */
 export function isLargeInput(table: ReadTable, parts: number, planning: PlannerContext): boolean {
   const { relation, columns } = table
   const bytes = bytesOf(relation, columns)
@@ -139,8 +139,8 @@ export function isLargeInput(table: ReadTable, parts: number, planning: PlannerC
 }
 
 /**
- * A cut by the hash of some expressions.
- * @param mayBeFew Tasks count their rows first, and leave few uncut.
+ * Hash partitioning by the given expressions.
+ * @param mayBeFew Tasks count their rows first, and write a small output as one unpartitioned file.
  */
 export function hashCut(
   keys: readonly string[],
@@ -153,7 +153,7 @@ export function hashCut(
   return { by: 'hash', hash: hashOf(keys), buckets, rowsMin }
 }
 
-/** Deals a relation out to tasks as it lies. @param given Its shares, where they are known. */
+/** Divides a relation among tasks without a shuffle. @param given A precomputed assignment of its pieces. */
 export function partitionInPlace(
   { name, columns }: View,
   relation: Relation,
@@ -182,8 +182,8 @@ export function partitionInPlace(
 }
 
 /**
- * The tasks and inputs of a step over exchanges with the same cut. Their buckets were sized by what their steps read. Where
- * less came out, a task takes several.
+ * The tasks and inputs of a step over co-partitioned exchanges. The bucket count was based on the producers' input, so
+ * buckets are coalesced if the output turned out smaller.
  */
 export function byKey(
   cut: readonly { view: View; relation: Exchange }[],
@@ -196,12 +196,12 @@ export function byKey(
   return { how: 'by key', parts, inputs: cut.map(({ view, relation }) => bucketOf(view, relation, parts)) }
 }
 
-/** Whether one task is to merge all these partial results. */
+/** Whether a single task should merge these partial results. */
 export function fitsOneMerge(parts: Exchange, planning: PlannerContext): boolean {
   return parts.rows <= planning.tuning.mergeRows && weightOf(parts, parts.columns) <= fitBytes(planning)
 }
 
-/** The first one, of several that are as large. */
+/** The first item wins a tie. */
 export function largest<T>(items: readonly T[], measure: (item: T) => number): T | undefined {
   const sizes = items.map(measure)
   return items[sizes.indexOf(Math.max(...sizes))]

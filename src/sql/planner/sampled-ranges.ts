@@ -7,24 +7,24 @@ import type { Input, Step } from './steps/step.ts'
 import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planning.ts'
 
 /**
- * Cuts rows by ranges of a key, with bounds from a sample. The key is a BLOB whose bytes compare as the rows are ordered, so
- * one comparison covers all types, directions and NULLs. The sample decides only how even the ranges are.
+ * Range partitioning with sampled bounds. The key is a byte-comparable BLOB, so one comparison covers all types,
+ * directions and NULL orders. The sample affects only the balance, never the result.
  */
 
-/** Keys to draw: so many for the rows of each task, at least `min`, and about `max` at most. */
+/** The sample size: `perTask` keys for each task, at least `min`, and roughly at most `max`. */
 const SAMPLED = { perTask: 64, min: 2_000, max: 20_000 } as const
-/** A sample that overflows is drawn again, thinner by this factor. */
+/** A sample that overflows is repeated at a rate lower by this factor. */
 const THINNING = 16
-/** Keys that agree in so many bytes stay in one range. */
+/** Keys with a common prefix of this length stay in one range. */
 const KEY_BYTES_MAX = 1_024
-/** Each has its bounds in the plan. */
+/** Bounds the plan's size, because it lists every range. */
 const RANGES_MAX = 2_048
 
-/** A key is frequent from the rows of so many ranges on. */
+/** A key is frequent if its rows would fill this many ranges. */
 const FREQUENT_RANGES = 1.5
-/** A first look for skew reads one piece in `stride`, but no fewer than `piecesMin`. Its estimate counts `margin` times. */
+/** The skew pretest reads one piece in `stride`, but at least `piecesMin`. Its estimate is multiplied by `margin`. */
 const PRETEST = { stride: 8, piecesMin: 12, margin: 1.5 } as const
-/** Its multiples, modulo 1, follow no period that the layout of files may have. */
+/** Generates a low-discrepancy sequence, which avoids aliasing with a periodic file layout. */
 const GOLDEN_RATIO = 0.618034
 
 export interface SampledRow {
@@ -43,29 +43,29 @@ export interface Sample {
   key: string
   /** By ascending key. */
   sampled: SampledRow[]
-  /** Of all rows, and of those of the most frequent group. */
+  /** The estimated in-memory size of all rows, and of the most frequent group. */
   weight: number
   groupWeight: number
-  /** Of its ranges, where these are not to be simply even. */
+  /** Explicit range bounds, instead of evenly spaced ones. */
   bounds?: string[]
 }
 
 interface SampleOptions {
   /** An expression whose frequent values are of interest. */
   group?: string
-  /** An expression whose text is wanted of each drawn row. */
+  /** An expression to return as text for each sampled row. */
   shown?: string
-  /** So many rows at least, about. */
+  /** The approximate minimum sample size. */
   rows?: number
 }
 
-/** The keys from `from` on and below `to`, as SQL. */
+/** The keys in [from, to), as SQL literals. */
 export interface KeyRange {
   from: string
   to: string
 }
 
-/** Above the first byte of the key of each value. */
+/** Greater than the first byte of any sort key. */
 export const ABOVE_KEYS = blobLiteral('FF')
 
 /** Whether rows of this weight are worth further steps that spread them over tasks. */
@@ -94,25 +94,25 @@ export interface SortTerm {
   direction?: string
 }
 
-/** Keys may be joined with `||`: of the same expressions, none begins with another. */
+/** Keys over the same expressions are prefix-free, so they can be concatenated with `||`. */
 export function sortKey(terms: readonly SortTerm[]): string {
   if (terms.length === 0) return blobLiteral('')
   const items = terms.map(({ text, type, direction = 'ASC NULLS LAST' }) => {
     // `1 month` equals `30 days`.
     return `${type === 'INTERVAL' ? `normalized_interval(${text})` : text}, ${literal(direction)}`
   })
-  // Without a text among them, DuckDB gives keys of up to eight bytes as numbers.
+  // The empty string forces a BLOB. DuckDB would return a key of up to eight bytes as a number.
   return `create_sort_key(${items.join(', ')}, '', 'ASC NULLS LAST')`
 }
 
-/** Behind a key, it lets rows that tie lie in several ranges. */
+/** A key suffix that lets tied rows fall into different ranges. */
 export function tieBreaker(columns: readonly Column[]): string {
   return sortKey([{ text: `hash(${nameList(columns)})`, type: 'UBIGINT' }])
 }
 
 /**
- * Draws rows with a chance in proportion to their bytes, so each stands for the same weight. The same rows give the same sample.
- * @throws Unproven for columns that no exchange carries
+ * Samples rows with probability proportional to size, so each represents the same weight. It is deterministic.
+ * @throws NotDistributable for column types that cannot be shuffled
  */
 export async function sampleOf(
   source: Step,
@@ -126,7 +126,7 @@ export async function sampleOf(
   const widestBytes = Math.max(fitBytes(planning) / SAMPLED.perTask, estimated / SAMPLED.max)
   let strideBytes = Math.max(1, estimated / SAMPLED.max, Math.min(widestBytes, estimated / wanted))
   let sampled = await runSample(source, key, Math.ceil(strideBytes), options, planning)
-  // The rows weigh more than was guessed, and a task may have stopped at its LIMIT.
+  // The input is larger than estimated, so a task may have hit its LIMIT.
   while (sampled !== undefined && sampled.length >= SAMPLED.max && strideBytes < widestBytes) {
     strideBytes = Math.min(widestBytes, THINNING * strideBytes)
     sampled = await runSample(source, key, Math.ceil(strideBytes), options, planning)
@@ -146,7 +146,7 @@ export async function sampleOf(
   }
 }
 
-/** As `sampleOf`, but undefined unless it is skewed. @throws Unproven */
+/** As `sampleOf`, but undefined unless it is skewed. @throws NotDistributable */
 export async function skewedSampleOf(
   source: Step,
   key: string,
@@ -158,7 +158,7 @@ export async function skewedSampleOf(
   return isSkewed(sample, planning) ? sample : undefined
 }
 
-/** False if a few pieces of the scanned table show no frequent group. @throws Unproven */
+/** False if a few pieces of the scanned table show no frequent group. @throws NotDistributable */
 export async function mayBeSkewed(scan: Step, group: string, planning: PlannerContext): Promise<boolean> {
   const thin = thinned(scan)
   if (thin === undefined) return true
@@ -169,7 +169,7 @@ export async function mayBeSkewed(scan: Step, group: string, planning: PlannerCo
   return some.sampled.length === 0 || isSkewed({ ...some, weight, groupWeight }, planning)
 }
 
-/** A scan of some pieces of each task, and their part of the bytes. Undefined where that would save little. */
+/** Reduces a scan to a subset of each task's pieces, with their share of the bytes. Undefined if that saves little. */
 function thinned(scan: Step): { step: Step; fraction: number } | undefined {
   const [table, ...others] = scan.inputs
   if (table === undefined || !('pieces' in table)) return undefined
@@ -183,7 +183,7 @@ function thinned(scan: Step): { step: Step; fraction: number } | undefined {
   )
   const fraction = bytesOfPieces(pieces.flat()) / bytesOfPieces(all)
   if (!(fraction <= 1 / 2)) return undefined
-  // The weight of a scan is guessed from its relation.
+  // The weight of a scan is estimated from its relation.
   const input = { ...table, relation: { ...table.relation, pieces: pieces.flat() }, pieces }
   return { step: { ...scan, what: `some parts of ${scan.what}`, inputs: [input, ...others] }, fraction }
 }
@@ -192,7 +192,7 @@ function weightOfSampled(sampled: readonly SampledRow[]): number {
   return sampled.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** About one row for each `strideBytes`. Undefined where nothing runs. */
+/** Samples about one row per `strideBytes`. Undefined in a dry run. */
 function runSample(
   source: Step,
   key: string,
@@ -223,7 +223,7 @@ function rangesFor({ source, weight }: Sample, planning: PlannerContext): number
   return Math.min(RANGES_MAX, Math.max(fitting, source.parts, partsFor(weight, weight, planning)))
 }
 
-/** What a value takes in memory, about. */
+/** SQL that estimates a value's size in memory. */
 function bytesText({ name, type }: Column): string {
   if (!/^(?:VARCHAR|JSON|BLOB|STRUCT|MAP)|\]$/.test(type)) return String(2 * VALUE_BYTES)
   const length =
@@ -270,7 +270,7 @@ export function withFrequentKeysSplit(sample: Sample, planning: PlannerContext):
   const even = new Set(boundsOf(sample, planning))
   const added: string[] = []
   for (const [at, [frequent, { length }]] of groups.entries()) {
-    // A key that was cut short may stand for several.
+    // A truncated key may represent several keys.
     if (length < Math.max(2, FREQUENT_RANGES * perRange) || frequent.length >= 2 * KEY_BYTES_MAX) continue
     const next = groups[at + 1]?.[0] ?? frequent
     for (const bound of even) if (bound > (groups[at - 1]?.[0] ?? '') && bound <= next) even.delete(bound)
@@ -286,7 +286,7 @@ export function withFrequentKeysSplit(sample: Sample, planning: PlannerContext):
   return { ...sample, key: `${key} || ${tieBreaker(source.columns)}`, bounds }
 }
 
-/** Between runs of about as many keys, the shortest texts that part them. */
+/** The shortest separators that divide the sampled keys into runs of similar length. */
 function boundsOf(sample: Sample, planning: PlannerContext): string[] {
   const keys = sample.sampled.map(each => each.key)
   const firsts = new Set(evenRuns(keys, rangesFor(sample, planning), () => 1).map(([first]) => first!))

@@ -5,21 +5,21 @@ import type { View } from './steps/step.ts'
 import { column } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
 
-/** One place in a query that reads a table. */
+/** One reference to a table in a query. */
 export interface TableOccurrence extends View {
   table: BaseTable
   relation: Relation
-  /** Rows that fail one of these do not matter to the query. `own` names the columns as the table does. */
+  /** Predicates that can be pushed into the scan. `own` uses the table's column names. */
   conditions: { conjunct: Expression; own: Expression }[]
 }
 
-/** A column of a table, from which values come unchanged or as NULL. */
+/** The table column that a value comes from, unchanged or null-supplied. */
 export interface ColumnOrigin {
   occurrence: TableOccurrence
   column: Column
 }
 
-/** An expression over one row of a table, whose values come unchanged or as NULL. It names the columns as the table does. */
+/** Like `ColumnOrigin`, for an expression over one row. `own` uses the table's column names. */
 interface Computed {
   occurrence: TableOccurrence
   own: Expression
@@ -27,23 +27,23 @@ interface Computed {
 
 export type Term = ColumnOrigin | Computed
 
-/** An item of FROM that is no join. */
+/** A leaf of the join tree. */
 export interface Leaf {
   alias: string
   /** By folded name; undefined for those that do not come from one table. */
   columns: ReadonlyMap<string, Term | undefined>
-  /** It may have other columns, too. */
+  /** `columns` may be incomplete. */
   isOpen: boolean
 }
 
-/** What names mean in one place of a query. */
+/** The name resolution scope at one point in a query. */
 export interface Scope {
   leaves: readonly Leaf[]
   /** Columns of USING, which two leaves share. */
   merged: ReadonlyMap<string, Term | undefined>
-  /** Tables that no outer join has filled with NULL, among others. */
+  /** Tables known not to be on the null-supplying side of an outer join. */
   linear?: readonly TableOccurrence[]
-  /** Names that a SELECT has given, and that hide those further out. */
+  /** Select aliases, which shadow names of outer scopes. */
   aliases?: ReadonlySet<string>
   outer?: Scope | undefined
 }
@@ -56,7 +56,7 @@ export function isOrigin(term: Term | undefined): term is ColumnOrigin {
   return term !== undefined && 'column' in term
 }
 
-/** The column that an expression is, where that is certain. */
+/** Resolves an expression to a table column, if that is certain. */
 export function originOf(
   expression: Expression | null | undefined,
   scope: Scope | undefined,
@@ -90,7 +90,7 @@ function resolved(names: readonly string[], scope: Scope | undefined): Term | un
   return mayBeHere ? undefined : resolved(names, scope.outer)
 }
 
-/** Whether no outer join has filled the table with NULL. */
+/** Whether the table is known not to be null-supplied by an outer join. */
 export function isPreserved(occurrence: TableOccurrence, scope: Scope | undefined): boolean {
   return (
     scope !== undefined &&
@@ -116,7 +116,7 @@ export function termOf(written: Expression, scope: Scope): Term | undefined {
   return { occurrence, own: { ...own, alias: '' } }
 }
 
-/** What a call can name besides `main`. Any other name before a function is a column. */
+/** The schemas and catalogs other than `main`. Any other qualifier of a function is a column. */
 const NAMESPACES = new Set(['memory', 'system', 'temp', 'pg_catalog', 'information_schema'])
 
 /** `t.x.lower()` as `lower(t.x)`. */
@@ -143,7 +143,7 @@ const PLAIN_CLASSES = new Set([
   'TYPE',
 ])
 
-/** `x.lower()` hides a column in the place of a schema. */
+/** In `x.lower()`, the parser stores the column as the schema. */
 export function isMethodCall({ schema = '' }: Expression): boolean {
   return schema !== '' && schema !== 'main'
 }

@@ -15,10 +15,10 @@ import { originOf } from './scope.ts'
 import { rangedWindows } from './windows/ranged-windows.ts'
 import { commonKeysOf } from './windows/window-keys.ts'
 
-/** A LIMIT up to this is looked for in the first piece of a table before all tasks begin. */
+/** A LIMIT up to this is first tried on the table's first piece, before all tasks are launched. */
 const LIMIT_PROBE_ROWS_MAX = 100_000n
 
-/** Cuts one SELECT whose independent inner queries have run. It changes the tree. @throws Unproven */
+/** Plans one SELECT whose uncorrelated subqueries are materialized. Mutates the tree. @throws NotDistributable */
 export async function planSelect(query: Select, planning: PlannerContext): Promise<Step> {
   const { binder, functions } = planning
   const analysis = new QueryAnalysis(query, planning)
@@ -38,14 +38,14 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
     const grouping = await Grouping.of(query, analysis.rows, planning)
     const together =
       windows.length > 0 ? [] : grouping.commonKeys.flatMap(key => originOf(key, analysis.rows) ?? [])
-    // People expect list() and first() to follow the files, though SQL does not promise it.
+    // Users expect list() and first() to follow file order, although SQL does not guarantee it.
     const keepsOrder = functions.aggregatesIn(resultsOf(query)).some(each => formulaOf(each) === undefined)
     const inAggregates = tablesIn(functions.aggregatesIn(resultsOf(query)))
     const early = new Set([...inAggregates, ...tablesIn(grouping.keys)].map(each => each.table_name))
     const afterGroups = tablesIn(resultsOf(query)).filter(each => !early.has(each.table_name))
     const placement = await placer.place({ together, keepsOrder, afterGroups })
     if (placement.isTogether) return await singlePhase(placement)
-    // Placing may have taken conditions out of subqueries among the keys.
+    // Placement may have removed pushed predicates from subqueries in the keys.
     const placed = await Grouping.of(query, analysis.rows, planning)
     return await planModifiers(
       await planAggregation({ query: body, columns, grouping: placed, placement }, planning),
@@ -65,7 +65,7 @@ export async function planSelect(query: Select, planning: PlannerContext): Promi
   return probed ?? (await singlePhase(await placer.place({ together: [], keepsOrder }), isScan))
 }
 
-/** Cuts a table by what all windows are partitioned by, so that each partition is in one task. */
+/** Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task. */
 async function placeWindows(
   windows: readonly Expression[],
   analysis: QueryAnalysis,

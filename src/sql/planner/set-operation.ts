@@ -7,7 +7,7 @@ import { NotDistributable } from '../parser/unproven.ts'
 import { planModifiers, resultModifiersOf } from './ending.ts'
 import { bucketsFor, byKey, hashCut, type PlannerContext } from './planning.ts'
 
-/** Plans each side by itself. UNION ALL puts their parts one after the other; the others cut both by the hash of whole rows. */
+/** Plans each side separately. UNION ALL concatenates their partitions, and other operators hash on whole rows. */
 export async function planSetOperation(
   query: SetOperation,
   planning: PlannerContext,

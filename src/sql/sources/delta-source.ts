@@ -20,12 +20,12 @@ import { readerOptions } from './files/reader-options.ts'
 import { RowGroups } from './parquet/row-groups.ts'
 import type { TableSource } from './table-source.ts'
 
-/** The largest files tell the sizes of the columns. Of the others, only those of several blocks are opened, to cut them. */
+/** Column sizes are estimated from the largest files. Others are opened only to split those that span blocks. */
 const OPENED_FILES = 64
-/** The log settles what the last two ask for. */
+/** The last two are accepted but ignored, because the log determines schema and partitioning. */
 const OPTIONS = ['filename', 'union_by_name', 'hive_partitioning']
 
-/** By their column chunks, of some 200 bytes each. */
+/** The size is counted in column chunks, of about 200 bytes each. */
 const footers = new LRUCache<string, ParquetFooter>({
   maxSize: 100_000,
   sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
@@ -133,7 +133,7 @@ async function relationOf(
   }
 }
 
-/** Of a file of one block. */
+/** The only piece of a single-block file. */
 function wholePiece({ blocks, holders }: FoundFile, file: number, rows: number | undefined): Piece {
   const { blockId, bytes } = blocks[0]!
   const piece: Piece = { file, start: 0, end: bytes, blockId, holders: holders?.[0] ?? [] }

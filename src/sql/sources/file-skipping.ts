@@ -9,9 +9,9 @@ import { bareName, select } from '../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../parser/tree.ts'
 import { NotDistributable } from '../parser/unproven.ts'
 
-/** Skips the files of a Delta table whose partition values or statistics prove that none of their rows meets a condition. */
+/** Partition pruning and data skipping for Delta tables: drops the files in which no row can satisfy a predicate. */
 
-/** False only for a file in which the condition is true of no row. */
+/** Returns false only if no row of the file can match. */
 type FilePredicate = (file: DataFile) => boolean
 type Operator = '=' | '<' | '<=' | '>' | '>='
 
@@ -35,7 +35,7 @@ const OPERATORS = new Map<string, [Operator, Operator]>([
 const CONSTANTS_MAX = 1_000
 const NUMBER = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|DECIMAL\(\d+,\d+\)|DOUBLE|FLOAT)$/
 const TIME = /^(?:DATE|TIMESTAMP[A-Z_ ]*)$/
-/** Around a change of the clocks, local times are in another order than their instants. */
+/** Around a daylight saving transition, local times sort differently from their instants. */
 const ZONE_SLACK_MS = 86_400_000
 
 /** @param conditions Over the table's columns by their own names, without volatile functions. */
@@ -73,7 +73,7 @@ class PredicateBuilder {
         ? await this.#byPartition(condition, used)
         : await this.#byStatistics(condition)
     } catch (error) {
-      // The query itself fails, if it comes to evaluate this.
+      // The query will raise the error itself if it evaluates this predicate.
       if (error instanceof DuckError || error instanceof NotDistributable) return ANY
       throw error
     }
@@ -130,7 +130,9 @@ class PredicateBuilder {
     return ANY
   }
 
-  /** @param how An operator for each constant, all of which must hold; or the column is one of the constants, or in their one list. */
+  /**
+   * @param how One operator per constant, all of which must hold; or membership among the constants, or in one list.
+   */
   async #compared(
     column: Expression | undefined,
     given: readonly Expression[],
@@ -185,7 +187,7 @@ class PredicateBuilder {
     return constants.length > CONSTANTS_MAX ? undefined : constants
   }
 
-  /** The stored column that an expression is. */
+  /** Resolves an expression to a non-partition column. */
   #fieldOf(expression: Expression | undefined): Field | undefined {
     const name = expression && bareName(expression)
     return this.#fields.find(field => field.name === name && !this.#partitions.includes(field))
@@ -196,7 +198,7 @@ function columnsIn(tree: unknown): Set<string> {
   return new Set(ownExpressions(tree).flatMap(({ column_names: names }) => names?.join('.') ?? []))
 }
 
-/** Text takes the type of the column. A column of text would take that of the constant, and FLOAT would round other numbers. */
+/** A string constant is cast to the column's type. A VARCHAR column would itself be cast, and FLOAT would round it. */
 function keepsOrder(column: string, constant: string): boolean {
   if (constant === 'VARCHAR') return true
   if (TIME.test(column)) return TIME.test(constant)

@@ -29,16 +29,16 @@ export interface NamedFiles {
   paths: readonly string[]
   /** @default by the name of the first file, else by its content */
   format?: Scan['format'] | 'xlsx' | 'delta'
-  /** Of a Delta table. @default the latest */
+  /** The version of a Delta table. @default the latest */
   version?: number | undefined
-  /** Of the reader, as SQL. */
+  /** Reader options, as SQL. */
   options?: ReadonlyMap<string, string>
 }
 
 export interface TableLookup extends AbortOptions {
   resolver: FileResolver
   database: Database
-  /** Warns the program that asks. */
+  /** Sends a warning to the requester. */
   warn: (message: string) => void
 }
 
@@ -49,10 +49,10 @@ const EXTENSIONS = [
   ['json', /\.(?:json|jsonl|ndjson)(?:\.gz|\.zst)?$/i],
 ] as const
 
-/** Of one table. The next show when these are settled. */
+/** Per table. Further warnings appear once these are fixed. */
 const WARNINGS_MAX = 20
 
-/** By the versions of their files; weighed by pieces times columns. */
+/** Keyed by file versions. The size is counted as pieces times columns. */
 const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
@@ -84,8 +84,8 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
 }
 
 /**
- * Finds the columns of files, unless it has seen these very files before.
- * @param directories Lists those above files that may be Parquet.
+ * Infers the schema of files, or takes it from the cache.
+ * @param directories Lists the parent directories of possible Parquet files.
  */
 async function storedTable(
   listed: FoundFile[],
@@ -115,7 +115,7 @@ async function storedTable(
   const key = createHash('sha256')
     .update(JSON.stringify([found, format, [...options]]))
     .digest('hex')
-  // The text of a parameter does not tell its value.
+  // The cache key does not include parameter values.
   const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
   const table = tableCache.get(key) ?? (await inspect())
   if (isCacheable)

@@ -5,10 +5,12 @@ import type { SqlStep } from '../planner/steps/step.ts'
 import type { Binder } from '../parser/binder.ts'
 import type { Expression } from '../parser/tree.ts'
 
-/** What a query can read. Its columns are known before its rows are computed. */
+/** A table that a query can read. Its schema is known before its rows are computed. */
 export interface TableSource {
   columns(action: ActionContext): Promise<Column[]>
   relation(action: ActionContext): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
-  /** The table without files that have no row which meets all conditions. These name its columns without an alias. */
+  /**
+   * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.
+   */
   skipping?(conditions: readonly Expression[], binder: Binder, action: ActionContext): Promise<Relation>
 }

@@ -24,7 +24,7 @@ export class ChangedTable {
   readonly #cursor: Cursor
   readonly #snapshot: Snapshot | undefined
 
-  /** @param cursor Stands behind the name, and passes the alias. */
+  /** @param cursor Positioned after the name. The alias is consumed. */
   constructor(cursor: Cursor, written: Tokens, snapshot: Snapshot | undefined) {
     this.#cursor = cursor
     this.#snapshot = snapshot

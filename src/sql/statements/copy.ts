@@ -22,7 +22,7 @@ const FORMATS = new Map<string, Format>([
   ['jsonl', 'json'],
   ['ndjson', 'json'],
 ])
-/** Whoever names such a path does not expect CSV. */
+/** Extensions for which defaulting to CSV would surprise the user. */
 const OTHER_FORMATS = /\.(xlsx?|ods|avro|orc|arrows?|feather|xml|delta|duckdb|sqlite|db|zip|bz2|xz|lz4)\/?$/i
 const PARQUET_CODECS = new Map([
   ['none', 'UNCOMPRESSED'] as const,
@@ -163,7 +163,7 @@ function savedFormat(path: string, options: CopyOptions): SavedFormat {
 
 /** `(NAME value, …)` */
 class CopyOptions {
-  /** Each stands before its value. */
+  /** Each cursor is positioned at its option's value. */
   readonly #given = new Map<string, Cursor>()
 
   constructor(cursor: Cursor) {
@@ -201,7 +201,7 @@ class CopyOptions {
     return text
   }
 
-  /** DuckDB would write NUL for an empty one, and no reader could tell a line break from the end of a row. */
+  /** Rejects an empty separator, which DuckDB writes as NUL, and line breaks, which would be read as row ends. */
   separator(name: string): string | undefined {
     const text = this.text(name)?.replace(/^\\t$/, '\t')
     if (text === undefined || /^[^\0\r\n]+$/.test(text)) return text

@@ -3,11 +3,13 @@ import { folded } from '../duckdb/sql-text.ts'
 import { isSign, isWord, type Token } from '../parser/tokens.ts'
 import { itemsOf, type Script, type Tokens } from './script.ts'
 
-/** Reads the parts of a statement that are not queries. DuckDB gives no tree for them. Its methods throw SQL_INVALID. */
+/**
+ * A token cursor for the non-query parts of statements, for which DuckDB has no tree. Its methods throw SQL_INVALID.
+ */
 export class Cursor {
   readonly script: Script
   readonly tokens: Tokens
-  /** Of the statement, or of the part that this cursor reads. */
+  /** The offset of the cursor's first token in the script. */
   readonly start: number
   #at = 0
 
@@ -43,7 +45,7 @@ export class Cursor {
     return words.every((word, index) => isWord(this.tokens[this.#at + index], word))
   }
 
-  /** Passes these words if they come next. */
+  /** Consumes these words if they come next. */
   accept(...words: string[]): boolean {
     if (!this.peek(...words)) return false
     this.#at += words.length
@@ -100,7 +102,7 @@ export class Cursor {
     if (twice !== undefined) throw this.script.invalid(position, `the column "${twice}" is named twice`)
   }
 
-  /** All that is left. */
+  /** Consumes all remaining tokens. */
   query(): Tokens {
     if (this.next === undefined) throw this.expected('a query')
     return this.skip(this.rest.length)

@@ -92,8 +92,9 @@ function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (s
 }
 
 /**
- * As a query, VALUES gives all items of a column one type: 2 below 1.5 would become the string '2.0', a large integer below
- * 1e3 would be rounded, and a string below a number is an error. Such items travel as text, which the write casts and checks.
+ * As a query, VALUES coerces each column to one type: 2 next to 1.5 would become the string '2.0', a large integer next
+ * to 1e3 would be rounded, and a string next to a number fails. Such items are passed as text, which the write casts
+ * and checks.
  */
 function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (string | undefined)[]): Edit[] {
   const isText = ([token, next]: Tokens): boolean =>
@@ -119,7 +120,7 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
   })
 }
 
-/** Whether a number with a point or an exponent stands in it. */
+/** Whether the item contains a number with a decimal point or an exponent. */
 function hasFraction(item: Tokens): boolean {
   return item.some(
     ({ kind, value }, index) =>

@@ -22,7 +22,7 @@ const PARSERS = new Map([
   ['desc', parseDescribe],
 ])
 const ROW_CHANGES = ['update', 'delete', 'merge', 'truncate']
-/** By first words, why a statement is refused. */
+/** Unsupported statements by their first keyword, with the reason. */
 const REFUSALS = [
   ['begin start commit end rollback abort', 'each statement commits on its own'],
   ['alter', 'CREATE OR REPLACE TABLE … AS SELECT changes the columns of a table'],
@@ -47,7 +47,7 @@ export function parseStatement(cursor: Cursor): ParsedStatement | RowChange {
   return (PARSERS.get(word) ?? parseQuery)(cursor)
 }
 
-/** Of a WITH clause that stands before a write. */
+/** The number of tokens in a WITH clause that precedes a write statement. */
 function prefixLength(tokens: Tokens): number {
   if (!isWord(tokens[0], 'with')) return 0
   const end = outermost(tokens).find(
@@ -62,7 +62,7 @@ function parseQuery(cursor: Cursor): ParsedStatement {
   return { command: 'SELECT', query, run: async () => ({ message: '', rows: query }) }
 }
 
-/** Of a write, it explains the query and writes nothing. */
+/** For a write statement, explains its query and writes nothing. */
 function parseExplain(cursor: Cursor): ParsedStatement {
   cursor.expect('explain')
   const analyze = cursor.accept('analyze') || cursor.accept('analyse')
@@ -81,7 +81,7 @@ function parseExplain(cursor: Cursor): ParsedStatement {
   }
 }
 
-/** DuckDB sees only names and types. Of a stored table, this adds NOT NULL and the partition columns. */
+/** DuckDB knows only names and types. For a stored table, this adds NOT NULL and the partition columns. */
 function parseDescribe(cursor: Cursor): ParsedStatement {
   const { script, rest: tokens } = cursor
   const plain = parseQuery(cursor)

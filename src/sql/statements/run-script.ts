@@ -14,7 +14,7 @@ import { RowChange } from './row-changes.ts'
 import { Script } from './script.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
 
-/** What a query of a script is for. */
+/** The context of a query within a script. */
 export interface QueryOrigin {
   /** The text of the statement that it is part of. @default the query's own */
   statement?: string
@@ -46,7 +46,7 @@ class ScriptRun<Query extends ScriptQuery> {
   readonly #options: QueryOptions
   readonly #host: ScriptHost<Query>
   readonly #session: Session
-  /** Errors then say which statement they are of. */
+  /** If true, errors identify their statement. */
   readonly #hasSeveral: boolean
   /** The text of the statement that runs. */
   #statement = ''
@@ -88,7 +88,7 @@ class ScriptRun<Query extends ScriptQuery> {
       })
   }
 
-  /** Only their syntax: their tables may not exist yet. */
+  /** Checks only the syntax, because the tables may not exist yet. */
   async #checkQueries(statements: readonly ParsedStatement[]): Promise<void> {
     await using database = await Database.open(loadLibrary(), { signal: this.#host.signal })
     const binder = new Binder(database)

@@ -49,13 +49,13 @@ export class Script {
     return new Map(this.values.entries().filter(([name]) => names.has(name)))
   }
 
-  /** Undefined for a token that is no parameter. */
+  /** Undefined unless the token is a parameter. */
   boundTo(token: Token): SqlValue | undefined {
     const name = this.#parameters.get(token)
     return name === undefined ? undefined : this.values.get(name)
   }
 
-  /** What a word, a quoted name, a string or a parameter with a string stands for. Words keep their case. */
+  /** The string value of a word, quoted identifier, literal or string parameter. Words keep their case. */
   stringOf(token: Token): string | undefined {
     const source = this.text.slice(token.start, token.end)
     if (token.kind === 'parameter') {
@@ -118,12 +118,12 @@ export function wrapping(tokens: Tokens, before: string, after: string): Edit[] 
   ]
 }
 
-/** Shoal's own SQL, whose errors are those of the statement at this position. */
+/** Generated SQL, whose errors are all reported at `position`. */
 export function generated(sql: string, position: number): EditedText {
   return { sql, origin: () => position }
 }
 
-/** The indexes of the tokens that stand outside of brackets and CASE … END, with the brackets that open and close these. */
+/** The indexes of the tokens outside brackets and CASE … END, including the outermost delimiters. */
 export function outermost(tokens: Tokens): number[] {
   const indexes: number[] = []
   const open: boolean[] = []

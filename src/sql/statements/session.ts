@@ -21,15 +21,15 @@ export type StatementCommand =
 /** What a statement has done. */
 export interface StatementReport {
   command: StatementCommand
-  /** For people, such as `inserted 3 rows into sales (version 4)`. The plan for EXPLAIN, and empty for a query. */
+  /** A summary such as `inserted 3 rows into sales (version 4)`. The plan for EXPLAIN, and empty for a query. */
   message: string
-  /** Of the table or view. */
+  /** The name of the table or view. */
   name?: string
-  /** Of the directory that was written or dropped. */
+  /** The directory that was written or dropped. */
   path?: string
   /** The rows that were written to a table. */
   rowCount?: number
-  /** Of the table after the write. */
+  /** The table's version after the write. */
   version?: number
 }
 
@@ -41,7 +41,7 @@ export interface ScriptQuery {
   save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
 }
 
-/** What statements work with. */
+/** The context in which statements run. */
 export interface Session extends AbortOptions {
   files: FileResolver
   meshOnly: boolean
@@ -66,7 +66,7 @@ export function counted(count: number, thing: string): string {
   return `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
 }
 
-/** SQL names columns without regard to case, and saves do not. */
+/** Restores the exact case of column names, because SQL is case-insensitive and saves are not. */
 export function spelledAs(columns: readonly Column[], names: readonly string[]): string[] {
   return names.map(name => columns.find(each => folded(each.name) === folded(name))?.name ?? name)
 }

@@ -36,7 +36,7 @@ export class Target {
     return this.name.startsWith('/')
   }
 
-  /** What a report says of it. */
+  /** The target's fields in a `StatementReport`. */
   get fields(): { name?: string; path: string } {
     return this.isPath ? { path: this.path } : { name: this.name, path: this.path }
   }

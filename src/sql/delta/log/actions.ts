@@ -1,7 +1,10 @@
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
 
-/** The actions of a Delta log. Fields that are null or absent are undefined, and unknown actions and fields are dropped. */
+/**
+ * Parses the actions of a Delta log. Guarantees that a commit is not empty and that each known action matches its
+ * schema. Optional fields that are null become undefined, and unknown actions and fields are dropped.
+ */
 
 function optional<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>> {
   return type
@@ -10,7 +13,7 @@ function optional<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>
     .optional()
 }
 
-/** Checkpoints have bigints. Versions of transactions may exceed 2^53, and nothing computes with them. */
+/** Checkpoints yield bigints. Transaction versions may exceed 2^53, but are never used in arithmetic. */
 const integer = z.union([z.number().refine(Number.isInteger), z.bigint().transform(Number)])
 const stringMap = z.record(z.string(), z.string().nullable())
 const stringMapOrEmpty = stringMap.nullish().transform(given => given ?? {})
@@ -64,7 +67,7 @@ const remove = z.object({
 
 const txn = z.object({ appId: z.string(), version: integer, lastUpdated: optional(integer) })
 
-// Compiled, because a checkpoint has one for each file.
+// Compiled for speed: a checkpoint has one action per data file.
 const action = z.compile(
   z.object({
     protocol: optional(protocol),
@@ -102,7 +105,7 @@ export function actionsOf(path: string, content: Uint8Array): Action[] {
   return actions
 }
 
-/** @param place Of the action in its file. @throws BAD_CONTENT */
+/** @param place The action's position in its file, for the error. @throws BAD_CONTENT */
 export function checkedAction(given: unknown, path: string, place: string): Action {
   const { data, error } = action.safeParse(given)
   if (data !== undefined) return data

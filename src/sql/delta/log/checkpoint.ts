@@ -5,7 +5,10 @@ import type { StoredFile } from '../../../rdd/plan/stored-file.ts'
 import { checkedAction, type Action } from './actions.ts'
 import { unsupported } from './features.ts'
 
-/** The actions in one file of a checkpoint. `mesh.parquet()` needs no DuckDB, so neither does this. @throws BAD_CONTENT */
+/**
+ * Reads one checkpoint file. Guarantees that each action is valid, and that none is hidden in a V2 sidecar file. It
+ * avoids DuckDB, which `mesh.parquet()` must not require. @throws BAD_CONTENT
+ */
 export async function checkpointActions(
   table: string,
   file: StoredFile,

@@ -4,11 +4,16 @@ import { folded } from '../../duckdb/sql-text.ts'
 import type { Add, Metadata, Protocol } from './actions.ts'
 import { fieldNamed, isPrimitive, type DeltaType, type Field } from './schema.ts'
 
-/** What a reader must understand of a Delta table. Each check throws BAD_CONTENT, and names the feature that Shoal lacks. */
+/**
+ * Reader protocol checks. Each throws BAD_CONTENT naming the cause. Together they guarantee that:
+ * - the reader version, and every reader feature in use, is supported;
+ * - the schema has only known types and unique names, and partition columns are top-level primitives;
+ * - every live file is Parquet, is inside the table's directory, and has no deletion vector.
+ */
 
 const READER_VERSION_MAX = 3
 const SUPPORTED = ['timestampNtz', 'vacuumProtocolCheck']
-/** Writers list these long before they use them. The other checks find their use. */
+/** Writers declare these features long before using them. The other checks detect actual use. */
 const ALLOWED_WHILE_UNUSED = [
   'columnMapping',
   'deletionVectors',
@@ -74,7 +79,7 @@ function checkType(table: string, type: DeltaType, names: readonly string[]): vo
   }
 }
 
-/** @param path Of a live file, decoded. */
+/** @param path The decoded path of a live file. */
 export function checkFile(table: string, path: string, add: Add): void {
   if (add.deletionVector !== undefined) throw unsupported(table, `the feature deletionVectors (in ${path})`)
   if (/^[a-z][a-z\d+.-]*:\//i.test(add.path) || /^\/|(?:^|\/)\.\.(?:\/|$)/.test(path))

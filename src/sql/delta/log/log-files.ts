@@ -2,12 +2,16 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { unsupported } from './features.ts'
 
-/** The names in a Delta log, and which of them make up a version. */
+/**
+ * Selects the log files that make up a table version. A `LogSegment` guarantees that:
+ * - it starts at the newest complete checkpoint at or below the version, or else at commit 0;
+ * - its commits are ascending, have no gaps, and end at that version.
+ */
 
 export const LOG_FOLDER = '_delta_log'
 export const LAST_CHECKPOINT = '_last_checkpoint'
 
-/** All names of this version sort directly behind it. */
+/** The prefix of a version's file names, which also serves as the start key of a listing. */
 export function paddedVersion(version: number): string {
   return String(version).padStart(20, '0')
 }
@@ -62,7 +66,7 @@ export function listingOf(names: readonly string[]): LogListing {
 
 /** The files to replay, in this order. */
 export interface LogSegment {
-  /** The parts of one. */
+  /** The parts of a single checkpoint. */
   checkpoint: string[]
   commits: string[]
 }
@@ -94,7 +98,7 @@ export function segmentOf(listing: LogListing, version: number): LogSegment | un
   return commits && { checkpoint: listing.checkpoints.get(start) ?? [], commits }
 }
 
-/** Why the listing of a whole log has no segment for a version. */
+/** Explains why a full listing of the log has no segment for a version. */
 export function missingVersion(table: string, listing: LogListing, version: number): ShoalError {
   const { commits, checkpoints, unreadable, latest = 0 } = listing
   const start = checkpointAt(listing, version) ?? -1

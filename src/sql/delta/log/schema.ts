@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 
-/** The schema of a Delta table, and its types in SQL. */
+/** Parses a Delta schema and maps it to SQL types. Guarantees well-formed nesting, and non-empty names without NUL. */
 
 export type DeltaType =
   | string
@@ -83,7 +83,7 @@ export function isPrimitive(type: string): boolean {
   return PRIMITIVES.has(type) || decimalOf(type) !== undefined
 }
 
-/** Of a type in a snapshot. */
+/** @param type Must come from a snapshot, which has validated it. */
 export function duckTypeOf(type: DeltaType): string {
   if (typeof type === 'string') {
     const decimal = decimalOf(type)
@@ -94,7 +94,7 @@ export function duckTypeOf(type: DeltaType): string {
   return `STRUCT(${type.fields.map(field => `${identifier(field.name)} ${duckTypeOf(field.type)}`).join(', ')})`
 }
 
-/** Names in a Delta table are equal whatever their case. */
+/** Delta column names are case-insensitive. An exact match wins. */
 export function fieldNamed(fields: readonly Field[], name: string): Field | undefined {
   return (
     fields.find(field => field.name === name) ??

@@ -3,7 +3,10 @@ import type { Action, Add, Metadata, Protocol, Remove, Txn } from './actions.ts'
 import { checkFile, checkMetadata, checkProtocol } from './features.ts'
 import { fieldsOf, type Field } from './schema.ts'
 
-/** One version of a Delta table that Shoal can read. It never changes. */
+/**
+ * An immutable version of a Delta table. `LogReplay` guarantees that it has a protocol and metadata, that these and all
+ * live files pass the checks of features.ts, and that no path is both live and a tombstone.
+ */
 export interface Snapshot {
   path: string
   version: number
@@ -12,10 +15,10 @@ export interface Snapshot {
   protocol: Protocol
   metadata: Metadata
   fields: Field[]
-  /** By their decoded path below the table. */
+  /** Keyed by decoded path, relative to the table. */
   files: ReadonlyMap<string, Add>
   tombstones: ReadonlyMap<string, Remove>
-  /** By application. */
+  /** Keyed by application id. */
   transactions: ReadonlyMap<string, Txn>
 }
 
@@ -40,7 +43,7 @@ export class LogReplay {
     this.#metadata = base?.metadata
   }
 
-  /** @param actions Of one commit, or of all parts of a checkpoint. Their order means nothing. */
+  /** @param actions Those of one commit, or of all parts of a checkpoint, in any order. */
   apply(actions: readonly Action[]): void {
     for (const { protocol, metaData, txn, remove } of actions) {
       this.#protocol = protocol ?? this.#protocol

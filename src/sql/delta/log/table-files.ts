@@ -6,11 +6,11 @@ import { escaped } from '../../../base/glob.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 
-/** Finds and reads files below a table by their exact names, in the mesh, on this machine or in S3. */
+/** Reads a table's files in the mesh, locally or in S3. Names are never globbed: each resolves to exactly one file. */
 
 const READ_AT_ONCE = 16
 
-/** One file for each name. @throws as `isMissing` tells */
+/** Resolves one file per name. @throws an error that satisfies `isMissing` if one does not exist */
 export async function filesBelow(
   resolver: FileResolver,
   table: string,

@@ -21,7 +21,12 @@ import {
 import { LogReplay, type Snapshot } from './snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from './table-files.ts'
 
-/** Loads snapshots from a table's log. The latest is cached, and each use checks it and applies only the commits behind it. */
+/**
+ * Loads snapshots from a table's log, and updates the cached latest one incrementally. It guarantees that:
+ * - a cached snapshot is revalidated on each use, and never extended with the commits of a re-created table;
+ * - `_last_checkpoint` is only a hint, which may be missing, stale or malformed;
+ * - a log that lacks a needed commit, or ends before that hint, is an error and never yields an older version.
+ */
 
 /** Live and removed files of all cached snapshots. */
 const CACHED_FILES_MAX = 500_000
@@ -31,7 +36,7 @@ const HINT = z.object({ version: z.int().nonnegative() })
 
 interface Loaded {
   snapshot: Snapshot
-  /** The last file of the log that it was made of. Another file under that name means another table. */
+  /** The last log file replayed. If its identity changes, the table has been replaced. */
   anchor: { name: string; identity: string }
 }
 
@@ -50,9 +55,9 @@ function cacheOf({ cacheScope = PROCESS }: FileResolver): LRUCache<string, Loade
 }
 
 /**
- * The latest version of a table, or the given one. Undefined if the directory has no commit.
- * @param path No pattern.
- * @throws BAD_CONTENT for a corrupt log or a feature that Shoal lacks, NOT_FOUND for a version that the log does not have
+ * Loads the latest version of a table, or the given one. Undefined if the directory has no commit.
+ * @param path A literal path, not a glob.
+ * @throws BAD_CONTENT for a corrupt log or an unsupported feature, NOT_FOUND for a version that is not in the log
  */
 export async function loadSnapshot(
   files: FileResolver,
@@ -83,7 +88,7 @@ class TableLog {
     this.#options = options
   }
 
-  /** Undefined where the snapshot is of no use. */
+  /** Applies new commits to a cached snapshot. Undefined if a full load is needed. */
   async update(cached: Loaded): Promise<Loaded | undefined> {
     const { version, checkpointVersion } = cached.snapshot
     const [listing, isSame] = await Promise.all([this.#list(version), this.#hasAnchor(cached)])
@@ -113,7 +118,7 @@ class TableLog {
     if (isOfUse && !hasSegment) listing = await this.#list()
     const { latest } = listing
     if (latest === undefined) return undefined
-    // The second look tells a truncated log from a table that was replaced meanwhile.
+    // Reading the hint again distinguishes a truncated log from a table that was replaced concurrently.
     if (hint !== undefined && hint > latest && hint === (await this.#lastCheckpoint()))
       throw badContent(
         this.#table,
@@ -155,7 +160,7 @@ class TableLog {
       for await (const { content } of contentsOf(this.#files, files, this.#options))
         return HINT.parse(JSON.parse(new TextDecoder().decode(content))).version
     } catch {
-      // It is absent, malformed, or being replaced. The listing meets any other fault again.
+      // The hint is missing, malformed, or being replaced. Any other failure will recur in the listing.
       this.#options.signal?.throwIfAborted()
     }
     return undefined
@@ -172,7 +177,7 @@ class TableLog {
   }
 }
 
-/** Small files of this machine share one id. */
+/** Includes the blocks, because small local files share one file id. */
 function identityOf({ fileId, blocks }: FoundFile): string {
   return JSON.stringify([fileId, blocks])
 }

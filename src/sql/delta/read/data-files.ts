@@ -13,14 +13,14 @@ import { withTrashFallback, type VersionOptions } from './vacuumed-files.ts'
 /** The live files of a snapshot, and where their blocks are. */
 
 export interface DataFile {
-  /** Below the table. */
+  /** Relative to the table. */
   path: string
   add: Add
-  /** Of the `partitionFields`, as `canonicalValue` spells them. */
+  /** The values of `partitionFields`, normalized by `canonicalValue`. */
   values: (string | null)[]
 }
 
-/** Up to so many files are looked up for each query, which costs one request and notices a lost file at once. */
+/** Up to this many files are resolved for every query. That costs one request and detects a lost file immediately. */
 const UNCACHED_FILES_MAX = 64
 /** Data files never change, but their holders do, which decide where tasks run. */
 const CACHED_MS = 600_000
@@ -32,7 +32,7 @@ export function partitionFields({ fields, metadata }: Snapshot): Field[] {
   return metadata.partitionColumns.map(name => fieldNamed(fields, name)!)
 }
 
-/** In the order of their writes, whether the snapshot came from commits or from a checkpoint. @throws BAD_CONTENT */
+/** Sorted by write time, whether the snapshot came from commits or from a checkpoint. @throws BAD_CONTENT */
 export function dataFilesOf(snapshot: Snapshot): readonly DataFile[] {
   const known = listed.get(snapshot.files)
   if (known !== undefined) return known
@@ -65,7 +65,7 @@ function valueReader(table: string, { name, type }: Field): (path: string, add: 
   }
 }
 
-/** One for each of the files. @throws NOT_FOUND, BAD_CONTENT */
+/** Resolves the blocks of each file, and checks its size against the log. @throws NOT_FOUND, BAD_CONTENT */
 export async function locateFiles(
   resolver: FileResolver,
   snapshot: Snapshot,
@@ -73,7 +73,7 @@ export async function locateFiles(
   options: VersionOptions,
 ): Promise<FoundFile[]> {
   const nowMs = performance.now()
-  // The copies of this machine's files end with their session.
+  // Uploaded copies of local files expire with their session.
   const usesCache = files.length > UNCACHED_FILES_MAX && !/^file:/i.test(snapshot.path)
   const known = files.map(({ add }) => {
     const entry = usesCache ? located.get(add) : undefined

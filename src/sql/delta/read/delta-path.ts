@@ -10,7 +10,7 @@ import { loadSnapshot } from '../log/table-log.ts'
 
 const CHECKED_AT_ONCE = 16
 
-/** Whether a directory has a Delta log. @param path No pattern. */
+/** Whether a directory has a Delta log. @param path A literal path, not a glob. */
 export async function isDeltaTable(
   files: FileResolver,
   path: string,
@@ -24,16 +24,16 @@ export async function isDeltaTable(
 export interface TableChoice extends AbortOptions {
   /** @default the latest */
   version?: number | undefined
-  /** Anything else is an error, as it is with a version. */
+  /** Fail unless the path is a Delta table. Implied by `version`. */
   mustBeTable?: boolean
-  /** Makes the error for paths that cannot be read as they were asked for. */
+  /** Creates the error for paths that cannot be read as requested. */
   invalid: (reason: string) => Error
 }
 
 /**
- * The Delta table that the paths of a source name, or else their files.
- * @param resolve Finds the files. It reads of each, and uploads those of this machine, so a likely table is checked before.
- * @throws as `loadSnapshot`
+ * Resolves the paths of a source to a Delta table, or else to plain files.
+ * @param resolve Finds the files. It reads from each and uploads local ones, so a likely table is checked first.
+ * @throws the errors of `loadSnapshot`
  */
 export async function tableOrFiles(
   resolver: FileResolver,

@@ -1,7 +1,7 @@
 import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
 import { decimalOf, type DeltaType } from '../log/schema.ts'
 
-/** The values of partition columns, which a log has as text in each writer's own spelling. */
+/** Normalizes partition values, which the log stores as text in writer-specific formats. */
 
 const INTEGER_BITS = new Map([
   ['byte', 8],
@@ -12,7 +12,7 @@ const INTEGER_BITS = new Map([
 const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?$/i
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d{1,6})?0*(Z|[+-]\d\d:\d\d)?$/
 
-/** The one spelling of a value, which DuckDB casts to its type whatever the session's zone. Undefined if it is not of this type. */
+/** The canonical text of a value, whose cast is independent of the session's time zone. Undefined if invalid. */
 export function canonicalValue(type: DeltaType, text: string): string | undefined {
   if (typeof type !== 'string') return undefined
   const bits = INTEGER_BITS.get(type)
@@ -43,7 +43,7 @@ export function canonicalValue(type: DeltaType, text: string): string | undefine
 /** Milliseconds since 1970 of `2025-03-01`. Undefined for other text. */
 export function dateMs(text: string): number | undefined {
   const ms = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(text) : NaN
-  // V8 takes February 30 for a day in March.
+  // V8 rolls February 30 over into March.
   return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(text) ? ms : undefined
 }
 
@@ -54,7 +54,7 @@ function fractionOf(text: string): string | undefined {
   return Object.is(Number(text), -0) ? '-0.0' : String(Number(text))
 }
 
-/** The log does not say in which zone a timestamp without an offset was written, so it is taken for UTC. */
+/** A timestamp without an offset is assumed to be UTC, because the log does not record the writer's time zone. */
 function timestampOf(text: string, hasZone: boolean): string | undefined {
   const [, day = '', time, fraction = '', zone = 'Z'] = TIMESTAMP.exec(text) ?? []
   const local = `${day}T${time}${fraction}`
@@ -62,7 +62,7 @@ function timestampOf(text: string, hasZone: boolean): string | undefined {
   return hasZone ? local + zone : zone === 'Z' ? local : undefined
 }
 
-/** deltalake writes each byte as six characters, such as `\u00FF`. Spark writes the text that the bytes are in UTF-8. */
+/** deltalake escapes each byte, as in `\u00FF`. Spark writes the bytes decoded as UTF-8. */
 function bytesOf(text: string): Buffer {
   return /^(?:\\u00[\dA-F]{2})+$/i.test(text)
     ? Buffer.from(text.replaceAll(/\\u00/gi, ''), 'hex')

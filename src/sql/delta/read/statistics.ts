@@ -2,15 +2,15 @@ import type { Add } from '../log/actions.ts'
 import { decimalOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
 
-/** What the statistics in a Delta log prove about a file. Writers round and truncate them, so bounds are widened. */
+/** Per-file min/max statistics for data skipping. Writers round and truncate them, so the bounds are widened. */
 
 /** Compares with `<` as the values do: a number, the milliseconds of a date or timestamp, or the `textKey` of a string. */
 export type Key = number | string
 
-/** What is absent is unknown. */
+/** An absent bound is unknown. */
 export interface ColumnStatistics {
   min?: Key | undefined
-  /** Of floats it may leave out NaN, which SQL takes for the largest value. */
+  /** For floats this may ignore NaN, which SQL orders above all other values. */
   max?: Key | undefined
   hasNoNulls: boolean
   hasOnlyNulls: boolean
@@ -20,9 +20,9 @@ type Side = -1 | 1
 
 /** Decimals and long integers may have passed through doubles. */
 const RELATIVE_ERROR = 1e-14
-/** Timestamps are cut to milliseconds. */
+/** Timestamps are truncated to milliseconds. */
 const TIMESTAMP_ERROR_MS = 2
-/** Offsets are cut to minutes, and historic ones have seconds. */
+/** Offsets are truncated to minutes, but historic ones have seconds. */
 const OFFSET_ERROR_MS = 60_000
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d+)?)(Z|[+-]\d\d:\d\d)?$/
 
@@ -39,7 +39,7 @@ export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
   }
 }
 
-/** Writers put it first, which spares parsing the rest. Undefined if it is not there. */
+/** Writers put `numRecords` first, so the rest need not be parsed. Undefined if it is not first. */
 export function rowCountOf({ stats = '' }: Add): number | undefined {
   const digits = /^\{\s*"numRecords"\s*:\s*(\d+)/.exec(stats)?.[1]
   return digits === undefined ? undefined : Number(digits)
@@ -82,7 +82,7 @@ function boundOf(type: string, value: unknown, side: Side): Key | undefined {
   if (type === 'date') return dateMs(value)
   if (type.startsWith('timestamp')) return timestampBound(type === 'timestamp', value, side)
   if (type !== 'string' || !value.isWellFormed()) return undefined
-  // A maximum may be a prefix, with or without a large character behind it. No UTF-8 has the byte FF.
+  // A maximum may be a truncated prefix, optionally followed by a sentinel. The byte FF sorts above all UTF-8.
   return side < 0 ? textKey(value) : `${textKey(value.replace(/[\u007F\uFFFD]$/, ''))}\u00FF`
 }
 

@@ -10,7 +10,7 @@ export interface VersionOptions extends AbortOptions {
   isLatest: boolean
 }
 
-/** Paths in the trash, by the path below the table. */
+/** Maps a path relative to the table to its path in the trash. */
 type Trashed = ReadonlyMap<string, string>
 
 /**
@@ -28,7 +28,7 @@ export async function withTrashFallback<T>(
       return await attempt(trashed)
     } catch (error) {
       if (!isLatest || !isMissing(error) || !snapshot.path.startsWith('/')) throw error
-      // A VACUUM that is under way moves more of them.
+      // A running VACUUM may have moved more files since the last attempt.
       const more = await vacuumed(resolver, snapshot, { signal })
       if (more.size <= trashed.size) throw error
       trashed = more
@@ -36,7 +36,7 @@ export async function withTrashFallback<T>(
   }
 }
 
-/** A file that the table still has was lost, not vacuumed. */
+/** Finds the snapshot's files in the trash. Files that are still live are excluded: they were lost, not vacuumed. */
 async function vacuumed(
   resolver: FileResolver,
   { path: table, metadata, files }: Snapshot,

@@ -15,7 +15,7 @@ import { checkWriterProtocol, mayCheckpoint } from './writer-features.ts'
 
 /** A checkpoint costs time in proportion to all files, and a hundred small commits are read in one request. */
 const CHECKPOINT_VERSIONS = 100
-/** When one is overdue, only the writer of one version in so many tries, so that concurrent writers do not all do it. */
+/** An overdue checkpoint is attempted only at multiples of this, so that concurrent writers do not all write one. */
 const TRY_EVERY_VERSIONS = 10
 
 const TEXTS = 'MAP(VARCHAR, VARCHAR)'
@@ -33,7 +33,8 @@ const COLUMNS = Object.entries({
 /**
  * Writes a checkpoint if one is due after a commit.
  * @param base The table before the write.
- * @param folder That of the write. Files enter the log by a rename from there, which fails if the table has been dropped.
+ * @param folder The write's data folder. Files are renamed from there into the log, which fails if the table was
+ * dropped.
  */
 export async function checkpointIfDue(
   files: FileResolver,

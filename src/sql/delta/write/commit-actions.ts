@@ -8,7 +8,7 @@ import { protocolFor } from './writer-features.ts'
 
 /** One write to a table. */
 export interface Change {
-  /** Tells its commit from all others. */
+  /** Uniquely identifies the commit. */
   id: string
   /** Undefined for a new table. */
   base: Snapshot | undefined
@@ -19,7 +19,7 @@ export interface Change {
   readsTable: boolean
 }
 
-/** All have the same time, so that readers keep them in the order of their paths. */
+/** All files get the same modification time, so that readers order them by path. */
 export function addsOf(
   folder: string,
   files: readonly WrittenFile[],
@@ -53,7 +53,7 @@ export function commitActions({ id, base, schema, adds, replaces, readsTable }: 
       },
     },
   ]
-  // Without new metadata, appends that are under way survive an overwrite.
+  // Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite.
   if (base === undefined || !isDeepStrictEqual(schemaOf(base), schema)) {
     const protocol = protocolFor(schema.fields, base?.protocol)
     if (protocol !== undefined) actions.push({ protocol })

@@ -1,13 +1,14 @@
 import { invariant } from '../../../base/errors.ts'
 
 /**
- * Publishes one write to a table, at most once. The commit waits as a pending file beside its data, and a rename makes it the
- * next version. That file exists once, so no repeated or delayed request can commit twice, and whoever removes it knows that the
- * write will never take effect. For a new table, the pending thing is its whole directory.
+ * Commits one write at most once, with optimistic concurrency control. The commit is staged as a pending file next to
+ * its data, and an atomic rename makes it the next version. There is only one such file, so no retried or delayed
+ * request can commit twice, and deleting it guarantees that the write never takes effect. A new table is published by
+ * renaming its whole directory.
  */
 
 export const COMMIT = {
-  /** Of each request, after failures that may pass. */
+  /** Attempts per request, for transient failures. */
   triesMax: 6,
   /** It doubles with each try. */
   firstPauseMs: 50,
@@ -16,35 +17,35 @@ export const COMMIT = {
 export type CommitRequest =
   /** Moves the folder with the data and the pending commit into the table. */
   | { type: 'move' }
-  /** Finds the latest version, and fails if the write conflicts with it. */
+  /** Loads the latest version, and fails if the write conflicts with it. */
   | { type: 'look' }
   | { type: 'publish'; version: number }
   /** Removes the pending commit. */
   | { type: 'withdraw' }
-  /** Finds out whose commit that version is. */
+  /** Checks whether that version is this write's commit. */
   | { type: 'read'; version: number }
   /** Removes the data. */
   | { type: 'discard' }
 
 export type CommitEvent =
-  /** Of `move`, `publish` and `discard`. */
+  /** Answers `move`, `publish` and `discard`. */
   | { type: 'done' }
   | { type: 'looked'; version: number }
-  /** Of `publish`: the pending commit is there, but so is that version. */
+  /** Answers `publish`: the pending commit still exists, but another writer has taken the version. */
   | { type: 'taken' }
-  /** Of `publish`: the pending commit is not there. */
+  /** Answers `publish`: the pending commit does not exist. */
   | { type: 'missing' }
   | { type: 'withdrawn'; wasThere: boolean }
-  /** `unknown`: the table is gone, or is another one. */
+  /** `unknown`: the table was dropped or replaced. */
   | { type: 'read'; found: 'ours' | 'not ours' | 'unknown' }
   /** The request may have taken effect, or may still do so. */
   | { type: 'failed'; error: unknown; isTransient: boolean }
 
 export type CommitOutcome =
   | { type: 'committed'; version: number }
-  /** Of a new table: its directory was made by somebody else. */
+  /** Another writer created the table first. */
   | { type: 'taken' }
-  /** The pending commit was removed by somebody else. */
+  /** Another client removed the pending commit. */
   | { type: 'lost' }
   /** The write has not taken effect, and never will. */
   | { type: 'failed'; error: unknown }
@@ -52,15 +53,15 @@ export type CommitOutcome =
 
 export type CommitEffect = { request: CommitRequest; pauseMs: number } | { outcome: CommitOutcome }
 
-/** One request is under way at a time. Each event answers it, and gives the next effect. */
+/** One request is in flight at a time. Each event answers it and yields the next effect. */
 export class CommitMachine {
   readonly #isCreation: boolean
   #request: CommitRequest | undefined
   #tries = 0
   #version = 0
-  /** The failure of a `publish` that may have taken effect all the same. */
+  /** Set while a failed `publish` may nevertheless have taken effect. */
   #inDoubt: { error: unknown } | undefined
-  /** What the write comes to, unless it turns out to be committed. */
+  /** The outcome to report, unless the write turns out to be committed. */
   #abortOutcome: CommitOutcome = { type: 'lost' }
   #isWithdrawn = false
 
@@ -80,12 +81,12 @@ export class CommitMachine {
         if (request.type === 'move') return this.#send({ type: 'look' })
         return request.type === 'publish' ? this.#committed() : this.#end(this.#abortOutcome)
       case 'looked':
-        // Each lost race is another writer's progress, so their number has no bound.
+        // Retries are unbounded, because each lost race means that another writer made progress.
         this.#version = event.version + 1
         return this.#send({ type: 'publish', version: this.#version })
       case 'taken':
         if (this.#isCreation) return this.#abort({ type: 'taken' })
-        // No earlier request has worked, and none can any more.
+        // The version is taken, so no earlier `publish` has succeeded or still can.
         this.#inDoubt = undefined
         return this.#send({ type: 'look' })
       case 'missing':
@@ -131,7 +132,7 @@ export class CommitMachine {
     return this.#send({ type: 'withdraw' })
   }
 
-  /** The log gives no answer. */
+  /** The log cannot show whether the write was committed. */
   #undecided(): CommitEffect {
     if (this.#inDoubt === undefined || this.#isWithdrawn) return this.#notCommitted()
     return this.#end({ type: 'unknown', error: this.#inDoubt.error })

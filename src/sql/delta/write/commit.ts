@@ -9,12 +9,12 @@ import { CommitMachine, type CommitEvent, type CommitOutcome, type CommitRequest
 import { checkConflicts, conflict, type ReadSet } from './conflicts.ts'
 import { isTransient, PENDING_COMMIT, type StagedWrite } from './staged-write.ts'
 
-/** For each request that settles a write, which goes on after its caller has cancelled it. */
+/** Timeout of each request that resolves a write's outcome. These requests run even after the caller cancels. */
 const SETTLE_TIMEOUT_MS = 30_000
 
 const commitInfo = z.object({ txnId: z.string() })
 
-/** A write whose commit waits among its staged files. */
+/** A write whose data and commit file are staged. */
 export interface PendingWrite {
   path: string
   /** The `txnId` of its commit. */
@@ -26,7 +26,7 @@ export interface PendingWrite {
 
 /**
  * Drives a `CommitMachine`.
- * @returns the new version; undefined if somebody else has made the directory of a new table
+ * @returns the new version; undefined if another writer created the table first
  * @throws UNKNOWN_OUTCOME; after any other error the write has not taken effect
  */
 export async function commit(
@@ -69,7 +69,7 @@ async function perform(
   const pending = readSet === undefined ? staged.table : `${folder}/${PENDING_COMMIT}`
   switch (request.type) {
     case 'move':
-      // An earlier try may have worked, or the table may be gone. The next steps tell.
+      // An earlier attempt may have succeeded, or the table may be gone. The next steps detect both.
       await renamed(store.rename(`${staged.table}/${staged.folder}`, folder, options), 'ALREADY_EXISTS')
       return { type: 'done' }
     case 'look': {
@@ -97,7 +97,7 @@ async function perform(
   }
 }
 
-/** @param taken The error for a target that somebody else has made. */
+/** @param taken The error code which means that the target exists. */
 async function renamed(renaming: Promise<void>, taken: ErrorCode): Promise<CommitEvent> {
   try {
     await renaming
@@ -119,7 +119,7 @@ async function ownerOf(
   const content = await files.store.read(file, options)
   const actions = content === undefined ? [] : actionsOf(file, content)
   if (actions.some(action => commitInfo.safeParse(action.commitInfo).data?.txnId === id)) return 'ours'
-  // Only the same table can show that the commit is not there: it may have gone to the trash with its table.
+  // A missing commit proves nothing if the table was replaced: it may be in the trash with the old table.
   const latest = await loadSnapshot(files, path, options)
   return latest !== undefined && latest.metadata.id === readSet?.snapshot.metadata.id ? 'not ours' : 'unknown'
 }

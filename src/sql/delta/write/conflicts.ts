@@ -3,10 +3,10 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { Add } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
-/** What a write has assumed of its table. */
+/** The table state that a write depends on, for optimistic conflict detection. */
 export interface ReadSet {
   snapshot: Snapshot
-  /** The files that it has read or will replace. Absent for an append, which no other rows disturb. */
+  /** Selects the files that the write has read or will replace. Absent for an append, which no data change affects. */
   dependsOn?: (file: Add) => boolean
 }
 

@@ -3,7 +3,7 @@ import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { DeltaType, Field } from '../log/schema.ts'
 
-/** Each holds all values of DuckDB's type, but for HUGEINT and nanoseconds, whose values are checked when they are written. */
+/** Lossless mappings, except for HUGEINT and nanosecond timestamps, whose values are checked on write. */
 const SCALARS = new Map([
   ['BOOLEAN', 'boolean'],
   ['TINYINT', 'byte'],
@@ -74,7 +74,7 @@ function deltaTypeOf(type: SqlType, column: string): DeltaType {
   }
 }
 
-/** A table stores these types as text and cannot check them, so nobody may declare them. @throws SQL_INVALID */
+/** Rejects declared types that a table would store as text and could not enforce. @throws SQL_INVALID */
 export function checkDeclared(type: SqlType, column: string): void {
   if (type.kind === 'list') checkDeclared(type.item, column)
   else if (type.kind === 'map') for (const part of [type.key, type.value]) checkDeclared(part, column)

@@ -4,8 +4,8 @@ import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts
 import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
 
 /**
- * SQL that converts values to the types of a table's columns, and fails, naming the column, where that would change one.
- * DuckDB's own casts round 1.5 to 2 and drop the time of a date without a word.
+ * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
+ * lossy. DuckDB's own casts silently round 1.5 to 2 and drop the time of day.
  */
 
 /** An expression, and its type. */
@@ -14,13 +14,13 @@ interface Source {
   type: SqlType
 }
 
-/** Where values go. */
+/** The destination column or nested field. */
 interface Target {
   /** `address.zip`, for messages. */
   name: string
   type: DeltaType
   nullable: boolean
-  /** Of lambdas around it, whose parameters need names of their own. */
+  /** The number of enclosing lambdas, used to make parameter names unique. */
   depth: number
 }
 
@@ -30,7 +30,7 @@ const TEXT = parseSqlType('VARCHAR')
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: SqlType = { kind: 'scalar', text: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
-/** How far a float may be from a decimal that stands for it, relative to its size: some units in its last place. */
+/** The relative error allowed when casting a float to a decimal: a few ULPs. */
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
 
 /** @throws SQL_INVALID where no value could fit */
@@ -38,7 +38,7 @@ export function checkedCast(value: string, type: string, field: Field): string {
   return `(${castValue(withLists(value, type), { ...field, depth: 0 })})::${duckTypeOf(field.type)}`
 }
 
-/** SQL that fails the task. @param value Is shown before the reason. */
+/** SQL that fails the task. @param value Appears in the message before the reason. */
 export function castFailure(name: string, type: DeltaType, value: string, reason: string): string {
   const head = literal(`column "${name}" is ${duckTypeOf(type)}, and the value `)
   return `error(${head} || left(${value}::VARCHAR, ${SHOWN_CHARACTERS_MAX}) || ${literal(` ${reason}`)})`
@@ -64,7 +64,7 @@ function fromJson(source: Source, to: DeltaType): Source {
     : { value: `(CASE WHEN json_type(${value}) <> 'NULL' THEN ${value} END)`, type: JSON_PART }
 }
 
-/** A type alone is never refused, for a NULL literal is described as INTEGER. */
+/** Checks values rather than types, because a NULL literal is described as INTEGER. */
 function checked({ value }: Source, { name, type }: Target, fits: string, result: string): string {
   const failure = castFailure(name, type, value, 'does not fit it')
   return `CASE WHEN ${value} IS NULL THEN NULL::${duckTypeOf(type)} WHEN ${fits} THEN ${result} ELSE ${failure} END`
@@ -109,7 +109,7 @@ function converted(value: string, from: string, to: string): Conversion {
     return { cast, isExact: 'true' }
   // Sums of integers are stored as such decimals.
   if (to in TOLERANCES && from.startsWith('DECIMAL')) return parsed(`${value}::VARCHAR`, to)
-  // Time zones convert as in any cast. Changes of the clock would break a round trip.
+  // Time zones convert as in any cast. Daylight saving transitions would break a round-trip check.
   if (from.startsWith('TIMESTAMP') && to.startsWith('TIMESTAMP')) {
     const plain = from.includes('ZONE') ? value : `TRY_CAST(${value} AS TIMESTAMP)`
     const isExact = from === 'TIMESTAMP_NS' ? `epoch_ns(${value}) % 1000 = 0` : 'true'
@@ -180,7 +180,7 @@ function castNested(source: Source, target: Target, to: Nested): string {
   return isSame ? value : `CASE WHEN ${value} IS NOT NULL THEN struct_pack(${members.join(', ')}) END`
 }
 
-/** For each wanted field, its place among those given, or -1. Fields without names go by position. */
+/** The index of each wanted field among the given ones, or -1. Unnamed fields match by position. */
 function fieldIndexes(
   given: readonly { name: string }[],
   wanted: readonly Field[],

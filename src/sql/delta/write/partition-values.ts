@@ -12,7 +12,7 @@ const TIME_FORMATS: Record<string, string> = {
   timestamp_ntz: '%Y-%m-%d %H:%M:%S.%f',
 }
 
-/** SQL for the text of a value of the field's type. @throws SQL_INVALID for a type that has none */
+/** SQL that serializes a partition value. @throws SQL_INVALID for an unsupported type */
 export function partitionText(value: string, { name, type, nullable }: Field): string {
   if (typeof type !== 'string' || type === 'binary')
     throw sqlInvalid(

@@ -11,10 +11,10 @@ import { COMMIT } from './commit.machine.ts'
 export const PENDING_COMMIT = '_commit.json'
 /** The folder of one write in its table. */
 export const DATA_FOLDER = /^data-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
-/** Requests to the store that one write or VACUUM has under way. */
+/** Concurrent store requests per write or VACUUM. */
 const REQUESTS_AT_ONCE = 16
 
-/** Who says CANCELLED without having been told to is a peer that stops. */
+/** CANCELLED without a cancellation by the caller comes from a peer that is shutting down. */
 const TRANSIENT: readonly ErrorCode[] = [
   'CONNECTION_LOST',
   'UNREACHABLE',
@@ -39,9 +39,9 @@ const manifest: z.ZodType<WrittenFile[]> = z.array(
 
 /** The files of a write before they enter the table. They belong to the session, so a client that dies leaves nothing. */
 export class StagedWrite implements Disposable {
-  /** What the job saves to. */
+  /** The job's output directory. */
   readonly directory: string
-  /** Becomes a new table. */
+  /** The directory that is renamed into place if the table is new. */
   readonly table: string
   /** The name of the write's folder, here and in the table. */
   readonly folder: string
@@ -60,7 +60,7 @@ export class StagedWrite implements Disposable {
     this.#options = options
   }
 
-  /** What the tasks have stored. */
+  /** Reads the tasks' manifests. */
   async writtenFiles(): Promise<WrittenFile[]> {
     const { store } = this.#files
     const folder = `${this.directory}/${MANIFESTS}`
@@ -89,7 +89,7 @@ export class StagedWrite implements Disposable {
     this.#files.discard(this.directory)
   }
 
-  /** The leader removes the files of a session that seems dead. What is left of the write then would pass for one without rows. */
+  /** The leader removes the files of an expired session. Without this check the write would commit as an empty one. */
   async #checkIntact(): Promise<void> {
     const entries = await this.#withRetry(() => this.#files.store.list(this.directory, this.#options))
     if (!entries.some(({ name }) => name === SUCCESS_NAME)) throw this.#expired()

@@ -16,18 +16,18 @@ export interface TableSchema {
   partitionFields: Field[]
 }
 
-/** What the tasks of a write are to store. */
+/** The layout of the data files that a write's tasks produce. */
 export interface TableFiles {
   format: 'delta'
-  /** Those of the files, followed by the partition columns as text. */
+  /** The data columns, followed by the partition columns as text. */
   columns: Column[]
   partitionBy: string[]
-  /** Gives these columns of the rows of a query. */
+  /** Wraps a query so that it returns `columns`. */
   select(sql: string): string
 }
 
 export interface GivenColumn extends Column {
-  /** Its values are JavaScript's numbers, so whole ones have no `.0` as text. */
+  /** The values are JavaScript numbers, so integers convert to text without `.0`. */
   isNumber?: boolean
 }
 

@@ -31,13 +31,13 @@ import type { TableMode } from '../../../rdd/dataset/table-sink.ts'
 
 export interface TableWrite {
   mode: TableMode
-  /** NOT_FOUND instead of a new table. */
+  /** Throw NOT_FOUND instead of creating the table. */
   mustExist?: boolean
   /** @default those of the table, if there is one */
   partitionBy?: readonly string[] | undefined
-  /** How columns go to those of an existing table. @default 'name' */
+  /** How columns are matched to those of an existing table. @default 'name' */
   match?: ColumnMatch
-  /** Columns that refuse NULL, where the write defines the columns. */
+  /** NOT NULL columns, if this write defines the schema. */
   notNull?: readonly string[]
 }
 
@@ -72,7 +72,7 @@ export async function writeRows(
   const path = posix.resolve('/', given)
   using stack = new DisposableStack()
   let rows: TableRows | undefined
-  // Whoever loses the race to create a table finds it there in the next round.
+  // A writer that loses the race to create the table retries against the existing one.
   for (;;) {
     const base = await existingTable(files, path, write, { signal: options.signal })
     if (base !== undefined && write.mode === 'ignore') return undefined
@@ -173,7 +173,7 @@ async function writeOnce(
   const version = await commit(files, { path, id, staged, readSet }, options)
   if (version === undefined) return undefined
 
-  // The write has taken effect, so nothing may fail it any more.
+  // The write is committed, so later errors must not fail it.
   if (base !== undefined && adds.length === 0)
     await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
   else if (base !== undefined)
@@ -193,7 +193,7 @@ function replacedBy(
   return file => keys.has(partitionKey(file.partitionValues, partitionFields))
 }
 
-/** A query may have been bound long before its write. Rows that were added since then must not be replaced unseen. */
+/** Prevents lost updates: the query may have been bound to a version much older than the write's base. */
 async function checkReads(
   files: FileResolver,
   readSet: ReadSet,

@@ -12,9 +12,9 @@ import { noTable } from './table-write.ts'
 import { checkWriterProtocol } from './writer-features.ts'
 
 export interface VacuumOptions extends AbortOptions {
-  /** Spares the files of all versions since so long ago. @default the table's property, or a week */
+  /** Retains the files of all versions within this period. @default the table's property, or a week */
   retainMs?: number | undefined
-  /** Only counts. */
+  /** Counts the files without removing them. */
   dryRun?: boolean
 }
 
@@ -51,7 +51,7 @@ export async function vacuum(
   const { abandoned = [], unfinished = [] } = Object.groupBy(pending, ({ modifiedMs }) =>
     modifiedMs <= abandonedMs ? 'abandoned' : 'unfinished',
   )
-  // First these writes lose their commits, and then the snapshot shows which of them were published before that.
+  // Fence abandoned writes by deleting their pending commits. The next snapshot shows any that committed before that.
   if (!dryRun)
     await inBatches(abandoned, ({ path }) => store.remove(`${root}/${path}`, { signal, skipTrash: true }))
   const snapshot = await loadSnapshot(files, root, options)
@@ -74,7 +74,7 @@ export async function vacuum(
   const { garbage = [], spared = [] } = Object.groupBy(data, file => (isGarbage(file) ? 'garbage' : 'spared'))
   const needed = [...snapshot.files.keys(), ...spared.map(({ path }) => path), ...foreign].map(writeFolderOf)
   const inUse = new Set([...writing, ...needed])
-  // The folder of a write goes as a whole, with its empty partition folders.
+  // A write's folder is removed as a whole, including its empty partition folders.
   const folders = found.filter(
     ({ path, isDirectory }) => isDirectory && DATA_FOLDER.test(path) && !inUse.has(path),
   )
@@ -106,7 +106,7 @@ async function tombstonesSince(
   return replay.finish(version, undefined).tombstones
 }
 
-/** @returns `foreign`: the folders that were not entered, which are hidden or other tables */
+/** @returns `foreign`: the skipped folders, which are hidden or hold other tables */
 async function everythingBelow(
   store: FileStore,
   root: string,

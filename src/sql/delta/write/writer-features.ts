@@ -4,13 +4,16 @@ import type { Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { allFields, typesIn } from './delta-types.ts'
 
-/** What a writer must understand of a Delta table. Each check throws SQL_REFUSED, and names the feature that Shoal lacks. */
+/**
+ * Writer protocol checks. They guarantee that no write bypasses a constraint, generated column, change feed or other
+ * writer feature that the table uses. Each throws SQL_REFUSED naming the feature.
+ */
 
 /** From these versions on, a protocol lists its features. */
 const LISTING = { minReaderVersion: 3, minWriterVersion: 7 } as const
 const NTZ = 'timestampNtz'
 
-/** The features that earlier writer versions imply, with the first that does. */
+/** The features implied by legacy writer versions, each with the first version that implies it. */
 const IMPLIED = {
   appendOnly: 2,
   invariants: 2,
@@ -21,7 +24,7 @@ const IMPLIED = {
   identityColumns: 6,
 }
 
-/** Supported, or harmless until `checkWritable` or the reader finds them in use. */
+/** Supported, or allowed until `checkWritable` or the reader finds them in use. */
 const KNOWN = new Set([
   ...Object.keys(IMPLIED),
   NTZ,
@@ -32,7 +35,7 @@ const KNOWN = new Set([
   'variantType-preview',
 ])
 
-/** Beginnings of the keys in a field's metadata that show a feature in use. */
+/** Prefixes of field metadata keys that show a feature in use. */
 const OF_FIELDS = {
   'delta.invariants': 'invariants',
   'delta.generationExpression': 'generatedColumns',

@@ -4,14 +4,14 @@ import { bytesOf, columnCount, copyChunks, type CopyRequest } from './parquet-ch
 import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from './parquet-footer.ts'
 
-/** A task reads from one copy. It is the decompressed one if so much of what the task wants has been read before. */
+/** A task uses the decompressed copy if at least this fraction of the bytes it needs has been read before. */
 const REREAD_FRACTION_MIN = 1 / 2
 
 /**
- * Gives columns that are read again a shared copy without compression, which later scans read faster. A first scan gains nothing
- * by that, and DuckDB may skip most of its row groups.
- * @param plain The shared name of the copy with compression.
- * @returns false if the task is to use that one
+ * Caches repeatedly read columns in a shared, uncompressed copy, which scans faster. A first scan would not benefit,
+ * and DuckDB may skip most of its row groups.
+ * @param plain The shared path of the compressed copy.
+ * @returns false if the task should use the compressed copy
  */
 export async function copyDecompressed(request: CopyRequest, plain: string): Promise<boolean> {
   const { host, path, source, footer, groups, chunks } = request
@@ -56,7 +56,7 @@ async function fill(
   return true
 }
 
-/** @returns false for a chunk that is not what its footer says */
+/** @returns false if the chunk does not match its footer */
 async function decompress(
   copy: ParquetCopy,
   chunk: ColumnChunk,
@@ -83,7 +83,7 @@ async function decompress(
       copy.write(head, at)
       copy.write(values, at + head.length)
       at += head.length + values.length
-      // zlib gives small results as parts of a buffer that others use too.
+      // zlib returns small results as slices of a pooled buffer, which must not be freed.
       if (values.length === values.buffer.byteLength) host.free(values)
     }
     return true

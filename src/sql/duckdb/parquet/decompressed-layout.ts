@@ -14,14 +14,14 @@ const UNCOMPRESSED = 0
 
 /** Smaller chunks save too little time, and larger ones take too much memory. */
 const CHUNK_BYTES = { min: 32 * 1024, max: 16 * 2 ** 20 } as const
-/** What hardly shrinks is decompressed about as fast as it is copied. What shrinks much would take too much disk. */
+/** Below the minimum ratio, decompression is about as fast as copying. Above the maximum, the copy is too large. */
 const RATIO = { min: 1.1, max: 4 } as const
-/** Headers grow with the lengths in them, and some writers do not count them. The unused part of a slot is a hole. */
+/** Headroom for page headers, which grow and which some writers do not count. Unused space stays sparse. */
 const SLOT_SIZE_FACTOR = 9 / 8
 
-/** Where the chunks of some row groups lie once they are decompressed: behind the end of the original file. */
+/** The offsets of decompressed column chunks, which are placed after the end of the original file. */
 export class DecompressedLayout {
-  /** Only of chunks that are worth it. The others stay as and where they are. */
+  /** Only for chunks worth decompressing. The others stay compressed at their original offsets. */
   readonly slots = new Map<ColumnChunk, Extent>()
   readonly sizeBytes: number
   readonly #groups: readonly RowGroup[]
@@ -37,7 +37,7 @@ export class DecompressedLayout {
     this.#groups = groups
   }
 
-  /** The row groups, with descriptions that point to the slots. */
+  /** The row groups, with their metadata rewritten to point to the slots. */
   describe(): RowGroup[] {
     return this.#groups.map(group => ({ ...group, encoded: this.#moved(group) }))
   }

@@ -13,11 +13,11 @@ const CODECS: Record<number, Decompress> = {
   [CODEC.gzip]: (bytes, length) => gunzipSync(bytes, { maxOutputLength: length }),
   [CODEC.zstd]: (bytes, length) => zstdDecompressSync(bytes, { maxOutputLength: length }),
 }
-/** Numbers of fields in the header of a page, and in that of the second version's data pages. */
+/** Thrift field ids of PageHeader and DataPageHeaderV2. */
 const PAGE = { uncompressedBytes: 2, bytes: 3, v2: 8 } as const
 const PAGE_V2 = { definitionBytes: 5, repetitionBytes: 6, isCompressed: 7 } as const
 
-/** The chunk is not what its footer says. It is left to DuckDB to read it as it is, or to say what is wrong. */
+/** A chunk does not match its footer. DuckDB then gets the original bytes, and reads them or reports the error. */
 export class MalformedChunk extends Error {}
 
 /**
@@ -49,11 +49,11 @@ export function* decompressedPages(
 }
 
 interface PageHeader {
-  /** For the page without compression. */
+  /** Rewritten for the uncompressed page. */
   header: Buffer
   bytes: number
   uncompressedBytes: number
-  /** So many at the start of the page are not compressed. */
+  /** The length of the page's uncompressed prefix. */
   plainBytes: number
 }
 
@@ -86,7 +86,7 @@ function pageHeader(reader: ThriftReader, stored: Buffer): PageHeader {
   return { header, bytes, uncompressedBytes, plainBytes: isCompressed ? levelBytes : bytes }
 }
 
-/** The library checks its output against the length that the bytes begin with, but returns as many as it is told. */
+/** The library validates against the length prefix but returns `length` bytes, so the two must be compared here. */
 function unsnappy(bytes: Uint8Array, length: number): Uint8Array {
   if (new ThriftReader(Buffer.from(bytes.subarray(0, 5))).unsigned() !== length)
     throw new RangeError('a page has another length')

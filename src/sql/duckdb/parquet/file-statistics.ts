@@ -54,7 +54,7 @@ export async function fileStatistics(path: string, columns: readonly Column[]): 
   return `{"numRecords":${rows},"minValues":{${members.min.join()}},"maxValues":{${members.max.join()}},"nullCount":{${members.nulls.join()}}}`
 }
 
-/** By the name of their column. */
+/** Keyed by column name. */
 function scalarChunks({ encoded }: RowGroup): Map<string, Chunk> {
   const reader = new ThriftReader(Buffer.from(encoded))
   const chunks = new Map<string, Chunk>()
@@ -104,7 +104,7 @@ function boundOf(bounds: Buffer[], type: string, side: Side): string | undefined
   return `${value < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
 }
 
-/** DuckDB's wide decimals have 16 bytes, the highest first. */
+/** DuckDB writes wide decimals as 16 big-endian bytes. */
 function integerOf(bytes: Buffer): bigint {
   if (bytes.length === 4) return BigInt(bytes.readInt32LE())
   if (bytes.length === 8) return bytes.readBigInt64LE()

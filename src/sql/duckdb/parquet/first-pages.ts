@@ -5,13 +5,13 @@ import { ThriftReader } from './thrift-reader.ts'
 /** Smaller chunks are fetched faster than their pages are counted. */
 const CHUNK_BYTES_MIN = 256 * 1024
 const HEADER_BYTES_MAX = 16 * 1024
-/** Numbers of fields in the header of a page, and in those of both versions' data pages. */
+/** Thrift field ids of PageHeader, and of the V1 and V2 data page headers. */
 const PAGE = { bytes: 3, v1: 5, v2: 8 } as const
 const DATA_VALUES = 1
 
 /**
- * The column chunks of a row group, each cut behind the page that has its value of the given row. Of lists that is an estimate,
- * from their average length.
+ * Truncates each column chunk of a row group after the page that contains the given row. For lists the page is
+ * estimated from their average length.
  */
 export async function firstPages(source: ByteSource, group: RowGroup, rows: number): Promise<ColumnChunk[]> {
   const chunks: ColumnChunk[] = []

@@ -1,28 +1,28 @@
 import type { ParquetCopy } from './parquet-copy.ts'
 import type { ByteSource, ColumnChunk, Extent, ParquetFooter, RowGroup } from './parquet-footer.ts'
 
-/** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
+/** Reads separated by a smaller gap are coalesced, because a checksum covers 64 KiB anyway. */
 const GAP_BYTES = 64 * 1024
 
-/** What a task wants of a stored Parquet file. */
+/** The parts of a stored Parquet file that a task needs locally. */
 export interface CopyRequest {
-  /** As of `FragmentHost`. */
+  /** See `FragmentHost`. */
   host: { free(bytes: Uint8Array): void; countRead(bytes: number): void }
-  /** What the disk has room for. */
+  /** Usable free disk space. */
   spareBytes(): number
   signal: AbortSignal
-  /** Where DuckDB is to find it. */
+  /** The local path that DuckDB reads. */
   path: string
   source: ByteSource
   footer: ParquetFooter
   groups: readonly RowGroup[]
-  /** Those of the wanted columns. */
+  /** The chunks of the projected columns. */
   chunks: readonly ColumnChunk[]
 }
 
 /**
- * Copies all chunks of some columns and their Bloom filters to their old places, and marks the columns.
- * @param isInPlace Other chunks have been written already.
+ * Copies column chunks and their Bloom filters to their original offsets, and marks the columns as present.
+ * @param isInPlace False for chunks that have already been written elsewhere.
  */
 export async function copyChunks(
   copy: ParquetCopy,
@@ -47,7 +47,7 @@ export function bytesOf(extents: readonly Extent[]): number {
   return extents.reduce((sum, { start, end }) => sum + end - start, 0)
 }
 
-/** At least as many as the row groups have. */
+/** An upper bound on the number of top-level columns. */
 export function columnCount(groups: readonly RowGroup[]): number {
   return groups.reduce((most, { chunks }) => Math.max(most, chunks.length), 0)
 }

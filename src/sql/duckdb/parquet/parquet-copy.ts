@@ -4,34 +4,34 @@ import { dirname, join } from 'node:path'
 import { sleep } from '../../../base/deadline.ts'
 import { PARQUET_MAGIC } from './parquet-footer.ts'
 
-/** A copy has no checksums, so it is gone this long after its last column came. */
+/** A copy has no checksums, so it expires this long after its last write. */
 const LIFETIME_MS = 600_000
 const SWEEP_EVERY_MS = 15_000
 /** The unit of `Stats.blocks`. */
 const DISK_BLOCK_BYTES = 512
-/** A claim that is not renewed in time is that of a dead worker. */
+/** A claim is a lease. It is taken over if its worker stops renewing it. */
 const CLAIM = { renewMs: 500, staleMs: 5_000, pollMs: 10 } as const
 
 interface CopyLayout {
-  /** Of the original, and of what is placed behind it. */
+  /** The size of the original file, plus any chunks appended to it. */
   sizeBytes: number
   columns: number
   tail: () => Uint8Array
 }
 
 /**
- * Some row groups of a Parquet file, as a file with holes that gets its columns as queries need them. Behind the length of the
- * original it has one byte for each column, set when that is there, and then its footer.
+ * A sparse local copy of some row groups of a Parquet file, filled column by column on demand. The data is followed by
+ * one presence byte per column, and then by the footer.
  *
- * The workers of a peer need no lock to share it. Each has a hard link of its own, so the shared name may go at any time, and
- * two that fill the same column write the same bytes.
+ * A peer's workers share it without locks. Each holds its own hard link, so the shared path may be removed at any time,
+ * and concurrent writers of a column write identical bytes.
  */
 export class ParquetCopy implements Disposable {
   readonly #descriptor: number
   readonly #marksAt: number
   readonly #marks: Uint8Array
 
-  /** @param shared Its name for all workers, where there are any. */
+  /** @param shared The path under which workers share the copy, if they do. */
   constructor(path: string, shared: string | undefined, { sizeBytes, columns, tail }: CopyLayout) {
     const isKnown = shared !== undefined && tryLink(shared, path)
     this.#descriptor = openSync(path, isKnown ? 'r+' : 'wx+')
@@ -54,7 +54,7 @@ export class ParquetCopy implements Disposable {
     return this.#marks[column] === 1
   }
 
-  /** All bytes of the column are written. */
+  /** Marks a column as completely written. */
   mark(column: number): void {
     this.write(Uint8Array.of(1), this.#marksAt + column)
   }
@@ -136,10 +136,10 @@ export function expireCopies(directory: string, signal: AbortSignal): void {
   signal.addEventListener('abort', () => clearInterval(timer))
 }
 
-/** Removes the shared copies that would be too old at the next sweep, and the oldest of those beyond `bytesMax`. Never rejects. */
+/** Evicts the copies that would expire before the next sweep, and the oldest ones beyond `bytesMax`. Never rejects. */
 export async function sweepCopies(directory: string, bytesMax: number): Promise<void> {
   const copies: { path: string; ageMs: number; bytes: number }[] = []
-  // There may be none yet, and others sweep at the same time.
+  // The directory may not exist yet, and other processes sweep it concurrently.
   for (const name of await readdir(directory).catch(() => [])) {
     const path = join(directory, name)
     const stats = await stat(path).catch(() => undefined)

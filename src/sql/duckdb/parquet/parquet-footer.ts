@@ -17,37 +17,37 @@ export interface ByteSource {
 
 /** The values of one leaf of a column in one row group. */
 export interface ColumnChunk extends Extent {
-  /** The index of its column at the top of the schema. */
+  /** The index of the top-level column. */
   column: number
-  /** Its values, and their encoded bytes before compression. */
+  /** The number of values, and their encoded size before compression. */
   values: number
   uncompressedBytes: number
-  /** Of its compression, as parquet.thrift numbers it. */
+  /** The CompressionCodec of parquet.thrift. */
   codec: number
   bloomFilter?: Extent
-  /** The writer has noted that it has no value. */
+  /** The statistics show only NULLs. */
   isAllNull: boolean
-  /** Of 32 or 64 bit integers without a NULL among them, where the writer has noted them. */
+  /** Min/max statistics. Set only for INT32 and INT64 chunks without NULLs. */
   bounds?: { min: bigint; max: bigint }
 }
 
 export interface RowGroup extends Extent {
   rows: number
   chunks: ColumnChunk[]
-  /** Its description in the footer. */
+  /** The row group's Thrift metadata. */
   encoded: Uint8Array
 }
 
 export const PARQUET_MAGIC = Buffer.from('PAR1')
 /** The footer's length and the magic. */
 const TAIL_BYTES = 8
-/** Most footers come with the first read. */
+/** Large enough to fetch most footers in one read. */
 const FIRST_READ_BYTES = 64 * 1024
 const FOOTER_BYTES_MAX = 256 * 2 ** 20
-/** Older writers do not note the length of a Bloom filter. Theirs have 1 MiB at most, and a header. */
+/** Older writers omit the length of a Bloom filter. Theirs take at most 1 MiB plus a header. */
 const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
-/** Numbers of fields in parquet.thrift. */
+/** Field ids from parquet.thrift. */
 const FILE = { schema: 2, rows: 3, rowGroups: 4 } as const
 const ELEMENT = { name: 4, children: 5 } as const
 export const GROUP = { chunks: 1, rows: 3 } as const
@@ -69,12 +69,12 @@ export const STATISTICS = { nulls: 3, max: 5, min: 6 } as const
 /** Bytes of a value, by physical type: INT32 and INT64. */
 const INTEGER_BYTES: Record<number, number> = { 1: 4, 2: 8 }
 
-/** Where the row groups and columns of a Parquet file lie. */
+/** The locations of the row groups and column chunks of a Parquet file. */
 export class ParquetFooter {
   /** Equal for files with equal columns. */
   schema = ''
   groups: RowGroup[] = []
-  /** As it is stored, without its length and the magic. */
+  /** The raw footer, without the trailing length and magic. */
   readonly bytes: Buffer
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
@@ -101,7 +101,7 @@ export class ParquetFooter {
       throw new RangeError('it has no row groups')
   }
 
-  /** Of the `bytes` of a footer that has been read. Its column chunks have no Bloom filters. */
+  /** Parses the `bytes` of another footer, and clears its Bloom filter offsets. */
   static withoutBloomFilters(bytes: Uint8Array): ParquetFooter {
     return new ParquetFooter(Buffer.from(bytes), false)
   }
@@ -132,7 +132,7 @@ export class ParquetFooter {
     }
   }
 
-  /** Of the columns at the top of the schema. */
+  /** The names of the top-level columns. */
   names(): string[] {
     const reader = new ThriftReader(Buffer.from(this.schema, 'latin1'))
     const elements = reader.list(() => {
@@ -153,7 +153,7 @@ export class ParquetFooter {
     return names
   }
 
-  /** The end of a file that has only these of the row groups, each in its old place. */
+  /** The footer, length and magic for a file with only these row groups, at their original offsets. */
   tailFor(groups: readonly RowGroup[]): Buffer {
     const tail = Buffer.concat([
       this.bytes.subarray(0, this.#rowsAt.start),
@@ -200,7 +200,7 @@ const NUMBERS: readonly number[] = [
   METADATA.bloomBytes,
 ]
 
-/** @param columns Those of the row group so far, by name. */
+/** @param columns Indexes of the columns seen so far in this row group, by name. */
 function columnChunk(
   reader: ThriftReader,
   columns: Map<string, number>,
@@ -218,7 +218,7 @@ function columnChunk(
   })
   const column = columns.get(name) ?? columns.size
   columns.set(name, column)
-  // Some writers note 0 where there is no dictionary.
+  // Some writers store offset 0 when there is no dictionary.
   const start = Math.min(numbers[METADATA.data] ?? 0, numbers[METADATA.dictionary] || Infinity)
   const { nulls, min, max } = statistics
   const isAllNull = nulls !== undefined && nulls === numbers[METADATA.values]

@@ -14,8 +14,8 @@ export const TYPE = {
 } as const
 
 /**
- * Walks over Thrift's compact protocol, in which Parquet's footers are written. Unlike a decoder it tells where each value
- * lies, so that a footer can be cut without being encoded again. Its methods throw RangeError for bytes that are something else.
+ * A cursor over Thrift's compact protocol, the encoding of Parquet footers. It exposes the offset of each value, so a
+ * footer can be spliced without re-encoding. Its methods throw RangeError for malformed input.
  */
 export class ThriftReader {
   at = 0
@@ -25,7 +25,7 @@ export class ThriftReader {
     this.#bytes = bytes
   }
 
-  /** Calls `visit` at the value of each field of a struct, and passes over the values that it does not read. */
+  /** Calls `visit` at the value of each field, and skips the values that it does not consume. */
   struct(visit: (field: number, type: number) => void = () => {}): void {
     for (let field = 0, head = this.#byte(); head !== 0; head = this.#byte()) {
       field = head >> 4 === 0 ? this.integer() : field + (head >> 4)
@@ -57,7 +57,7 @@ export class ThriftReader {
     }
   }
 
-  /** Passes over an integer, and overwrites it with a 0 of the same length. */
+  /** Consumes an integer and overwrites it with a zero of the same encoded length. */
   clearInteger(): void {
     const start = this.at
     this.unsigned()

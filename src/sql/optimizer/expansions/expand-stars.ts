@@ -15,7 +15,7 @@ import type { OptimizerRule } from '../rewrite.ts'
 import { named } from '../trees.ts'
 
 /**
- * Writes out COLUMNS, and the stars beside aggregates, so that each item of the SELECT is one column.
+ * Star expansion: expands COLUMNS, and `*` in an aggregate query, so that each select item is one column.
  *
  *   SELECT max(COLUMNS('^price')) FROM t
  *
@@ -32,7 +32,7 @@ export const expandStars: OptimizerRule = {
   },
 }
 
-/** The same SELECT with one item for each of its columns. Its tables get aliases. @throws Unproven */
+/** The same SELECT with one item for each of its columns. Its tables get aliases. @throws NotDistributable */
 export async function withPlainItems(query: Select, planning: PlannerContext): Promise<Select> {
   const { from_table: from } = query
   const columns = await planning.binder.describe(query)

@@ -22,11 +22,13 @@ import type { OptimizerRule, RuleContext } from '../rewrite.ts'
 import { expressionOf, named } from '../trees.ts'
 
 /**
- * Computes the cells of a PIVOT by a plain GROUP BY. Then each task turns the cells of its groups into rows.
+ * PIVOT pre-aggregation: a plain GROUP BY computes the cells, and each task then pivots its own groups. An empty cell
+ * must still yield 0 for a count (the COUNT bug), which `cellOf` handles.
  *
  *   PIVOT t ON kind IN ('a', 'b') USING sum(n) GROUP BY shop
  *
- *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2) ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
+ *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2)
+ *   ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
  */
 export const pivotCellsFirst: OptimizerRule = {
   name: 'pivot-cells-first',
@@ -58,7 +60,7 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   const unnamed = await binder.describe(select([star()], { ...pivot, column_name_alias: [] }))
   const width = pivot.pivots.reduce((product, { entries }) => product * entries.length, calls.length)
   const groups = unnamed.slice(0, -width).map(({ name }, at) => named(column(name), `__g${at}`))
-  // A PIVOT compares texts.
+  // PIVOT compares its values as strings.
   const texts: Expression[] = []
   const pivots: Pivot['pivots'] = []
   for (const each of pivot.pivots) {

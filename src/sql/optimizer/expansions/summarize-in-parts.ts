@@ -10,7 +10,7 @@ import type { OptimizerRule } from '../rewrite.ts'
 import { summaryOf } from './summary-sql.ts'
 
 /**
- * Each task summarizes its rows, in one row for each column. One task merges these.
+ * Two-phase aggregation for SUMMARIZE: each task emits one partial row per column, and one task merges them.
  *
  *   SUMMARIZE SELECT a, b FROM t
  *

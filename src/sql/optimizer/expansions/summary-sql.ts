@@ -23,10 +23,12 @@ interface Summary {
 
 const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
 const TEMPORAL = /^(?:DATE|TIME\w*(?: WITH TIME ZONE)?)$/
-/** DuckDB rounds their quartiles to whole numbers. No exchange carries a list of HUGEINT, and its digest has doubles anyway. */
+/**
+ * DuckDB rounds their quartiles to integers. A HUGEINT list cannot be shuffled, and the t-digest uses doubles anyway.
+ */
 const ROUNDED = /^(?:HUGEINT|UBIGINT|DECIMAL)/
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 export function summaryOf(columns: readonly Column[]): Summary {
   const values = columns.map(({ type }, at) => ({ name: `__v${at}`, type }))
   const types = [...new Set(columns.map(({ type }) => type))]
@@ -51,7 +53,7 @@ export function summaryOf(columns: readonly Column[]): Summary {
     ...byType(ordered, 'points', each => pointsOf(digested(each))),
   ]
 
-  /** All types but that of the row give NULL. */
+  /** Picks the cell for the row's own type. The others are NULL. */
   const text = (some: readonly string[], cell: (type: string) => string): string =>
     some.length === 0 ? 'NULL' : `coalesce(${some.map(type => `(${cell(type)})::VARCHAR`).join(', ')})`
   const merged = [
@@ -87,7 +89,7 @@ export function summaryOf(columns: readonly Column[]): Summary {
   }
 }
 
-/** In the type of its quartiles. */
+/** Casts a column to the type of its quartiles. */
 function digested({ name, type }: Column): string {
   if (ROUNDED.test(type)) return `${name}::HUGEINT::DOUBLE`
   if (type === 'FLOAT' || type === 'UHUGEINT') return `${name}::DOUBLE`
@@ -98,7 +100,7 @@ function typeOfMeanTime(type: string): string {
   return type === 'DATE' || type.startsWith('TIMESTAMP_') ? 'TIMESTAMP' : type
 }
 
-/** Times count as microseconds, among which the infinities are the largest numbers. */
+/** Times are summed as microseconds, with the infinities as the extreme values. */
 function summand({ name, type }: Column): string {
   if (NUMBER.test(type)) return name
   if (type === 'TIME') return `epoch_us(${name})`
@@ -114,6 +116,6 @@ function meanOf(type: string, own: (prefix: string) => string): string {
   if (type === 'TIME') return `TIME '00:00' + to_microseconds(${micros})`
   const wanted = typeOfMeanTime(type)
   const [min, max] = [`min(${own('min')})`, `max(${own('max')})`]
-  // No timestamp can be made of an infinity.
+  // make_timestamp() cannot construct an infinity.
   return `CASE WHEN ${min} = ${max} THEN ${min}::${wanted} ELSE make_timestamp${wanted === 'TIMESTAMP' ? '' : 'tz'}(${micros}) END`
 }

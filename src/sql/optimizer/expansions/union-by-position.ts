@@ -6,11 +6,12 @@ import type { Query, SetOperation } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../rewrite.ts'
 
 /**
- * Gives each side of a UNION BY NAME all columns, in the order of the result.
+ * Schema alignment: turns UNION BY NAME into a positional UNION, padding each side with typed NULLs.
  *
  *   SELECT a, b FROM t UNION ALL BY NAME SELECT c, a FROM u
  *
- *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t) UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
+ *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t)
+ *   UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
  */
 export const unionByPosition: OptimizerRule = {
   name: 'union-by-position',

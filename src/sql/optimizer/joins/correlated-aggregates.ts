@@ -1,12 +1,14 @@
 /**
- * An aggregate over a large table for each row of another one.
+ * Decorrelation of a scalar aggregate subquery: aggregates once per correlation key, then looks the key up.
  *
  *   SELECT … FROM events e WHERE amount > (SELECT 2 * avg(amount) FROM events o WHERE o.kind = e.kind AND o.ok)
  *
- *   SELECT … FROM events e WHERE amount > (
- *     SELECT 2 * any_value(a) FROM (SELECT o.kind AS k, avg(amount) AS a FROM events o WHERE o.ok GROUP BY 1) WHERE k = e.kind)
+ *   SELECT … FROM events e WHERE amount > (SELECT 2 * any_value(a)
+ *     FROM (SELECT o.kind AS k, avg(amount) AS a FROM events o WHERE o.ok GROUP BY 1) WHERE k = e.kind)
  *
- * The groups run first, in two phases. What is left to join has one row for each key, however few keys there are.
+ * The aggregation runs first, in two phases, so the join sees one row per key even if there are few keys. A key without
+ * rows has no group, but its count must be 0, not NULL (the COUNT bug). Counts are therefore coalesced, and other
+ * aggregates qualify only if they return NULL for empty input.
  */
 import { hasCode } from '../../../base/errors.ts'
 import type { QueryAnalysis } from '../../planner/facts.ts'
@@ -31,7 +33,6 @@ import { conjunction, expressionOf, named } from '../trees.ts'
 import { estimatePartitioning, readBy } from './outlook.ts'
 
 const COUNTS = new Set(['count', 'count_star'])
-/** They give NULL for no rows. */
 const NULL_ON_EMPTY = new Set([
   'sum',
   'avg',
@@ -63,7 +64,7 @@ export const correlatedAggregates: OptimizerRule = {
     const inner = nodesIn(Object.values(query), isQuery).filter(each => isScalarAggregate(each, context))
     const estimate = inner.length === 0 ? undefined : await estimatePartitioning(context.analysis, context)
     if (estimate === undefined) return undefined
-    // Ranges need no shuffle, and the keys of a small table may leave few rows to aggregate.
+    // Range partitioning needs no shuffle, and semi-join reduction may leave few rows to aggregate.
     const isWorthIt = (table: TableOccurrence): boolean =>
       !(estimate.by === 'range' && estimate.partitioned.includes(table)) &&
       (context.catalog.filtered.has(table.name) || !estimate.scanPlanner.hasReducer(table))
@@ -87,7 +88,7 @@ function isScalarAggregate(query: Query, { functions }: SelectRuleContext): quer
   return isPlain && query.having === null && windowsOf(query).length === 0 && functions.isGrouped(query)
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function decorrelated(query: Select, context: SelectRuleContext): Promise<Select> {
   const { binder, catalog, analysis, functions } = context
   const keys: Expression[] = []
@@ -124,7 +125,7 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   await binder.describe(groups)
   const items = rewritten(query.select_list, each => readers.get(each))
   const result = await context.run(groups).catch((error: unknown) => {
-    // DuckDB may aggregate only the groups that a row asks for, and never meet the error.
+    // The original query may aggregate only the groups that an outer row needs, and never hit this error.
     throw hasCode(error, 'SQL_FAILED')
       ? new NotDistributable('one of its groups fails', { cause: error })
       : error
@@ -135,7 +136,7 @@ async function decorrelated(query: Select, context: SelectRuleContext): Promise<
   }
 }
 
-/** Of an equality between the subquery's rows and the row around it. @throws Unproven */
+/** Splits a correlated equality into its inner and outer sides. @throws NotDistributable */
 async function sidesOf(
   { type, left, right }: Expression,
   query: Select,

@@ -1,12 +1,12 @@
 /**
- * A large table that would go to every task, but has filters.
+ * Predicate pushdown with adaptive re-planning, for a large filtered table that would otherwise be broadcast.
  *
  *   SELECT … FROM events JOIN users USING (user_id) JOIN pages p USING (page_id) WHERE p.topic = 'news'
  *
  *   SELECT … FROM events JOIN users USING (user_id) JOIN filtered p USING (page_id) WHERE p.topic = 'news'
  *
- * `filtered` is the result of `SELECT page_id, topic FROM pages WHERE topic = 'news'`. That scan would run anyway. Once it has,
- * the size of what is left decides whether the join is split, and by which key it is partitioned.
+ * `filtered` is the result of `SELECT page_id, topic FROM pages WHERE topic = 'news'`. That scan would run anyway, and
+ * its measured size then decides whether the join is split and by which key it is partitioned.
  */
 import { resultOf } from '../../planner/inner-queries.ts'
 import type { OptimizerRule } from '../rewrite.ts'

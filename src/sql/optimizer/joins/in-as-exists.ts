@@ -1,5 +1,5 @@
 /**
- * IN and NOT IN over a large subquery, where NULL and false differ.
+ * A null-aware semi or anti join (mark join), for IN and NOT IN over a large subquery where NULL and false differ.
  *
  *   SELECT … FROM users WHERE id NOT IN (SELECT user_id FROM events)
  *
@@ -8,8 +8,9 @@
  *     WHEN (SELECT max(CASE WHEN y IS NULL THEN 2 ELSE 1 END) FROM s) + (id IS NULL)::INTEGER > 1 THEN NULL
  *     ELSE false END
  *
- * s(y) is the result of the subquery. EXISTS follows the key. The scalar subquery runs once: it tells whether s is empty or has
- * a NULL, which is all else that IN needs of it. For rows, DuckDB takes a NULL in any field as it takes a NULL value.
+ * s(y) is the subquery's result. EXISTS can be co-partitioned, but alone it would break three-valued logic: NOT IN is
+ * never true if s contains a NULL. The scalar subquery runs once, and reports whether s is empty or has a NULL. For row
+ * values, DuckDB treats a NULL in any field as a NULL value.
  */
 import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
@@ -20,7 +21,7 @@ import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
 import { expressionOf, named } from '../trees.ts'
 import { estimatePartitioning, readBy } from './outlook.ts'
 
-/** `=` and IN do not treat the NULLs within them alike. */
+/** `=` and IN treat NULLs inside nested types differently. */
 const NESTED = /^(?:STRUCT|MAP|UNION|VARIANT)|\]$/
 
 export const inAsExists: OptimizerRule = {

@@ -9,8 +9,8 @@ import { conjunction } from '../trees.ts'
 import { readBy } from './outlook.ts'
 
 /**
- * Reorders the inner joins that a FROM begins with, so that these tables are joined first. Their ON moves to WHERE.
- * It changes the tree. @returns the join of the tables @throws Unproven
+ * Reorders the leading inner joins so that these tables are joined first. Their ON conditions move to WHERE. Mutates
+ * the tree. @returns the join of the tables @throws NotDistributable
  */
 export async function joinedFirst(
   query: Select,
@@ -23,7 +23,7 @@ export async function joinedFirst(
   const units = unitsOf(top)
   const first = units.filter(unit => readBy(unit, tables).length > 0)
   if (first.length < 2) throw new NotDistributable('its joins keep their order')
-  // A name in ON that means a column of an outer query might mean another one in WHERE.
+  // A correlated reference in ON could resolve to a different column in WHERE.
   await planning.binder.describe(select([constant(1)], query.from_table))
   await expandStars(query, planning)
   await FromColumns.of(query.from_table, planning)
@@ -53,7 +53,7 @@ export function joinsAfterComma(comma: Join): Join[] {
   return first.type === 'TABLE_FUNCTION' || first.type === 'SUBQUERY' ? joins : []
 }
 
-/** Makes such a comma bind as CROSS JOIN does. It changes the tree. @returns the cross join @throws Unproven */
+/** Makes such a comma bind as CROSS JOIN does. Mutates the tree. @returns the cross join @throws NotDistributable */
 export async function commaFirst(query: Select, comma: Join, planning: PlannerContext): Promise<From> {
   const { from_table: from } = query
   await planning.binder.describe(select([constant(1)], from))

@@ -6,7 +6,7 @@ import { isLargeInput, partsOfTables, type PlannerContext } from '../../planner/
 import type { TableOccurrence } from '../../planner/scope.ts'
 import { tablesIn } from '../../parser/tree.ts'
 
-/** How a SELECT would be partitioned as it stands. */
+/** How a SELECT would be partitioned without further optimization. */
 export interface PartitioningEstimate extends Pick<Partitioning, 'by' | 'partitioned' | 'broadcast'> {
   large: TableOccurrence[]
   parts: number
@@ -43,7 +43,7 @@ export async function estimatePartitioning(
   }
 }
 
-/** Those of the tables that a part of the query, or of a copy of it, reads. */
+/** Filters `tables` to those read by a subtree of the query, or of a copy of it. */
 export function readBy(tree: unknown, tables: readonly TableOccurrence[]): TableOccurrence[] {
   const names = new Set(tablesIn(tree).map(each => each.table_name))
   return tables.filter(({ name }) => names.has(name))

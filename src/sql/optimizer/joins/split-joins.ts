@@ -1,13 +1,14 @@
 /**
- * Large tables that are joined on different keys.
+ * Join reordering and staging: splits a multi-way join on different keys into a sequence of shuffle joins.
  *
  *   SELECT country, topic FROM events JOIN users USING (user_id) JOIN pages USING (page_id)
  *
  *   SELECT country, topic
  *   FROM (SELECT country, page_id FROM events JOIN users USING (user_id) OFFSET 0) JOIN pages USING (page_id)
  *
- * One SELECT is partitioned by one key, so a part of FROM runs first. Outer joins keep their order, and so do joins with USING.
- * Other inner joins are reordered, so that the part has the tables of one key. Further keys split the result again.
+ * A SELECT is partitioned by one key, so the tables that share a key run first, and the rule repeats for further keys.
+ * Outer joins and USING joins keep their order. It rejects cross products, and avoids join explosion on low-cardinality
+ * keys.
  */
 import { QueryAnalysis } from '../../planner/facts.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../../planner/scope.ts'
@@ -21,11 +22,11 @@ import { fenced } from '../trees.ts'
 import { commaFirst, joinedFirst, joinsAfterComma } from './join-order.ts'
 import { estimatePartitioning, readBy, type PartitioningEstimate } from './outlook.ts'
 
-/** A part of FROM that may run first. It is found again in a copy of the query, which may be changed for it. */
+/** A join subtree that could run first. `find` locates it in a copy of the query, and may reorder that copy. */
 interface Candidate {
-  /** Among the SELECTs of the query. */
+  /** An index into `selectsIn(query)`. */
   index: number
-  /** The large tables in it. */
+  /** The number of large tables in the subtree. */
   large: number
   find: (holder: Select) => From | Promise<From>
 }
@@ -33,11 +34,11 @@ interface Candidate {
 interface Trial {
   query: Select
   isAllPartitioned: boolean
-  /** It joins large tables by keys with few values, where the rest of the query may have a better key for them. */
+  /** The subtree joins large tables on low-cardinality keys. The rest of the query may have a better key. */
   mayMultiply: boolean
 }
 
-/** A column that Parquet stores in less than this for each row is taken to have few values. */
+/** A column with fewer Parquet bytes per row is assumed to have low cardinality. */
 const LOW_CARDINALITY_BYTES = 0.75
 
 export const splitJoins: OptimizerRule = {
@@ -99,7 +100,9 @@ function candidatesOf(
     .sort((a, b) => b.large - a.large)
 }
 
-/** Tables of a FROM that one key cuts, with the small ones around them: first without those that an uncut table joins, too. */
+/**
+ * Co-partitioned tables with their small neighbours: first without the neighbours of broadcast tables, then with all.
+ */
 function groupsOf(
   { from_table: from }: Select,
   { partitioned, broadcast, large }: PartitioningEstimate,
@@ -108,7 +111,7 @@ function groupsOf(
   const { graph } = analysis
   const own = readBy(from, analysis.occurrences)
   const small = own.filter(each => !large.includes(each))
-  // Such a table may be joined to the group by a key of few values, and multiply its rows.
+  // Such a neighbour may join the group on a low-cardinality key and multiply its rows.
   const inner = small.filter(each => !broadcast.some(other => graph.neighboursOf(each).includes(other)))
   const around = (
     seeds: readonly TableOccurrence[],
@@ -127,7 +130,7 @@ function groupsOf(
   return [around(joinGroup, inner), around(joinGroup, small), ...partners]
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function tryCandidate(
   query: Select,
   { index, find }: Candidate,
@@ -169,7 +172,7 @@ function hasLowCardinality(term: Term): boolean {
   return bytesOf(relation, [term.column]) < LOW_CARDINALITY_BYTES * rows
 }
 
-/** A derived table may hide where a key comes from, as with `unnest`. Once it has run, the key is a column. */
+/** Materializes a derived table that hides the origin of a key, as `unnest` does. The key is then a plain column. */
 async function withOpaqueTableFirst(
   query: Select,
   { large }: PartitioningEstimate,

@@ -1,14 +1,15 @@
 /**
- * Large subqueries that are correlated by different keys.
+ * Subquery staging: evaluates large subqueries with different correlation keys as successive semi or mark joins.
  *
  *   SELECT id FROM events e
  *   WHERE EXISTS (FROM users u WHERE u.id = e.user_id) OR EXISTS (FROM pages p WHERE p.id = e.page_id)
  *
- *   SELECT id FROM (SELECT id, page_id, EXISTS (FROM users u WHERE u.id = e.user_id) AS found FROM events e OFFSET 0) j
+ *   SELECT id
+ *   FROM (SELECT id, page_id, EXISTS (FROM users u WHERE u.id = e.user_id) AS found FROM events e OFFSET 0) j
  *   WHERE found OR EXISTS (FROM pages p WHERE p.id = j.page_id)
  *
- * FROM runs first, with the conjuncts and the subqueries that its key cuts. The others are then cut by a key of the result.
- * So does the FROM of a derived table or a subquery, with the subqueries in its WHERE.
+ * FROM runs first, with the conjuncts and subqueries that are co-partitioned with it. The result is repartitioned for
+ * the others. Nested SELECTs are split too. The pitfall is a spurious error from evaluating a scalar subquery early.
  */
 import { conjuncts, select } from '../../parser/nodes.ts'
 import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
@@ -35,7 +36,7 @@ export const splitSubqueries: OptimizerRule = {
   },
 }
 
-/** Changes the tree. @returns whether that has gained anything @throws Unproven */
+/** Mutates the tree. @returns whether a large subquery has moved @throws NotDistributable */
 async function splitOutermost(
   query: Select,
   { broadcast, large }: PartitioningEstimate,
@@ -58,11 +59,11 @@ async function splitOutermost(
     if (binds) computed.push(each)
   }
   const inner = await stage(query, query.from_table, context, { moves: isPartitioned, computed })
-  // Else the outer query would be as it was.
+  // Otherwise the rule would match its own output.
   return readBy([inner.where_clause, inner.select_list], large).length > 0
 }
 
-/** The same for a SELECT within the query. All of its WHERE runs first that names nothing around it. @throws Unproven */
+/** Splits a nested SELECT: the uncorrelated conjuncts of its WHERE run first. @throws NotDistributable */
 async function splitNested(
   query: Select,
   at: number,
@@ -79,7 +80,7 @@ async function splitNested(
   return readBy(inner.where_clause, large).some(each => context.analysis.graph.isKeyed(each))
 }
 
-/** A scalar subquery fails for a row with several matches, also if nothing asks for that row. */
+/** A scalar subquery fails for a row with several matches, even if the outer query never needs that row. */
 function mayFail(
   { subquery, subquery_type: kind }: Expression,
   { catalog, functions }: SelectRuleContext,
@@ -91,7 +92,7 @@ function mayFail(
   return !hasRun && !(node.group_sets.length === 0 && functions.isGrouped(node))
 }
 
-/** The outermost ones. */
+/** Does not descend into subqueries. */
 function subqueriesIn(tree: unknown): Expression[] {
   const found: Expression[] = []
   walk(tree, node => {

@@ -17,13 +17,13 @@ import { named, qualified } from '../trees.ts'
 import { callsRandom } from './seeded-values.ts'
 
 /**
- * Moves what is drawn for each row before groups, windows or `unnest` into a derived table.
+ * Moves per-row random calls below aggregation, windows and `unnest`, into a derived table.
  *
  *   SELECT k, avg(n * random()) FROM t WHERE random() < 0.1 GROUP BY k
  *
  *   SELECT k, avg(n * r) FROM (SELECT k, n, random() AS r FROM t WHERE random() < 0.1) GROUP BY k
  *
- * @returns the query itself if it draws only for the rows of its result @throws Unproven
+ * @returns the same query if its random calls apply only to output rows @throws NotDistributable
  */
 export async function pushRandomDown(query: Select, planning: PlannerContext): Promise<Select> {
   const changesRows =
@@ -46,12 +46,12 @@ export async function pushRandomDown(query: Select, planning: PlannerContext): P
     rows.select_list.push(named(call, name))
     replaceNode(call, named(qualified(from.alias, name), call.alias))
   }
-  // DuckDB takes an expression that is written like a key for that key.
+  // DuckDB binds an expression that matches a grouping key to that key.
   if (hasRandomKey && callsRandom(resultsOf(outer))) throw new NotDistributable('it may repeat a random key')
   return outer
 }
 
-/** What is computed for each row of FROM that passes WHERE. */
+/** The expressions evaluated for each input row that passes WHERE. */
 function overRows(query: Select, planning: PlannerContext): Expression[] {
   const { functions } = planning
   return functions.isGrouped(query)
@@ -59,7 +59,7 @@ function overRows(query: Select, planning: PlannerContext): Expression[] {
     : windowsOf(query)
 }
 
-/** The keys, and the items that they name. */
+/** The grouping keys, and the select items that they refer to. */
 function keysOf(query: Select, { functions }: PlannerContext): Expression[] {
   const { select_list: items, group_expressions: keys } = query
   if (query.aggregate_handling !== 'STANDARD_HANDLING')
@@ -71,7 +71,7 @@ function keysOf(query: Select, { functions }: PlannerContext): Expression[] {
   return [...keys, ...items.filter(isNamed)]
 }
 
-/** Where a clause repeats an item, it means the item's value and draws no other. This writes its position there. */
+/** Replaces repetitions of a select item by its ordinal: they refer to its value and must not be evaluated again. */
 export async function withPositions(query: Select, { binder }: PlannerContext): Promise<Select> {
   const columns = await binder.describe(query)
   const names = columns.map(({ name }) => folded(name))
@@ -88,7 +88,7 @@ export async function withPositions(query: Select, { binder }: PlannerContext): 
   }
   if (nodesIn(query.modifiers, isExpression).some(each => each.class === 'POSITIONAL_REFERENCE'))
     throw new NotDistributable('it is ordered by a number with #')
-  // The names must survive the changes of the items.
+  // Explicit aliases preserve the column names when the items are rewritten.
   return {
     ...query,
     select_list: query.select_list.map((item, at) => ({
@@ -98,7 +98,7 @@ export async function withPositions(query: Select, { binder }: PlannerContext): 
   }
 }
 
-/** Of ORDER BY and DISTINCT ON. */
+/** The expressions of ORDER BY and DISTINCT ON. */
 export function termsOf({ modifiers }: Select): Expression[] {
   return modifiers.flatMap(each => {
     if (each.type === 'ORDER_MODIFIER') return each.orders.map(({ expression }) => expression)

@@ -23,13 +23,14 @@ import { termsOf } from './before-groups.ts'
 import { callsRandom, numberedByValues, ROW_NUMBER, seededValue } from './seeded-values.ts'
 
 /**
- * Plans a SELECT that draws for the rows of its result. The rest of it is planned as any query, and its tasks number their rows.
+ * Plans a SELECT with random calls over its output rows. The rest is planned as usual, and each task numbers its rows.
  *
  *   SELECT k, sum(n) * random() FROM t GROUP BY k
  *
- *   SELECT v0, v1 * r0 FROM (SELECT *, fraction(hash(seed, task, row_number() OVER ())) AS r0 FROM (SELECT k AS v0, sum(n) AS v1 …))
+ *   SELECT v0, v1 * r0 FROM (
+ *     SELECT *, fraction(hash(seed, task, row_number() OVER ())) AS r0 FROM (SELECT k AS v0, sum(n) AS v1 …))
  *
- * @throws Unproven
+ * @throws NotDistributable
  */
 export async function planRandomProjection(query: Select, context: RuleContext): Promise<Step> {
   const { binder, catalog, functions } = context
@@ -114,8 +115,8 @@ const VALUE_CLASSES = new Set(['COLUMN_REF', 'POSITIONAL_REFERENCE', 'SUBQUERY',
 const GUARDS = /^(?:CASE_EXPR|CONJUNCTION_\w+|OPERATOR_COALESCE|OPERATOR_TRY|ifnull|nullif)$/
 
 /**
- * Whether the inner query computes this part of an expression. It computes as little as it can, for it does so in all rows, and a
- * CASE may guard a cast that fails in some. @throws Unproven
+ * Whether the inner query computes this subexpression. It computes as little as possible, because it evaluates every
+ * row, whereas a CASE may guard a cast that fails for some. @throws NotDistributable
  */
 function isValue(part: Expression, whole: Expression, { functions }: PlannerContext): boolean {
   if (
@@ -125,7 +126,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
     isUnnest(part)
   )
     return true
-  // These have names that are no columns, or columns that do not look like any.
+  // Lambda parameters look like columns, and the receiver of a method call does not.
   if (!isMethodCall(part) && ![part, ...(part.children ?? [])].some(each => each.class === 'LAMBDA'))
     return false
   if (ownExpressions(whole).some(each => GUARDS.test(each.function_name ?? each.type)))
@@ -133,7 +134,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
   return true
 }
 
-/** A task that runs out of memory is split, and each slice would count its rows from 1. */
+/** Materializes a step that could be sliced under memory pressure, because each slice would number its rows from 1. */
 async function unsliced(step: Step, planning: PlannerContext): Promise<Step> {
   const [only, other] = step.inputs
   if (step.parts === 1 || (other === undefined && only?.hash === undefined)) return step

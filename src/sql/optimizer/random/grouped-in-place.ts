@@ -9,9 +9,9 @@ import { select, star, table } from '../../parser/nodes.ts'
 import { isQuery, nodesIn, type Query, type Select } from '../../parser/tree.ts'
 import { callsRandom } from './seeded-values.ts'
 
-/** The tasks that draw a sample also compute its partial groups, so that the sample is never written. */
+/** Fuses sampling with partial aggregation, so that the sample is never materialized. */
 
-/** The derived table of a grouped SELECT that reads nothing else, if all its draws are in there. */
+/** The sole derived table of an aggregate query, if it contains all random calls. */
 export function randomInputOf(query: Query, { functions }: PlannerContext): { node: Query } | undefined {
   if (query.type !== 'SELECT_NODE' || !functions.isGrouped(query)) return undefined
   const { from_table: from, ...rest } = query
@@ -20,7 +20,7 @@ export function randomInputOf(query: Query, { functions }: PlannerContext): { no
   return isPlain && from.type === 'SUBQUERY' && !hasBareNull(from.subquery.node) ? from.subquery : undefined
 }
 
-/** @param source Gives the rows of its FROM. @throws Unproven */
+/** @param source Gives the rows of its FROM. @throws NotDistributable */
 export async function groupedInPlace(query: Select, source: Step, planning: PlannerContext): Promise<Step> {
   const { binder, catalog } = planning
   const { from_table: from } = query

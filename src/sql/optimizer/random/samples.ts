@@ -18,12 +18,13 @@ import { stage } from '../staging.ts'
 import { conjunction, selectOf } from '../trees.ts'
 
 /**
- * Says samples with `random()`. A percentage takes each row with that chance, also where DuckDB would take runs of 2,048 rows.
+ * Rewrites sampling with `random()`. A percentage always means Bernoulli sampling, even where DuckDB would pick whole
+ * vectors of 2,048 rows. Mutates the tree.
  *
  *   FROM t USING SAMPLE 10%            FROM t WHERE random() < 10 / 100
  *   FROM t USING SAMPLE 5 ROWS         FROM (FROM t ORDER BY random() LIMIT 5) t
  *
- * It changes the tree. @throws Unproven
+ * @throws NotDistributable
  */
 export async function replaceSamples(query: Query, planning: PlannerContext): Promise<void> {
   const selects = nodesIn(query, isQuery).flatMap(each =>
@@ -48,7 +49,7 @@ export async function replaceSamples(query: Query, planning: PlannerContext): Pr
   for (const each of selects) {
     const sample = each.sample!
     each.sample = null
-    // A number of rows is drawn before WHERE.
+    // A fixed-size sample is taken before WHERE.
     if (sample.is_percentage || isPlain(each, planning))
       replaceNode(each, await sampled(each, sample, planning))
     else {
@@ -60,7 +61,7 @@ export async function replaceSamples(query: Query, planning: PlannerContext): Pr
 }
 
 async function sampled(query: Select, sample: Sample, { binder }: PlannerContext): Promise<Select> {
-  // A seed promises the same rows each time, but the tasks depend on the mesh.
+  // A seed promises repeatable rows, but the partitioning depends on the mesh.
   if (sample.seed !== -1 || (sample.is_percentage && sample.method === 'Reservoir'))
     throw new NotDistributable('it draws a sample with a seed, or an exact percentage')
   const size = JSON.stringify(sample.sample_size.value)
@@ -72,7 +73,7 @@ async function sampled(query: Select, sample: Sample, { binder }: PlannerContext
   return { ...query, where_clause: conjunction([...conjuncts(query.where_clause), isTaken]) }
 }
 
-/** One row for each of its FROM. */
+/** Whether the query returns exactly one row per input row. */
 function isPlain(query: Select, { functions }: PlannerContext): boolean {
   return (
     query.where_clause === null &&

@@ -13,19 +13,19 @@ import { replaceSamples } from './samples.ts'
 import { callsRandom } from './seeded-values.ts'
 
 /**
- * Computes `random()`, `uuid()` and samples in steps of their own, from a seed and the number of each row. Attempts of a task
- * agree, and so do all tasks that read the result.
+ * Counter-based random numbers: computes `random()`, `uuid()` and samples in separate steps, from a seed and the row
+ * number. Volatile functions would otherwise differ between task retries, and between tasks that read the same rows.
  *
  *   SELECT * FROM t JOIN (SELECT k FROM u WHERE random() < 0.1) USING (k)
  *
- *   drawn: SELECT k FROM (SELECT k, row_number() OVER () AS n FROM u) WHERE fraction(hash(seed, task, n)) < 0.1
- *   SELECT * FROM t JOIN drawn USING (k)
+ *   sampled: SELECT k FROM (SELECT k, row_number() OVER () AS n FROM u) WHERE fraction(hash(seed, task, n)) < 0.1
+ *   SELECT * FROM t JOIN sampled USING (k)
  */
 export const seededRandom: OptimizerRule = {
   name: 'seeded-random',
   stage: 'written',
   async apply(query, context) {
-    // These keep the whole query in one task, so no step may run ahead.
+    // These force the query into a single task, so no step may run early.
     const isWhole = nodesIn(query, isExpression).some(
       each => each.class === 'COLLATE' || (context.functions.isVolatile(each) && !isRandomCall(each)),
     )
@@ -45,15 +45,15 @@ async function asStep(query: Query, context: RuleContext): Promise<Step> {
   return isQuery(made) ? await context.plan(made) : made
 }
 
-/** Runs the last step of a query. @returns what reads its result */
+/** Runs the last step of a query. @returns a query over its result */
 async function reading(step: Step, query: Query, context: RuleContext): Promise<Query> {
   const name = await context.catalog.add(await resultOf(step, context))
   return await standInFor(query, name, context)
 }
 
 /**
- * A query without random calls, over the results of steps that have drawn their values; or the step that draws the last ones,
- * which must go into an exchange. It changes the tree. @throws Unproven
+ * Returns a query without random calls, over steps that have computed their values, or else the step that computes the
+ * last ones, which must be written to an exchange. Mutates the tree. @throws NotDistributable
  */
 async function withSeededValues(query: Query, context: RuleContext): Promise<Query | Step> {
   if (!callsRandom(query)) return query

@@ -6,13 +6,13 @@ import { isExpression, nodesIn } from '../../parser/tree.ts'
 
 /** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
 
-/** Unique among the rows of all tasks of a step, as long as each reads its rows in one go and in one order. */
+/** Unique across a step's tasks, provided that each reads its rows unsliced and in a repeatable order. */
 export const ROW_NUMBER = `(${PART_NUMBER}::UBIGINT << 44) + (row_number() OVER ())::UBIGINT`
 
 /**
- * Adds `ROW_NUMBER` as `__row` to rows whose order may differ between attempts, as that of groups and joins does once a task spills.
- * They are counted in the order of their values. Floats only break ties, for the last digits of a sum may differ too.
- * @param keepsOrder The rows come out as they came in.
+ * Adds `ROW_NUMBER` as `__row` to rows whose order may vary between attempts, as after a spilled join or aggregation.
+ * Rows are numbered in value order. Floats only break ties, because their sums may differ in the last digits.
+ * @param keepsOrder Restores the input order afterwards.
  */
 export function numberedByValues(rows: string, columns: readonly Column[], keepsOrder: boolean): string {
   const { floats = [], exact = [] } = Object.groupBy(columns, ({ type }) =>
@@ -24,7 +24,7 @@ export function numberedByValues(rows: string, columns: readonly Column[], keeps
   return keepsOrder ? `${numbered} ORDER BY __place` : numbered
 }
 
-/** What stands for one call of `random()` or `uuid()`, with a new seed. @param row A column with `ROW_NUMBER`. */
+/** The replacement for one `random()` or `uuid()` call, with a new seed. @param row A column with `ROW_NUMBER`. */
 export function seededValue(name: string, row: string): string {
   if (name === 'random') {
     const seed = randomBytes(8).readBigUInt64LE()

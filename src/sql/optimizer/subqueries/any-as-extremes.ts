@@ -1,10 +1,12 @@
-/*
+/**
+ * MIN/MAX rewrite of a quantified comparison, so that its subquery need not be broadcast.
+ *
  *   FROM offers WHERE price > ALL (SELECT price FROM sales)
  *
  *   FROM offers WHERE price > ALL (SELECT unnest([min(price), max(price)]) FROM sales GROUP BY price IS NULL)
  *
- * If any value meets `<`, `<=`, `>`, `>=` or `<>`, the least or the greatest one does. The groups keep a NULL if there is one,
- * and give no row for no rows. The parser has turned ALL into NOT and ANY.
+ * If any value satisfies `<`, `<=`, `>`, `>=` or `<>`, the minimum or the maximum does. A plain MIN/MAX is wrong for
+ * NULLs and for empty input; the GROUP BY preserves both. The parser has already turned ALL into NOT ANY.
  */
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
@@ -15,7 +17,7 @@ import { selectOf } from '../trees.ts'
 /** Two extremes and two NULLs. */
 const RESULT_ROWS_MAX = 4
 
-/** Types whose order no cast of a comparison changes. */
+/** Types whose order survives any implicit cast in a comparison. */
 const ORDERED_TYPE =
   /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|DATE|TIMESTAMP WITH TIME ZONE)$/
 
@@ -50,7 +52,7 @@ export const anyAsExtremes: OptimizerRule = {
   },
 }
 
-/** Where clocks are set forward, a later TIMESTAMP may become an earlier instant. */
+/** Across a daylight saving gap, a later TIMESTAMP may cast to an earlier instant. */
 async function isOrdered(type: string, { database }: Binder): Promise<boolean> {
   if (type !== 'TIMESTAMP') return ORDERED_TYPE.test(type)
   const [zone] = await database.rows<[string]>(`SELECT current_setting('TimeZone')`)

@@ -3,12 +3,12 @@ import { conjuncts } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Select } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
 
-/** What the rules for join conditions under OR share. */
+/** Shared helpers of the rules for disjunctive join conditions. */
 
 /** Each operand of OR costs a join of its own. */
 export const BRANCHES_MAX = 8
 
-/** None for a condition that is no OR. */
+/** Empty unless the condition is an OR. */
 export function disjuncts({ type, children = [] }: Expression): Expression[] {
   return type === 'CONJUNCTION_OR' ? children : []
 }
@@ -28,7 +28,7 @@ export function isJoinEquality(condition: Expression): boolean {
   )
 }
 
-/** Those of WHERE and of each ON. Not those of ASOF joins, whose equalities mean more than a filter. */
+/** The conjuncts of WHERE and of each ON, except in ASOF joins, whose equalities are more than filters. */
 export function conjunctsOf({ where_clause: where, from_table: from }: Select): Expression[] {
   const joins = joinsOf(from).filter(join => join.ref_type !== 'ASOF')
   return [where, ...joins.map(join => join.condition)].flatMap(conjuncts)

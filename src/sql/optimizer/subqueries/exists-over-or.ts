@@ -1,9 +1,9 @@
-/*
+/**
+ * OR expansion for disjunctive correlation: gives each EXISTS an equi-join key by which it can be partitioned.
+ *
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail OR u.phone = l.phone)
  *
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail) OR EXISTS (FROM users u WHERE u.phone = l.phone)
- *
- * Each subquery then has a key by which its table can be partitioned.
  */
 import { conjuncts, constant, select } from '../../parser/nodes.ts'
 import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'

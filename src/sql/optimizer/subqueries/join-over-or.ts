@@ -1,4 +1,6 @@
-/*
+/**
+ * OR expansion: replaces a nested-loop join on a disjunction by a union of equi-joins.
+ *
  *   SELECT l.id, u.name FROM leads l JOIN users u ON l.mail = u.mail OR l.phone = u.phone
  *
  *   SELECT id, name FROM (
@@ -6,7 +8,7 @@
  *     UNION ALL
  *     SELECT l.id, u.name FROM leads l JOIN users u ON l.phone = u.phone AND (l.mail = u.mail) IS NOT TRUE)
  *
- * Each pair of rows is in the branch of the first condition that it meets. Equi-joins take the place of a nested loop.
+ * To avoid duplicates, each branch excludes the earlier conditions. It uses IS NOT TRUE, because NOT would lose NULLs.
  */
 import { sidesOf } from '../../planner/facts.ts'
 import { overOneTable } from '../../planner/scope.ts'
@@ -60,7 +62,7 @@ export const joinOverOr: OptimizerRule = {
   },
 }
 
-/** The conditions of inner joins whose rows add up to those of the FROM: not on a side that an outer join fills with NULL. */
+/** The conditions of inner joins, except those on the null-supplying side of an outer join. */
 function filtersOf(from: From): Expression[] {
   if (from.type !== 'JOIN') return []
   const isInner = from.join_type === 'INNER' && from.ref_type === 'REGULAR'
@@ -78,7 +80,7 @@ function largePairs(conditions: readonly Expression[], context: SelectRuleContex
   })
 }
 
-/** Between tables that both have other keys, the condition is rather a filter. */
+/** If both tables have other join keys, the condition is better left as a residual filter. */
 function lacksKey(pair: readonly BaseTable[], { analysis }: SelectRuleContext): boolean {
   return analysis.occurrences.some(each => pair.includes(each.table) && !analysis.graph.isKeyed(each))
 }

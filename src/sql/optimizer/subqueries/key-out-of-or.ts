@@ -1,9 +1,11 @@
-/*
+/**
+ * Common conjunct extraction: factors a join key out of a disjunction, as TPC-H query 19 needs.
+ *
  *   FROM orders o, users u WHERE (o.user_id = u.id AND u.is_new) OR (o.user_id = u.id AND o.total > 100)
  *
  *   FROM orders o, users u WHERE o.user_id = u.id AND (u.is_new OR o.total > 100)
  *
- * AND distributes over OR with NULL, too. DuckDB does the same, but only within a task.
+ * The distributive law also holds in three-valued logic. DuckDB does the same, but only within a task.
  */
 import { conjuncts, signature } from '../../parser/nodes.ts'
 import { replaceNode, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
@@ -24,7 +26,7 @@ export const keyOutOfOr: OptimizerRule = {
     if (changes.length === 0) return undefined
     const { occurrences, graph } = context.analysis
     const large = occurrences.filter(context.isLarge)
-    // Between tables that have keys, such an equality is rather a filter. As a key, its few values would multiply the rows.
+    // If the tables already have join keys, the equality is probably a low-cardinality filter, and a poor key.
     if (large.length < 2 || large.every(each => graph.isKeyed(each))) return undefined
     for (const { condition, made } of changes) replaceNode(condition, made)
     return query
@@ -40,7 +42,7 @@ function factored(condition: Expression): Expression | undefined {
   const rests = branches.flatMap(
     branch => conjunction(branch.filter(each => !keys.some(key => isSameEquality(each, key)))) ?? [],
   )
-  // A branch with nothing but the keys makes the others needless.
+  // Absorption: a branch that consists only of the keys makes the others redundant.
   return conjunction(rests.length < branches.length ? keys : [...keys, disjunction(rests)])!
 }
 

@@ -1,11 +1,13 @@
-/*
+/**
+ * Pulls correlated subqueries above an aggregation, so that they can be co-partitioned with its result.
+ *
  *   SELECT e.page, sum(amount) FROM events e GROUP BY 1 HAVING sum(amount) > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
  *
  *   SELECT page, total FROM (SELECT page, sum(amount) AS total FROM events GROUP BY 1) e
  *   WHERE total > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
  *
- * The groups are then a table, with which that of the subquery can be partitioned. The subqueries stay unchanged: of the rows
- * around them they can name only keys, which keep their names. A reference that is missed no longer binds.
+ * The subqueries are unchanged: their outer references can only be grouping keys, which keep their names. A missed
+ * reference fails to bind, which cancels the rule.
  */
 import { folded } from '../../duckdb/sql-text.ts'
 import { isConstant } from '../../planner/grouping.ts'
@@ -42,7 +44,7 @@ export const subqueryOverGroups: OptimizerRule = {
       subqueriesIn(each).length > 0 ? 'outside' : 'inside',
     )
     const { select_list: items, qualify, modifiers } = query
-    // Nothing larger moves inside: a cast must not fail for a group that HAVING drops.
+    // Only keys and aggregates move inside: a cast must not fail for a group that HAVING drops.
     const outer = rewritten({ items, where: conjunction(outside), qualify, modifiers }, each => {
       const meaning = meaningOf(each)
       if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
@@ -72,7 +74,7 @@ function subqueriesIn(tree: unknown): Expression[] {
   return ownExpressions(tree).filter(each => each.class === 'SUBQUERY')
 }
 
-/** One in the argument of an aggregate sees single rows. */
+/** Ignores subqueries in aggregate arguments, which are evaluated per input row. */
 function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
   const overRows = subqueriesIn(context.functions.aggregatesIn(resultsOf(query)))
   const overGroups = subqueriesIn(resultsOf(query)).filter(each => !overRows.includes(each))
@@ -83,7 +85,7 @@ function hasLargeSubquery(query: Select, context: SelectRuleContext): boolean {
   )
 }
 
-/** The table of FROM that the subqueries name. The groups take its alias. @throws Unproven */
+/** The table of FROM that the subqueries name. The groups take its alias. @throws NotDistributable */
 function qualifierOf(query: Select): string | undefined {
   const bodies = subqueriesIn(resultsOf(query)).map(({ subquery }) => subquery)
   const mentioned = nodesIn(bodies, isExpression).flatMap(({ column_names: [first, second] = [] }) =>
@@ -94,7 +96,7 @@ function qualifierOf(query: Select): string | undefined {
   return only?.alias
 }
 
-/** The keys that are columns, under their own names and by their meaning. @throws Unproven where a name may mean something else */
+/** Grouping columns under their own names, keyed by `meaningOf`. @throws NotDistributable if a name is ambiguous */
 function namedKeys(
   { query, meaningOf }: ResolvedSelect,
   given: Select,

@@ -1,10 +1,11 @@
 /**
- * SELECT median(x), count(*) FROM t
+ * Distributed selection of exact quantiles, which as holistic aggregates would send all values to one task.
  *
- * SELECT (SELECT q0 FROM quantiles), count(*) FROM t
+ *   SELECT median(x), count(*) FROM t
  *
- * The steps of rank-selection.ts make the table `quantiles`, and no task gets all values. With a GROUP BY of few, large groups
- * it has a row for each, which the query looks up.
+ *   SELECT (SELECT q0 FROM quantiles), count(*) FROM t
+ *
+ * rank-selection.ts computes `quantiles`. With a few large groups, it has one row per group for the query to look up.
  */
 import { renamed } from '../../duckdb/sql-text.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
@@ -33,7 +34,7 @@ import { isQuantile, quantileOf, type Quantile } from './quantile-formulas.ts'
 import { sampleOfValues, selectQuantiles } from './rank-selection.ts'
 import { resolveSelect } from './spelled-out.ts'
 
-/** Each group of the sample has bounds of its own in the SQL. More groups are spread by their hash. */
+/** Each sampled group adds its own bounds to the SQL. More groups are hash-partitioned instead. */
 export const GROUPS_MAX = 64
 
 export const exactQuantiles: OptimizerRule = {
@@ -93,7 +94,7 @@ export const exactQuantiles: OptimizerRule = {
       ...rewritten({ select_list: list, having, qualify, modifiers }, each => lookups.get(each)),
     }
     if (keys.length > 0 || functions.aggregatesIn(resultsOf(outer)).length > 0) return outer
-    // The one group needs nothing more of its rows.
+    // No aggregate is left, so the input need not be scanned again.
     return {
       ...select(outer.select_list),
       where_clause: outer.having,
@@ -103,14 +104,14 @@ export const exactQuantiles: OptimizerRule = {
   },
 }
 
-/** Whether it reads much, and needs all rows of a group for nothing but quantiles. */
+/** Whether the input is large, and quantiles are the only aggregates that cannot run in two phases. */
 export function isDecomposableExceptQuantiles(query: Select, context: SelectRuleContext): boolean {
   const aggregates = context.functions.aggregatesIn(resultsOf(query))
   const hasRest = aggregates.some(each => !isQuantile(each) && formulaOf(each) === undefined)
   return aggregates.some(isQuantile) && !hasRest && query.group_sets.length <= 1 && hasLargeInput(context)
 }
 
-/** One value for each group, and never NULL. @throws Unproven */
+/** One value for each group, and never NULL. @throws NotDistributable */
 async function groupKeyOf(query: Select, { binder }: SelectRuleContext): Promise<Expression> {
   const keys = query.group_expressions
   if (keys.length === 0) return await binder.expression('0')
@@ -123,7 +124,7 @@ async function groupKeyOf(query: Select, { binder }: SelectRuleContext): Promise
   return await binder.expression(sortKey(terms))
 }
 
-/** Judged by the table that has the keys, for a join or a parse is too dear to run in vain. */
+/** Samples only the table that has the keys, because a join or a text parse is too expensive to waste. */
 export async function skewOfGroups(
   keys: readonly Expression[],
   context: SelectRuleContext,

@@ -1,11 +1,12 @@
 /**
- * SELECT k, median(x) FROM t GROUP BY k
+ * Skew handling for grouped quantiles: separates the heavy hitters from the many small groups.
  *
- * SELECT k, median(x) FROM t WHERE hash(k) IN (…) GROUP BY k
- * UNION ALL SELECT k, median(x) FROM t WHERE hash(k) NOT IN (…) GROUP BY k
+ *   SELECT k, median(x) FROM t GROUP BY k
  *
- * For a few huge groups among many small ones. The quantiles of the former are then selected by counting, and the latter are
- * spread by their hash.
+ *   SELECT k, median(x) FROM t WHERE hash(k) IN (…) GROUP BY k
+ *   UNION ALL SELECT k, median(x) FROM t WHERE hash(k) NOT IN (…) GROUP BY k
+ *
+ * exact-quantiles.ts then handles the first branch, and the second is hash-partitioned.
  */
 import type { Sample } from '../../planner/sampled-ranges.ts'
 import { windowsOf } from '../../parser/functions.ts'
@@ -30,7 +31,7 @@ export const frequentGroups: OptimizerRule = {
     const sample = await skewOfGroups(keys, context)
     if (sample === undefined || hasFewGroups(sample)) return undefined
     const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
-    // The condition may be applied to rows that the query drops, for which a key fails.
+    // The condition may be evaluated on rows that the query drops, where a key expression could fail.
     const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k })))
     const side = async (operator: string): Promise<Select> => {
       const test = await expressionOf(binder, `hash(k) ${operator} (${hashes.join(', ')})`, { k: tried })
@@ -41,7 +42,7 @@ export const frequentGroups: OptimizerRule = {
   },
 }
 
-/** The hashes of the groups that have more than their part of the rows, were there only `GROUPS_MAX` groups. At least one. */
+/** The hashes of the groups with more than 1 / `GROUPS_MAX` of the sample. Always includes the largest. */
 function frequentOf({ sampled }: Sample): string[] {
   return [...Map.groupBy(sampled, each => each.group)]
     .sort(([, a], [, b]) => b.length - a.length)

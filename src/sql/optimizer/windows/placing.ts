@@ -23,7 +23,7 @@ import { stage } from '../staging.ts'
 import { named } from '../trees.ts'
 import type { ResolvedSelect } from './spelled-out.ts'
 
-/** What the window rules share: whether a SELECT needs them, and how a part of it moves into a derived table. */
+/** Shared helpers of the window rules: whether a SELECT needs them, and how to move a part into a derived table. */
 
 export function hasLargeInput(context: SelectRuleContext): boolean {
   return isHeavy(weightOfAll(context.analysis.occurrences), context)
@@ -41,12 +41,12 @@ export function readsOneTable(query: Select, analysis: QueryAnalysis): boolean {
   return isStaged || scannedBy(query, analysis) !== undefined
 }
 
-/** It has the value of an aggregate with GROUP BY its partition. */
+/** Whether the window equals an aggregate grouped by its partition keys. */
 export function isTotal(window: Expression): boolean {
   return isOverAll(window) && window.orders?.length === 0
 }
 
-/** Whether one step spreads the windows as evenly as rewrites could, and sends no large table to every task. It may draw a sample. */
+/** Whether the planner alone balances the windows as well, without broadcasting a large table. May run a sample. */
 export async function isPartitionableAsIs(query: Select, context: SelectRuleContext): Promise<boolean> {
   const { analysis } = context
   const windows = windowsOf(query)
@@ -74,7 +74,7 @@ export async function isPartitionableAsIs(query: Select, context: SelectRuleCont
   return (await skewOf(common, context)) === undefined
 }
 
-/** A sample of the keys, if one of their values has too many rows of the table. */
+/** Returns a sample of the keys if they are skewed. */
 export async function skewOf(
   { driving, keys }: { driving: TableOccurrence; keys: readonly { own: Expression }[] },
   context: SelectRuleContext,
@@ -92,8 +92,8 @@ export async function skewOf(
 }
 
 /**
- * Changes the tree: its FROM and WHERE run first, in a derived table that also computes these of its expressions.
- * @throws Unproven
+ * Mutates the tree: its FROM and WHERE run first, in a derived table that also computes these of its expressions.
+ * @throws NotDistributable
  */
 export async function computeFirst(
   { query, meaningOf }: ResolvedSelect,

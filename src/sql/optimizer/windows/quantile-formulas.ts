@@ -11,12 +11,12 @@ import { expressionOf } from '../trees.ts'
 /** A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values. */
 
 export interface Quantile {
-  /** What it is a quantile of. NULL for the rows that its FILTER drops. */
+  /** The argument. NULL for rows that the FILTER drops. */
   value: Expression
-  /** Of its result. */
+  /** The result type. */
   type: string
   fractions: number[]
-  /** All that it needs, as SQL. */
+  /** The ranks that the formula needs, as SQL. */
   ranks: string[]
   /** @param at The SQL of the value at a rank. */
   formula(at: (rank: string) => string): string
@@ -26,7 +26,7 @@ type Kind = 'median' | 'discrete' | 'continuous'
 
 interface Fraction {
   number: number
-  /** A DECIMAL stays one: 0.55 of 100 values is the 55th, but as a DOUBLE the 56th. */
+  /** A DECIMAL keeps its type: 0.55 of 100 values is the 55th, but as a DOUBLE the 56th. */
   text: string
 }
 
@@ -39,14 +39,14 @@ const KINDS = new Map<string | undefined, Kind>([
 
 const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|DOUBLE)$/
 const OTHER_TYPE = /^(?:FLOAT|DECIMAL\(\d+,\d+\)|DATE|TIME|INTERVAL|TIMESTAMP(?:_\w+| WITH TIME ZONE)?)$/
-/** Up to so many digits a DECIMAL is stored in 64 bits. */
+/** The highest precision of a 64-bit DECIMAL. */
 const NARROW_DIGITS = 18
 
 export function isQuantile(aggregate: Expression): boolean {
   return KINDS.has(aggregate.function_name)
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 export async function quantileOf(call: Expression, from: From, binder: Binder): Promise<Quantile> {
   const { children = [], filter, function_name: name } = call
   const kind = KINDS.get(name)!
@@ -87,7 +87,7 @@ export async function quantileOf(call: Expression, from: From, binder: Binder): 
   }
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function fractionsOf(expression: Expression, binder: Binder): Promise<Fraction[]> {
   if (!isConstant(expression)) throw new NotDistributable('the fraction of its quantile is not constant')
   const [{ type } = { type: '' }] = await binder.describe(select([expression]))
@@ -109,7 +109,7 @@ async function fractionsOf(expression: Expression, binder: Binder): Promise<Frac
   }))
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 function pointOf(kind: Kind, fraction: string, type: string): Pick<Quantile, 'ranks' | 'formula'> {
   if (kind === 'discrete') {
     const rank = `(greatest(1, __n - floor(__n - __n * ${fraction})::BIGINT) - 1)`
@@ -129,7 +129,7 @@ function pointOf(kind: Kind, fraction: string, type: string): Pick<Quantile, 'ra
   }
 }
 
-/** The value that lies the part `d` of the way from one to the next. @throws Unproven */
+/** Linear interpolation at the fraction `d` between two values. @throws NotDistributable */
 function interpolation(type: string, d: string): (low: string, high: string) => string {
   const weighted = (low: string, high: string): string =>
     `((${low})::DOUBLE * (1 - ${d}) + (${high})::DOUBLE * ${d})`

@@ -8,17 +8,18 @@ import { NotDistributable } from '../../parser/unproven.ts'
 import type { Quantile } from './quantile-formulas.ts'
 
 /**
- * Finds the values at some ranks without a sort. A sample gives narrow ranges near each rank, a first pass counts the rows in
- * each range, and a second one counts the values in the ranges that hold a rank. The sample decides only how many these are.
+ * Sampling-based selection, in the style of Floyd–Rivest. A sample gives narrow ranges around each rank. One pass
+ * counts the rows per range, and a second counts the values in the ranges that contain a rank. The sample affects only
+ * the cost.
  */
 
 /** The range around a rank then has about one row in 400. */
 const SAMPLED_ROWS = 8_000
-/** Bounds lie so many standard deviations of the sample's error from each rank. */
+/** The distances of bounds from each rank, in standard deviations of the sampling error. */
 const DEVIATIONS = [0.5, 1, 1.5, 2, 3, 4, 6].flatMap(each => [each, -each]).concat(0)
 /** Each is a comparison in the SQL. */
 const BOUNDS_MAX = { ofAll: 2_048, ofGroup: 512 } as const
-/** Every task gets the ranges that hold a rank. */
+/** The ranges that contain a rank are broadcast. */
 const WANTED_RANGES_MAX = 10_000
 
 /** @param source Its columns are the group `__g` and the value `__v`, which is not NULL. It runs three times. */
@@ -27,7 +28,7 @@ export function sampleOfValues(source: Step, planning: PlannerContext): Promise<
   return sampleOf(source, key, planning, { group: '__g', shown: '__v', rows: SAMPLED_ROWS })
 }
 
-/** Gives `__g` and the quantiles `__q0…` of each group that has values. @throws Unproven for many groups */
+/** Gives `__g` and the quantiles `__q0…` of each group that has values. @throws NotDistributable for many groups */
 export async function selectQuantiles(
   { source, sampled }: Sample,
   quantiles: readonly Quantile[],
@@ -67,7 +68,7 @@ export async function selectQuantiles(
       `WHERE ${ranks.map(rank => `${rank} BETWEEN __below AND __below + __count - 1`).join(' OR ')}`,
     [group, ...counts('__range', '__below', '__n')],
   )
-  // Where nothing runs, nothing is shown, and the rows are a guess.
+  // In a dry run the sample has no values, and the row count is only an estimate.
   if (wanted.rows > WANTED_RANGES_MAX && sampled.some(({ shown }) => shown !== null))
     throw new NotDistributable('it has quantiles of many groups')
 
@@ -88,7 +89,7 @@ export async function selectQuantiles(
   )
 }
 
-/** The number of the range that `__v` lies in, by the hash `__h` of its group. Within a group it never falls as `__v` rises. */
+/** SQL for the range number of `__v`, given its group's hash `__h`. It is monotonic in `__v` within a group. */
 function rangeText(sampled: readonly SampledRow[], fractions: readonly number[], type: string): string {
   const groups = [
     ...Map.groupBy(

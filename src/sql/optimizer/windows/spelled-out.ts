@@ -17,9 +17,9 @@ export interface ResolvedSelect {
 }
 
 /**
- * The same SELECT without stars, GROUP BY ALL and references to its own items, so that each expression can move to another
- * SELECT. Its items lose their names: a reference that was not resolved here fails to bind, and cannot come to mean something else.
- * @throws Unproven
+ * Resolves stars, GROUP BY ALL and select aliases, so that each expression can move to another SELECT. The items lose
+ * their aliases, so an unresolved reference fails to bind instead of being captured by another column.
+ * @throws NotDistributable
  */
 export async function resolveSelect(given: Select, context: RuleContext): Promise<ResolvedSelect> {
   const { columns, functions } = context
@@ -31,7 +31,7 @@ export async function resolveSelect(given: Select, context: RuleContext): Promis
   const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
   const isGrouped = functions.isGrouped(query)
 
-  // A column that is not grouped cannot be meant beside the aggregates: `sum(a) AS a … HAVING a > 1`.
+  // Outside aggregates, an ungrouped name must be an alias: `sum(a) AS a … HAVING a > 1`.
   const resolved = <Tree>(tree: Tree): Tree =>
     rewritten(grouping.withoutAliases(tree), each => {
       if (!isGrouped || functions.isAggregate(each) || each.class === 'LAMBDA') return each
@@ -39,7 +39,7 @@ export async function resolveSelect(given: Select, context: RuleContext): Promis
       return item && grouping.withoutAliases(item)
     })
 
-  // A bare name is first that of a result.
+  // Output names take precedence over input columns.
   const resolvedTerm = (term: Expression): Expression => {
     const name = bareName(term)
     const places = columns.flatMap((each, at) =>
@@ -75,7 +75,7 @@ export async function resolveSelect(given: Select, context: RuleContext): Promis
   }
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 function explicitGroups(
   grouping: Grouping,
 ): Pick<Select, 'group_expressions' | 'group_sets' | 'aggregate_handling'> {

@@ -1,11 +1,13 @@
 /**
- * SELECT (x - avg(x) OVER ()) / stddev(x) OVER () FROM t WHERE c
+ * Window-to-aggregate conversion, for windows that cover their whole partition.
  *
- * WITH totals AS (SELECT avg(x) AS a0, stddev(x) AS a1 FROM t WHERE c)
- * SELECT (x - (SELECT a0 FROM totals)) / (SELECT a1 FROM totals) FROM t WHERE c
+ *   SELECT (x - avg(x) OVER ()) / stddev(x) OVER () FROM t WHERE c
  *
- * The aggregates then run in phases, and no row is shuffled. With a PARTITION BY of few, large partitions the totals are grouped
- * by it, and the subqueries look up their row.
+ *   WITH totals AS (SELECT avg(x) AS a0, stddev(x) AS a1 FROM t WHERE c)
+ *   SELECT (x - (SELECT a0 FROM totals)) / (SELECT a1 FROM totals) FROM t WHERE c
+ *
+ * The aggregates run in phases, and no row is shuffled. With a few large partitions, the totals are grouped and looked
+ * up by null-safe equality, because NULL keys form a partition too.
  */
 import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
@@ -64,7 +66,7 @@ export const totalWindow: OptimizerRule = {
   },
 }
 
-/** A window whose partitions are to be totalled. */
+/** Picks the window whose PARTITION BY becomes the GROUP BY. */
 async function leadOf(
   windows: readonly Expression[],
   context: SelectRuleContext,
@@ -72,7 +74,7 @@ async function leadOf(
   const totals = windows.filter(isTotal)
   const overAll = totals.find(({ partitions }) => partitions?.length === 0)
   if (overAll !== undefined) return overAll
-  // Other windows over large partitions are cut by ranges.
+  // Other windows over large partitions are range-partitioned.
   const holistic = totals.find(each => kindOf(each) === undefined)
   const keys = holistic && commonKeysOf([holistic], context.analysis)
   if (keys === undefined || keys.keys.length < holistic!.partitions!.length) return undefined
@@ -93,7 +95,7 @@ async function aggregateOf(window: Expression, binder: Binder): Promise<Expressi
   }
 }
 
-/** QUALIFY needs a window. In WHERE, its condition still must not see the rows that the others drop: a cast may fail for them. */
+/** Moves a QUALIFY without windows into WHERE, guarded by CASE because a cast may fail for rows that WHERE drops. */
 async function withValidQualify(query: Select, binder: Binder): Promise<Select> {
   const { where_clause: where, qualify } = query
   if (qualify === null || windowsOf({ ...query, modifiers: [] }).length > 0) return query

@@ -1,9 +1,9 @@
 /**
- * SELECT month(ts) AS m, sum(x) OVER (PARTITION BY m) AS s, s / 2 FROM t
+ * Inlines lateral column aliases, because a table can be partitioned only by expressions over its own columns.
  *
- * SELECT month(ts), sum(x) OVER (PARTITION BY month(ts)), sum(x) OVER (PARTITION BY month(ts)) / 2 FROM t
+ *   SELECT month(ts) AS m, sum(x) OVER (PARTITION BY m) AS s, s / 2 FROM t
  *
- * A table can be partitioned only by expressions over its own columns.
+ *   SELECT month(ts), sum(x) OVER (PARTITION BY month(ts)), sum(x) OVER (PARTITION BY month(ts)) / 2 FROM t
  */
 import { bareName } from '../../parser/nodes.ts'
 import { resultsOf } from '../../parser/functions.ts'

@@ -1,9 +1,9 @@
 /**
- * SELECT rank() OVER (PARTITION BY mail.lower(), 1 ORDER BY ts) FROM t
+ * Pre-projects window keys with lambdas, method calls, fields or subqueries as columns, and eliminates constant keys.
  *
- * SELECT rank() OVER (PARTITION BY k ORDER BY ts) FROM (SELECT mail.lower() AS k, ts FROM t)
+ *   SELECT rank() OVER (PARTITION BY mail.lower(), 1 ORDER BY ts) FROM t
  *
- * Keys with lambdas, method calls, fields or subqueries become columns, by which a table can be partitioned. Constants go.
+ *   SELECT rank() OVER (PARTITION BY k ORDER BY ts) FROM (SELECT mail.lower() AS k, ts FROM t)
  */
 import { QueryAnalysis } from '../../planner/facts.ts'
 import { isMethodCall, overOneTable } from '../../planner/scope.ts'
@@ -56,7 +56,7 @@ function withoutConstants(window: Expression): Expression {
   }
 }
 
-/** Also `(SELECT NULL)`, which people write where a window needs an ORDER BY. */
+/** Includes `(SELECT NULL)`, the usual idiom where a window requires an ORDER BY. */
 function isConstant(key: Expression): boolean {
   return !nodesIn(key, isExpression).some(
     each => each.class === 'COLUMN_REF' || isMethodCall(each) || Boolean(each.relation_name),

@@ -1,9 +1,10 @@
 /**
- * SELECT sum(x) OVER (PARTITION BY a), sum(x) OVER (PARTITION BY b) FROM t
+ * Window stacking: evaluates windows with different specifications in nested SELECTs, each with its own partitioning.
+ * QUALIFY stays outermost, or it would filter the input of the later windows.
  *
- * SELECT w, sum(x) OVER (PARTITION BY b) FROM (SELECT x, b, sum(x) OVER (PARTITION BY a) AS w FROM t)
+ *   SELECT sum(x) OVER (PARTITION BY a), sum(x) OVER (PARTITION BY b) FROM t
  *
- * One set of windows moves into a derived table, so that each set is partitioned in its own way. QUALIFY stays outside.
+ *   SELECT w, sum(x) OVER (PARTITION BY b) FROM (SELECT x, b, sum(x) OVER (PARTITION BY a) AS w FROM t)
  */
 import { sharedSpecOf } from '../../planner/windows/window-frames.ts'
 import { windowsOf } from '../../parser/functions.ts'
@@ -24,7 +25,7 @@ export const windowLevels: OptimizerRule = {
   },
 }
 
-/** Some of the windows, but not all. Those without keys come first, for they follow the order of the files. */
+/** A proper subset of the windows. Keyless ones come first, because they depend on file order. */
 function firstLevelOf({ query, meaningOf }: ResolvedSelect): Expression[] | undefined {
   const keysOf = ({ partitions = [] }: Expression): Set<string> => new Set(partitions.map(meaningOf))
   const isKeyless = (window: Expression): boolean => keysOf(window).size === 0 && window.orders?.length === 0

@@ -1,9 +1,10 @@
 /**
- * SELECT a, b, rank() OVER (PARTITION BY a ORDER BY sum(x)) FROM t GROUP BY a, b
+ * Separates aggregation from the windows above it, so that each is partitioned by its own keys.
  *
- * SELECT g0, g1, rank() OVER (PARTITION BY g0 ORDER BY g2) FROM (SELECT a AS g0, b AS g1, sum(x) AS g2 FROM t GROUP BY a, b)
+ *   SELECT a, b, rank() OVER (PARTITION BY a ORDER BY sum(x)) FROM t GROUP BY a, b
  *
- * The groups are then partitioned by their keys, and the windows by theirs.
+ *   SELECT g0, g1, rank() OVER (PARTITION BY g0 ORDER BY g2)
+ *   FROM (SELECT a AS g0, b AS g1, sum(x) AS g2 FROM t GROUP BY a, b)
  */
 import { isConstant } from '../../planner/grouping.ts'
 import { windowsOf } from '../../parser/functions.ts'
@@ -26,7 +27,7 @@ export const windowOverGroups: OptimizerRule = {
     const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
     const alias = catalog.freshName('j')
     const passed = new Map<string, Expression>()
-    // Nothing larger moves inside: a cast must not fail for a group that QUALIFY drops.
+    // Only keys and aggregates move inside: a cast must not fail for a group that QUALIFY drops.
     const outer = rewritten(
       { items: query.select_list, qualify: query.qualify, modifiers: query.modifiers },
       each => {
@@ -38,7 +39,7 @@ export const windowOverGroups: OptimizerRule = {
         return qualified(alias, item.alias)
       },
     )
-    // One in a lambda would aggregate the groups.
+    // An aggregate left in a lambda would now aggregate the groups.
     if (functions.aggregatesIn(outer).length > 0) return undefined
     const items = passed.size > 0 ? [...passed.values()] : [named(constant(1), '__group')]
     const groups = { ...query, select_list: items, qualify: null, modifiers: [] }

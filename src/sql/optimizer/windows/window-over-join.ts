@@ -1,10 +1,11 @@
 /**
- * SELECT id, rank() OVER (PARTITION BY country ORDER BY ts) FROM events JOIN users USING (user_id)
+ * Materializes a join below windows, so that each is partitioned by its own keys. The same applies to subqueries in
+ * WHERE, and to keys that a derived table computes.
  *
- * SELECT id, rank() OVER (PARTITION BY country ORDER BY ts) FROM (SELECT id, country, ts FROM events JOIN users USING (user_id))
+ *   SELECT id, rank() OVER (PARTITION BY country ORDER BY ts) FROM events JOIN users USING (user_id)
  *
- * The derived table runs first: the join is partitioned by its keys, and the windows by theirs. The same goes for subqueries in
- * WHERE, and for keys that a derived table computes.
+ *   SELECT id, rank() OVER (PARTITION BY country ORDER BY ts)
+ *   FROM (SELECT id, country, ts FROM events JOIN users USING (user_id))
  */
 import type { OptimizerRule } from '../rewrite.ts'
 import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'

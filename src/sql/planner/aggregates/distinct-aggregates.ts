@@ -3,8 +3,8 @@ import type { Expression } from '../../parser/tree.ts'
 import { groupingOf } from './grouping-sets.ts'
 
 /**
- * DISTINCT aggregates that ignore NULL. Each argument gets a grouping set of its own, in which the other arguments are NULL. Dealt
- * out by all their columns, equal values of a group meet in one task, which can then count them.
+ * Expands DISTINCT aggregates that ignore NULL: each argument gets its own grouping set, in which the others are NULL.
+ * Hashing on all columns then sends equal values of a group to one task, which can count them.
  *
  *   SELECT k, count(DISTINCT a), count(DISTINCT b) FILTER (c), sum(n) FROM t GROUP BY k
  *
@@ -18,7 +18,7 @@ export function distinctValue({ children = [], filter }: Expression): Expression
   return filter ? onlyIf(filter, children[0]!) : children[0]!
 }
 
-/** Each set has all rows, so other aggregates count in one of them. */
+/** Every grouping set sees all rows, so non-distinct aggregates are restricted to one set. */
 export function inSetOf(argument: string, partial: Expression): Expression {
   const isInSet = {
     class: 'COMPARISON',
@@ -30,7 +30,7 @@ export function inSetOf(argument: string, partial: Expression): Expression {
   return { ...onlyIf(isInSet, { ...partial, alias: '' }), alias: partial.alias }
 }
 
-/** No exchange carries the argument of `count(DISTINCT (a, b))`, whose fields have no names. */
+/** Names the fields in `count(DISTINCT (a, b))`, because an unnamed struct cannot be shuffled. */
 export function withFieldNames(aggregate: Expression): Expression {
   const [value] = aggregate.children ?? []
   if (aggregate.function_name !== 'count' || value?.function_name !== 'row') return aggregate

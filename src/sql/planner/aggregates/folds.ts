@@ -1,10 +1,10 @@
 import { rewritten, type Expression } from '../../parser/tree.ts'
 
-/** A fold merges states that no aggregate of DuckDB can merge. It gives such a state again, so its results can be folded in turn. */
+/** A fold merges partial states that no DuckDB aggregate can merge. Its result is a state, and can be folded again. */
 
 /**
- * @param state What a task computes of a group: NULL without rows.
- * @param sum Of the states `a` and `b`. It must be associative and commutative.
+ * @param state A group's partial state, or NULL for empty input.
+ * @param sum Combines the states `a` and `b`. It must be associative and commutative.
  */
 export function fold(state: string, sum: string): string {
   return `list_reduce(${listOf(state)}, lambda a, b: ${sum})`

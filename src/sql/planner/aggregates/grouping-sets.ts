@@ -2,8 +2,8 @@ import { column } from '../../parser/nodes.ts'
 import type { Expression, Select } from '../../parser/tree.ts'
 
 /**
- * Many groups of ROLLUP, CUBE or GROUPING SETS. The finest groups have been computed, and dealt out by all their keys. Each task
- * makes partial groups of each set, which are then merged like those of a plain GROUP BY.
+ * ROLLUP, CUBE and GROUPING SETS with many groups. The finest groups are computed first and hashed on all keys. Each
+ * task then aggregates every set partially, and the results are merged as for a plain GROUP BY.
  *
  *   SELECT a, b, grouping(b), sum(n) FROM finest GROUP BY ROLLUP (a, b)
  *
@@ -11,7 +11,7 @@ import type { Expression, Select } from '../../parser/tree.ts'
  *   second: SELECT a, b, s1, sum(n) FROM first GROUP BY a, b, s0, s1
  */
 
-/** Tells the sets apart, and with them a key that is NULL from one that a set lacks. */
+/** The grouping id, which distinguishes a NULL key from a key that is not in the set. */
 export function groupingOf(names: readonly string[]): Expression {
   return { class: 'OPERATOR', type: 'GROUPING_FUNCTION', alias: '', children: names.map(column) }
 }
@@ -30,8 +30,8 @@ export function distinctSets(sets: readonly number[][]): number[][] {
 }
 
 /**
- * A set that is named twice gives its groups twice, and no key tells these apart. So it is computed once, and this item repeats its
- * rows with a number for each copy. Undefined if no set is repeated.
+ * A duplicate grouping set returns its groups twice, with identical keys. It is computed once, and this select item
+ * repeats its rows with a copy number. Undefined if there are no duplicates.
  */
 export function copyNumber(names: readonly string[], sets: readonly number[][]): string | undefined {
   const maskOf = (set: number[]): bigint =>

@@ -1,15 +1,15 @@
 import { fold } from './folds.ts'
 
 /**
- * Variances, covariances, correlations and regressions. Each task finds the count, the means, and the sums of products of the
- * distances from these means. They are added pairwise after Chan, Golub and LeVeque: sums of plain products would cancel.
+ * Variances, covariances, correlations and regressions. Each task computes the count, means and central co-moments.
+ * These are merged pairwise (Chan, Golub and LeVeque), because raw sums of products suffer catastrophic cancellation.
  */
 
 type Axis = 'x' | 'y'
 type Product = `${Axis}${Axis}`
 
 interface Split {
-  /** What a task computes of a group. */
+  /** A group's partial state. */
   state: string
   merge: (state: string) => string
 }
@@ -74,7 +74,7 @@ export const MOMENTS_OF_ONE = {
   sem: ofOne('sqrt(m.xx) / m.n'),
 }
 
-/** Without a variance, DuckDB gives NaN for some and NULL for others. */
+/** For zero variance, DuckDB returns NaN from some of these and NULL from others. */
 export const MOMENTS_OF_TWO = {
   covar_pop: over(PAIR, ['xy'], 'm.xy / m.n'),
   covar_samp: over(PAIR, ['xy'], 'm.xy / nullif(m.n - 1, 0)'),

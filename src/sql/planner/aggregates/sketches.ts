@@ -2,7 +2,7 @@ import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { union } from './folds.ts'
 
-/** Approximate aggregates. Each task sends a summary of bounded size in place of its values. */
+/** Approximate aggregates. Each task sends a sketch of bounded size instead of its values. */
 
 /**
  * DuckDB's HyperLogLog has 64 registers. The low bits of a value's hash choose one, which keeps the greatest rank: the place of the
@@ -33,7 +33,7 @@ export const DISTINCT_COUNT = distinctCountOf(ranksOf('x'))
 
 let isEstimateKnown: boolean | undefined
 
-/** Whether the installed DuckDB counts as `DISTINCT_COUNT` does. It does not promise to. */
+/** Whether the installed DuckDB agrees with `DISTINCT_COUNT`, which mirrors its undocumented internals. */
 export async function knowsDistinctCount({ database }: Binder): Promise<boolean> {
   const counts = `SELECT ${ranksOf('x')} AS ranks, approx_count_distinct(x) AS n FROM range(5000) t(x) GROUP BY floor(ln(x + 1))`
   const sql = `SELECT bool_and(${estimateOf('ranks')} = n) FROM (${counts})`
@@ -41,9 +41,9 @@ export async function knowsDistinctCount({ database }: Binder): Promise<boolean>
 }
 
 const POINTS = 512
-/** Up to so many values, DuckDB's digest does not depend on their order. */
+/** Up to this many values, DuckDB's t-digest is independent of their order. */
 const FEW_VALUES = 256
-/** Shifts the points of each task by the golden ratio. Else tasks with like values would all leave the same gaps. */
+/** Offsets each task's points by the golden ratio, so that tasks with similar data do not leave the same gaps. */
 const SHIFT = `(coalesce(${PART_NUMBER}, 0) * 0.618034::DOUBLE + 0.5) % 1`
 
 /** A task's values, or evenly spaced quantiles of them. They are too coarse for quantiles near 0 and 1. */
@@ -60,7 +60,7 @@ export function sampleOf(count: string, points: string): string {
   return `list_sort(flatten(list_transform(${parts}, lambda part: ${spaced})))`
 }
 
-/** Of few values they are DuckDB's own, which interpolates. Of many, a second digest would only add its error. */
+/** For few values, uses DuckDB's interpolated quartiles. For many, a second t-digest would only add error. */
 export function quartilesOf(sample: string, count: string): string {
   const interpolated = `list_aggregate(${sample}, 'approx_quantile', [0.25, 0.5, 0.75]::FLOAT[])`
   const picked = `list_transform([1, 2, 3], lambda k: ${sample}[(len(${sample}) * k + 3) // 4])`

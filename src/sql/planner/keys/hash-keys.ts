@@ -11,9 +11,9 @@ import { isOrigin, type TableOccurrence, type Term } from '../scope.ts'
 /** One side of an equality, as SQL over its table. */
 export interface HashKey {
   occurrence: TableOccurrence
-  /** Values that the query finds equal have the same hash of this. It never fails. */
+  /** The expression to hash. Values that compare equal hash equally, and it never raises an error. */
   text: string
-  /** For people. */
+  /** Shown by `explain()`. */
   title: string
   /** Absent if it is computed. */
   column?: Column
@@ -25,13 +25,13 @@ export interface HashKey {
 export interface KeyedTable {
   occurrence: TableOccurrence
   keys: HashKey[]
-  /** Keys whose NULL matches nothing, in rows that then do not matter. */
+  /** Rows with a NULL in these keys match nothing, and can be dropped. */
   dropped: HashKey[]
-  /** Keys whose NULL matches nothing, in rows that the result keeps: any task may have them. */
+  /** Rows with a NULL in these keys match nothing but are preserved, so they may go to any task. */
   unmatched: HashKey[]
 }
 
-/** Tables that can be hashed alike. The first one drives, and the others need only their rows with its keys. */
+/** Tables that can be co-partitioned by hash. The first is the driving table, and the others follow its keys. */
 export type CoPartitionGroup = readonly KeyedTable[]
 
 interface KeyLink {
@@ -40,7 +40,7 @@ interface KeyLink {
   isNullSafe: boolean
 }
 
-/** The key by which each table follows one key of the driving table, and whether that passes an equality that NULL fails. */
+/** Each table's counterpart of one driving key. `isStrict`: the path to it has a null-rejecting equality. */
 type Followers = Map<TableOccurrence, { key: HashKey; isStrict: boolean }>
 
 /** The equalities of a query by which its tables can be hashed. */
@@ -65,8 +65,8 @@ export class HashKeys {
   }
 
   /**
-   * Each follower of a table proposes all the keys that it follows, and the family is whoever follows all of these.
-   * @param outranks Whether a follower may set the keys for its family.
+   * Each follower of the driving table proposes the keys that it joins on. Its group is all tables that join on these.
+   * @param outranks Whether a follower may choose the keys of its group.
    */
   groupsOf(
     driving: TableOccurrence,
@@ -83,7 +83,7 @@ export class HashKeys {
       const own = followed(table)
       const others = tables.filter(other => own.every(key => followers.get(key)!.has(other)))
       const joinGroup = this.#groupOf(driving, own, others, followers)
-      // In events → users (tenant, user) → teams (tenant, team), all three follow the tenant alone. It may have one value.
+      // In events → users (tenant, user) → teams (tenant, team), only the tenant is common, and it may have one value.
       const isPartial = this.#widthOf([driving, ...tables.slice(0, at)], table) > own.length
       return { joinGroup, isGood: !isPartial && outranks(table, joinGroup) }
     })
@@ -91,7 +91,7 @@ export class HashKeys {
     return (good.length > 0 ? good : proposals).map(({ joinGroup }) => joinGroup)
   }
 
-  /** Taking the links as the equalities of FULL joins: their two tables, each. */
+  /** Treats the links as FULL join conditions, and returns one group per pair of tables. */
   pairs(): CoPartitionGroup[] {
     const byTables = Map.groupBy(
       this.#links,
@@ -130,7 +130,7 @@ export class HashKeys {
     return [{ occurrence: driving, keys, dropped, unmatched }, ...members]
   }
 
-  /** Breadth first. A chain goes on only through keys with the same text. */
+  /** A breadth-first search, which continues only through identical key expressions. */
   #followersOf(key: HashKey): Followers {
     const found: Followers = new Map([[key.occurrence, { key, isStrict: false }]])
     for (const member of found.values()) {
@@ -155,7 +155,7 @@ function isSameKey(a: HashKey, b: HashKey): boolean {
   return a.occurrence === b.occurrence && a.text === b.text
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Promise<KeyLink | undefined> {
   const [a, b] = [await typeOf(from, binder), await typeOf(to, binder)]
   const type = await comparedType(a, b, binder)
@@ -168,7 +168,7 @@ async function keyLinkOf({ from, to, isNullSafe }: JoinLink, binder: Binder): Pr
   }
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function keyOf(term: Term, own: string, compared: string, binder: Binder): Promise<HashKey> {
   const { occurrence } = term
   const casts = [...new Set([own, compared, keyType(compared)])].slice(1).map(type => `::${type}`)
@@ -198,8 +198,8 @@ async function keyOf(term: Term, own: string, compared: string, binder: Binder):
 }
 
 /**
- * NULL where the key fails, for the query may never compute it for that row. Outside CASE, DuckDB pulls repeated parts of an
- * expression out of TRY.
+ * Yields NULL if the key expression fails, since the query may never evaluate it for that row. The CASE stops DuckDB's
+ * common subexpression elimination from hoisting parts out of TRY.
  */
 export function nullOnError(text: string, column: string): string {
   return `CASE WHEN ${column} IS NULL THEN TRY(${text}) ELSE TRY(${text}) END`

@@ -5,22 +5,22 @@ import { hashOf, keyText, type Input } from '../steps/step.ts'
 import type { ColumnOrigin } from '../scope.ts'
 
 /**
- * Tables are often stored in the order of an id or a day. The footers then tell which row groups have a range of that key, and
- * a cut by key needs no exchange: each task reads its range of each table.
+ * Range partitioning without a shuffle. Tables are often clustered by an id or a date. Row group statistics then locate
+ * each key range, so each task reads its range of every table directly.
  */
 
-/** Tasks may read so much of a table together, beside two row groups twice at each border. */
+/** The maximum read amplification, not counting two row groups that are read twice at each boundary. */
 const OVERLAP_MAX = 1.25
 /** Days from 1970 that DuckDB can add, far short of its infinite dates. */
 const DAYS_MAX = 10_000_000n
 
-/** Both ends belong to it. */
+/** Both bounds are inclusive. */
 interface Range {
   min: bigint
   max: bigint
 }
 
-/** Ranges of about the same size that have each value once. Undefined where the table is not stored in the order of the key. */
+/** Disjoint ranges of similar size that cover all values. Undefined unless the table is clustered by the key. */
 export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined {
   const bounded = boundedPieces(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
   const starts = [...new Set(evenPieces(bounded, parts).map(([first]) => first!.min))]
@@ -30,7 +30,7 @@ export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined 
     min: at === 0 ? -(2n ** 63n) : min,
     max: (starts[at + 1] ?? 2n ** 63n) - 1n,
   }))
-  // Row groups in no order all begin near the least key, and the last task would get them all.
+  // Unclustered row groups all start near the minimum, so the last task would get them all.
   const bytesMax = (OVERLAP_MAX / ranges.length + 2 / bounded.length) * bytesOfPieces(bounded)
   return piecesIn(key, ranges)?.every(pieces => bytesOfPieces(pieces) <= bytesMax) === true
     ? ranges
@@ -38,8 +38,8 @@ export function rangesOf(key: ColumnOrigin, parts: number): Range[] | undefined 
 }
 
 /**
- * What each task reads of a key's table, and of those followers that are stored in its order. None where the table itself is not.
- * @param isTogether Rows with the same key must be in one task.
+ * The task inputs for the key's table and for the followers clustered by it. Empty if the table itself is not.
+ * @param isTogether Rows with equal keys must be in one task.
  */
 export function inputsByRange(
   [key, ...followers]: readonly ColumnOrigin[],
@@ -48,7 +48,7 @@ export function inputsByRange(
 ): Input[] {
   const overlapping = piecesIn(key!, ranges)
   if (overlapping === undefined) return []
-  // DuckDB takes a condition to leave a fifth of the rows, and joins in a worse order. So tasks get whole row groups where they can.
+  // Prefer whole row groups: DuckDB assumes a selectivity of 20% for a filter, and then picks a worse join order.
   const own = overlapping.map((pieces, at) => pieces.filter(({ min }) => min >= ranges[at]!.min))
   const isFiltered = own.some(
     ({ length }, at) => length < overlapping[at]!.length && (isTogether || length === 0),

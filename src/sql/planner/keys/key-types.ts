@@ -9,7 +9,7 @@ import { isOrigin, type Term } from '../scope.ts'
 const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
 const MOMENT = /^(?:DATE|TIMESTAMP(?:_S|_MS|_NS| WITH TIME ZONE)?)$/
 
-/** @throws Unproven where it does not bind over its table alone */
+/** @throws NotDistributable where it does not bind over its table alone */
 export async function typeOf(term: Term, binder: Binder): Promise<string> {
   if (isOrigin(term)) return term.column.type
   return (await binder.describe(select([term.own], table(term.occurrence.name))))[0]!.type

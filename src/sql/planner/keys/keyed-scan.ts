@@ -6,14 +6,14 @@ import type { ScanPlanner } from '../extractor.ts'
 import type { KeyedTable } from './hash-keys.ts'
 import type { PlannerContext } from '../planning.ts'
 
-/** Whether rows with a NULL key go to all tasks, so that equal keys no longer meet in one. */
+/** Whether rows with a NULL key are spread over all tasks, so that equal keys are no longer co-located. */
 export function spreadsNullKeys({ unmatched }: KeyedTable): boolean {
   return unmatched.some(key => key.isPresent !== undefined)
 }
 
 /**
- * Shuffles a table by its join keys. Rows with a NULL key would all go to one task: they are dropped, or spread over all.
- * @param shares Of replicas. They choose rows by the hash of the keys, so rows are not spread then.
+ * Shuffles a table by its join keys. To avoid skew, rows with a NULL key are dropped or salted.
+ * @param assignment A replica-aware assignment. It selects rows by their key hash, which rules out salting.
  */
 export async function shuffleByKeys(
   member: KeyedTable,
@@ -32,12 +32,12 @@ export async function shuffleByKeys(
   const isKeyed = unmatched.flatMap(key => key.isPresent ?? []).join(' AND ')
   const hash = (salt: string): string =>
     `CASE WHEN ${isKeyed} THEN ${cut.hash} ELSE hash(${nameList(scan.columns)}) // 2${salt} END`
-  // The rows may be equal in all columns, so each task also shifts them by its number. It gets that if its SQL has it.
+  // Rows may be identical, so the salt includes the task number. That is set only if the SQL mentions it.
   const exchange = await runner.exchange(filtered([...tests, `${PART_NUMBER} >= 0`]), {
     ...cut,
     hash: hash(` + ${PART_NUMBER}::UBIGINT`),
     rowsMin: 0,
   })
-  // Readers hash again only to split their task.
+  // Readers use this hash only for slicing.
   return { ...exchange, cut: { ...cut, hash: hash(''), rowsMin: 0 } }
 }

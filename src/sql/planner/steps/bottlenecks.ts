@@ -5,18 +5,18 @@ import { SHUFFLE_COST, PART_BYTES, type SqlTuning } from './tuning.ts'
 
 /** A reason why more workers would not make a step faster. */
 export interface Bottleneck {
-  /** Equal for the steps of a query that have the same trouble with the same tables. */
+  /** Deduplicates warnings of the same kind about the same tables. */
   key: string
   warning: string
 }
 
-/** Where the tasks are given, less than this is never large, whatever the thresholds are. */
+/** With an explicit `tuning.parts`, smaller inputs never cause a warning. */
 const LARGE_BYTES_MIN = 16 * 1024
 
-/** A task is overloaded with so many times its even part, or with this part of all rows. */
+/** A task is skewed if it gets `times` an even share, or `fraction` of all rows. */
 const SKEW = { times: 4, fraction: 3 / 4 } as const
 
-/** Finds the large inputs that go to every task, to the only task, or mostly to one. The steps before it must have run. */
+/** Finds large inputs that are broadcast, read by a single task, or skewed. The preceding steps must have run. */
 export function bottlenecksOf(step: Step, tuning: SqlTuning): Bottleneck[] {
   const { how, what, parts, inputs = [], fullestTask } = reportOf(step, true)
   // It reads no further than its LIMIT.

@@ -37,7 +37,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   })
   // Slices collect their rows in a table.
   const canSplit = step.columns.every(({ type }) => fitsTable(type))
-  // The only task of a step may also do what needs all rows, such as a LIMIT. And what every task gets whole, every slice must.
+  // Only partitioned inputs are sliced: a single task may need all rows, as for LIMIT, and broadcasts must stay whole.
   const splitBy = step.inputs.flatMap(input =>
     canSplit && input.hash !== undefined && isPartitioned(input)
       ? [{ input: input.name, hash: input.hash }]
@@ -67,7 +67,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   }
 }
 
-/** Names of jobs and stages have so much of what a step does. */
+/** The maximum length of a step's description in job and stage names. */
 const LABEL_CHARS_MAX = 80
 
 function labelOf({ how, what }: Step): string {
@@ -75,7 +75,7 @@ function labelOf({ how, what }: Step): string {
   return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
 }
 
-/** Neighbouring row groups of one block are one range. Most ranges are then the same in all queries, which share their copies. */
+/** Merges adjacent row groups of a block. Most ranges then recur across queries, which can share the cached copies. */
 function rangesOf(pieces: readonly Piece[]): ScannedRange[] {
   const ranges: ScannedRange[] = []
   for (const [index, { file, start, end, blockId, where }] of pieces.entries()) {

@@ -3,9 +3,9 @@ import { shownPath } from '../../../rdd/plan/remote-access.ts'
 import { readFractionOf, type Exchange, type Piece, type Relation } from './relation.ts'
 import { isPartitioned, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
 
-/** What the tasks of a step read. It is known before the step runs: from footers, and from the sizes of earlier steps. */
+/** The input sizes of a step's tasks, known in advance from footers and from the output of earlier steps. */
 
-/** The step as `steps()` reports it. @param isMeasured The steps before it have run, so their sizes are no guesses. */
+/** The step as `steps()` reports it. @param isMeasured The preceding steps have run, so their sizes are exact. */
 export function reportOf(step: Step, isMeasured: boolean): SqlStep {
   const { how, what, parts } = step
   // Nothing is known of the rows of an RDD before a step has read them.
@@ -64,13 +64,13 @@ export function sumOf(loads: readonly Load[]): Load {
   return { rows: Math.round(loads.reduce((sum, each) => sum + each.rows!, 0)), bytes }
 }
 
-/** The part of a whole that a load is: by rows, where both have them. */
+/** A load as a fraction of the total: by rows if both are known, else by bytes. */
 export function fractionOf(load: Load, whole: Load): number {
   const hasRows = load.rows !== undefined && whole.rows !== undefined
   return (hasRows ? load.rows! / whole.rows! : load.bytes / whole.bytes) || 0
 }
 
-/** One for each task, or a single one for all. Tasks that filter the same piece or range are taken to share it evenly. */
+/** One load per task, or one for a broadcast. Tasks that filter the same piece are assumed to share it evenly. */
 function loadsOf(input: Input): Load[] {
   const isFiltered = input.where !== undefined
   if ('buckets' in input) {
@@ -100,7 +100,7 @@ function rowsByTask(
 ): number[] {
   if (buckets.length === 1 && buckets[0]!.length === filled.length) return [filled.length === 0 ? 0 : rows]
   if (cut.by === 'hash' && isFiltered) {
-    // Each task also picks its keys from the rows that were too few to cut, which count for the buckets of their keys.
+    // Each task also filters the unpartitioned small outputs, whose rows are counted under their keys' buckets.
     const byTask = buckets.map(() => 0)
     for (const [bucket, count] of bucketRows) byTask[bucket % byTask.length]! += count
     return byTask

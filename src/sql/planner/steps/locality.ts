@@ -1,23 +1,22 @@
 import { readFractionOf, type Piece, type ReadTable } from './relation.ts'
 
-/** Which peer has how much of a table, and where tasks should run: pure arithmetic over sizes and holders. */
+/** Data locality: pure functions that choose peers for tasks from sizes and replica holders. */
 
-/** Workers of each peer that can run fragments. */
+/** The worker count of each peer that can run fragments. */
 export interface Workers extends ReadonlyMap<string, number> {
-  /** The memory of a task on the peer that has the least for each worker. */
+  /** The smallest memory per worker among the peers. */
   readonly taskBytes?: number
-  /** The peers are on several machines, so steps are planned for few bytes between them. */
+  /** The peers span several machines, so plans minimize network traffic. */
   readonly overNetwork?: boolean
 }
 
-/** Bytes by peer. */
 export type BytesByPeer = Map<string, number>
 
 export function countOf(workers: Workers): number {
   return workers.values().reduce((sum, count) => sum + count, 0)
 }
 
-/** @param share The part of the pieces that is read. */
+/** @param fraction The fraction of each piece that is read. */
 export function heldBytes(
   pieces: readonly Piece[],
   fraction = 1,
@@ -42,7 +41,7 @@ export function byHeld(held: BytesByPeer, workers: Workers): string[] {
   return [...workers.keys()].sort((a, b) => (held.get(b) ?? 0) - (held.get(a) ?? 0))
 }
 
-/** Peers for so many tasks that all want the same bytes. No worker gets a second one before each has one. */
+/** Peers for `tasks` tasks with the same input. No worker gets a second task before each has one. */
 export function peersHolding(held: BytesByPeer, tasks: number, workers: Workers): string[] {
   const slots = byHeld(held, workers).flatMap(peer => Array.from({ length: workers.get(peer)! }, () => peer))
   return slots.length === 0 ? [] : Array.from({ length: tasks }, (_, task) => slots[task % slots.length]!)

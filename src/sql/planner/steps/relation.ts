@@ -4,23 +4,23 @@ import type { Column, Cut, ExchangeSizes, Reading, Scan, ValueCheck } from '../.
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import type { FileRange } from '../../../rdd/plan/stored-file.ts'
 
-/** The least of a file that a task can read by itself: a row group, a stored partition of text, or all of it. */
+/** An input split, the smallest unit that a task can read: a row group, a stored partition of text, or a whole file. */
 export interface Piece extends FileRange {
-  /** Of the block in which it begins. */
+  /** The block in which the piece starts. */
   blockId: string
   /** Peers that have all of it. */
   holders: readonly string[]
-  /** Of a piece that lies in several blocks: its bytes in each, and their holders. */
+  /** For a piece that spans blocks: its bytes in each block, and that block's holders. */
   spans?: readonly { bytes: number; holders: readonly string[] }[]
   /** Absent for text. */
   rows?: number
-  /** Only its rows that meet this condition count, as SQL. */
+  /** An SQL predicate that restricts the piece's rows. */
   where?: string
-  /** By folded name, of the columns of whole numbers and dates that have no NULL in it. */
+  /** Min/max statistics by folded name, for integer and date columns without NULLs in this piece. */
   bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
 }
 
-/** Types whose bounds in a footer are their values. */
+/** Types whose footer statistics can be used without conversion. */
 export const RANGED_TYPE = /^(?:INTEGER|BIGINT|DATE)$/
 
 export interface StoredTable {
@@ -28,19 +28,19 @@ export interface StoredTable {
   columns: Column[]
   scan: Scan
   pieces: Piece[]
-  /** Where the files leave the meaning of values open. */
+  /** Inference warnings about ambiguous values. */
   warnings: readonly string[]
-  /** Of JSON: readings that check only these of the nested values, for checks of the others would cost time and refuse in vain. */
+  /** For JSON: readings that check only the nested values in use. Other checks would cost time and fail needlessly. */
   readingsFor?: (mayUse: (check: ValueCheck) => boolean) => Reading[]
-  /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
+  /** Each column's fraction of the stored bytes, by folded name. Absent for text, which is always read in full. */
   columnFractions?: ReadonlyMap<string, number>
   /** The bytes that each column takes in memory for each stored byte of the table. Absent for text. */
   weights?: ReadonlyMap<string, number>
-  /** Of Parquet files in several blocks, by their index. Absent if they are too large for a plan. */
+  /** The footers of multi-block Parquet files, by file index. Absent if too large to embed in a plan. */
   footers?: ReadonlyMap<number, Uint8Array>
 }
 
-/** What a step has left at the peers that ran it. */
+/** The shuffle output of a step, stored on the peers that ran it. */
 export interface Exchange extends ExchangeSizes {
   kind: 'exchange'
   columns: Column[]
@@ -65,20 +65,20 @@ export function bytesOfPieces(pieces: readonly FileRange[]): number {
   return pieces.reduce((sum, { start, end }) => sum + end - start, 0)
 }
 
-/** What it costs to read these of its columns. */
+/** The stored bytes read for these columns. */
 export function bytesOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes
   return readFractionOf(relation, columns) * bytesOfPieces(relation.pieces)
 }
 
-/** The part of its bytes that is read for these columns. */
+/** The fraction of the table's bytes that is read for these columns. */
 export function readFractionOf({ columnFractions }: StoredTable, columns: readonly Column[]): number {
   return columnFractions === undefined
     ? 1
     : columns.reduce((sum, { name }) => sum + (columnFractions.get(folded(name)) ?? 0), 0)
 }
 
-/** The same table for tasks that need not fetch its footers from the holders of last blocks. */
+/** Embeds the footers in the scan, so that tasks need not fetch each file's last block. */
 export function withFooters(relation: Relation): Relation {
   if (relation.kind !== 'stored' || relation.footers === undefined) return relation
   const { scan, footers } = relation
@@ -89,7 +89,7 @@ export function withFooters(relation: Relation): Relation {
   return { ...relation, scan: { ...scan, files } }
 }
 
-/** What a value takes in memory beside its encoded bytes. */
+/** The in-memory overhead per value. */
 export const VALUE_BYTES = 8
 /** Bytes in memory for each stored byte of text. */
 const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const

@@ -10,7 +10,7 @@ import { PART_BYTES } from './tuning.ts'
  */
 
 export interface ReplicaAssignment extends ScanAssignment {
-  /** Stored bytes whose rows go to other peers, or are read from them. */
+  /** The stored bytes whose rows cross the network. */
   movedBytes: number
 }
 
@@ -18,9 +18,9 @@ export interface ReplicaAssignment extends ScanAssignment {
 const HOLDER_SETS_MAX = 256
 
 /**
- * Each row is in exactly one share, wherever the tasks run. Undefined where the pieces are too scattered.
+ * Assigns each row to exactly one task, wherever the tasks run. Undefined if the pieces are too scattered.
  * @param readers The peer of each task that reads the exchange. Task `t` reads the buckets whose remainder is `t`.
- * @param share The part of the pieces that is read.
+ * @param fraction The fraction of each piece that is read.
  */
 export function assignToReplicas(
   pieces: readonly Piece[],

@@ -1,18 +1,18 @@
 import { countOf, heldBytes, peersFor, type Workers } from './locality.ts'
 import { bytesOfPieces, type Piece } from './relation.ts'
 
-/** Which pieces of a table one task reads: pure arithmetic over sizes and holders. */
+/** Assigns the pieces of a table to scan tasks, by size and data locality. */
 
 export interface ScanAssignment {
   pieces: Piece[][]
-  /** Where each is best read. None if there are no workers. */
+  /** The preferred peer of each task. Empty if there are no workers. */
   peers: string[]
 }
 
-/** A peer reads up to so many times its part of a table, rather than send the rest over a network. */
+/** A peer scans up to this multiple of its even share to avoid remote reads. */
 const OVERLOAD_MAX = 2
 
-/** Cuts a list into so many runs of about the same weight, or fewer where it is too short. None is empty. */
+/** Splits a list into at most `count` non-empty runs of similar weight. */
 export function evenRuns<T>(items: readonly T[], count: number, weigh: (item: T) => number): T[][] {
   const total = items.reduce((sum, item) => sum + weigh(item), 0) || 1
   let before = 0
@@ -28,8 +28,8 @@ export function evenPieces<T extends Piece>(pieces: readonly T[], count: number)
 }
 
 /**
- * About so many shares, each of which some peer holds entirely, as far as the pieces allow.
- * @param keepsOrder One share after the other has the rows in the order of the files. That may take more shares.
+ * Assigns the pieces to about `count` tasks, so that each task's pieces are on one peer where possible.
+ * @param keepsOrder The task order must match the file order, which may require more tasks.
  */
 export function assignPieces(
   pieces: readonly Piece[],
@@ -52,7 +52,7 @@ export function assignPieces(
     pieces.every(({ holders, spans }) => !spans && holders.length === 0)
   )
     return runs
-  // On one machine it costs little if the holder of a share is busy, and another peer reads it.
+  // On one machine, reading from another peer is cheap.
   const isHeld = (run: Piece[], at: number): boolean =>
     workers.overNetwork !== true || run.every(({ holders }) => holders.includes(runs.peers[at]!))
   if (runs.pieces.length === even.length && runs.pieces.every(isHeld)) return runs
@@ -83,7 +83,7 @@ function heldRuns(pieces: readonly Piece[], workers: Workers): Piece[][] {
   return runs
 }
 
-/** Gives each piece to one of the peers that hold most of it: to the one that has the least for each worker so far. */
+/** Assigns each piece to the least loaded, per worker, of the peers that hold most of it. */
 function byPeer(pieces: readonly Piece[], bytesPerTask: number, workers: Workers): Map<string, Piece[]> {
   const loads = new Map<string, number>()
   const readers = new Map<Piece, string>()
@@ -105,7 +105,7 @@ function byPeer(pieces: readonly Piece[], bytesPerTask: number, workers: Workers
 
 /** Pieces that go to one peer together: those of a block, unless they are too many for an even load. */
 function groupsOf(pieces: readonly Piece[], bytesPerTask: number, workers: Workers): Piece[][] {
-  // A row group across two blocks may have no holder. If such are few, only one task reads from other peers.
+  // A row group that spans two blocks may have no full holder. If there are few, one task does all remote reads.
   const split = pieces.filter(({ spans, holders }) => spans && !holders.some(peer => workers.has(peer)))
   const together = new Set(bytesOfPieces(split) <= OVERLOAD_MAX * bytesPerTask ? split : [])
   const blocks = Map.groupBy(

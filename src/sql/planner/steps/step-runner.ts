@@ -10,25 +10,25 @@ import { reportOf, tablesOf } from './loads.ts'
 import { bytesOf, type Exchange } from './relation.ts'
 import { plannedPeers, type SqlStep, type Step } from './step.ts'
 
-/** Of the action that needs the query. */
+/** The action for which a query is planned. Without `runsJobs` it is a dry run, as for `explain()`. */
 export type ActionContext = Pick<Probe, 'runsJobs' | 'options'>
 
-/** Where nothing runs, a step is taken to pass on this part of what it reads, in rows of so many bytes. */
+/** A dry run assumes this selectivity and row size for each step. */
 const DRY_RUN_ESTIMATE = { selectivity: 0.01, rowBytes: 32 } as const
 
 /**
- * Runs the steps of a query, each as a job whose plan has the steps before it. Peers know their outputs by fingerprint, and
- * make again what they have lost, as for any shuffle.
+ * Runs each step of a query as a job whose lineage includes the earlier steps. Peers identify step outputs by
+ * fingerprint and recompute lost ones, as for any shuffle.
  */
 export class StepRunner {
-  /** In the order in which they began. */
+  /** The steps so far, in start order. */
   readonly reports: SqlStep[] = []
   readonly #environment: FreezeEnvironment
   readonly #settings: QuerySettings
   readonly #action: ActionContext
   readonly #inspect: ((step: Step) => Promise<void>) | undefined
   #isDeterministic = true
-  /** Settles when the steps with planned peers have ended that were begun so far. */
+  /** The tail of the queue of steps with planned peers. */
   #placed: Promise<unknown> = Promise.resolve()
 
   /** @param inspect Sees each step before it runs. */
@@ -44,7 +44,7 @@ export class StepRunner {
     this.#action = action
   }
 
-  /** @throws Unproven for columns that no exchange carries */
+  /** @throws NotDistributable for column types that cannot be shuffled */
   async exchange(step: Step, cut: Cut): Promise<Exchange> {
     const { parts, columns } = step
     checkExchangeable(columns)
@@ -74,7 +74,7 @@ export class StepRunner {
     report.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
     Object.assign(pairs.step, { rows: Math.round(report.rows), bytes: Math.round(report.bytes) })
     const filled = new Set(sizes.flatMap(each => each.filled))
-    // A task that runs again over what is not the same each time may fill other buckets.
+    // A task retried over nondeterministic input may fill different buckets.
     const isDeterministic = this.#isDeterministic && cut.by === 'hash'
     return {
       ...exchange,
@@ -85,18 +85,18 @@ export class StepRunner {
     }
   }
 
-  /** From now on steps may read rows that come out differently when they are made again. */
+  /** Declares that later steps may read rows that change when recomputed. */
   expectChanges(): void {
     this.#isDeterministic = false
   }
 
-  /** Runs a step for nothing but its columns. */
+  /** Runs a step only to obtain its schema. */
   async columnsOf(step: Step): Promise<Column[]> {
     const lineage = fragmentOf(step, { kind: 'columns' }, this.#settings)
     return await this.#collect<Column>(lineage, [0], { label: 'sql: columns', step: lineage.step })
   }
 
-  /** Runs a step whose few rows the planner needs, in no order. Undefined where nothing runs. */
+  /** Collects a step's small result for the planner, in any order. Undefined in a dry run. */
   async rowsOf<Row>(step: Step): Promise<Row[] | undefined> {
     this.reports.push(reportOf(step, this.#action.runsJobs))
     if (!this.#action.runsJobs) return undefined
@@ -108,12 +108,12 @@ export class StepRunner {
     return rows
   }
 
-  /** Steps that each plan for all workers run one at a time. Else tasks would find their peers busy, and read from afar. */
+  /** Steps planned for all workers run one at a time. Otherwise tasks would find their peers busy and lose locality. */
   #enqueue<T>(step: Step, run: () => Promise<T>): Promise<T> {
     if (step.parts === 1 || plannedPeers(step) === undefined) return run()
     const result = this.#placed.then(run)
     this.#placed = result
-    // The steps that wait fail with it. A rewrite may go on without them.
+    // Queued steps fail too, but the queue is reset because an optimizer rule may recover.
     result.catch(() => {
       if (this.#placed === result) this.#placed = Promise.resolve()
     })
@@ -146,7 +146,7 @@ function bucketsOf(cut: Cut, parts: number): number {
   return cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
 }
 
-/** @throws Unproven for columns that no exchange carries */
+/** @throws NotDistributable for column types that cannot be shuffled */
 export function checkExchangeable(columns: readonly Column[]): void {
   const odd = columns.find(({ type }) => !isExchangeable(type))
   if (odd !== undefined)

@@ -1,7 +1,7 @@
 import { fractionOf, sumOf } from './loads.ts'
 import type { Load, SqlStep, StepInput } from './step.ts'
 
-/** A text names so many tables of an input. */
+/** The maximum number of table names shown per input. */
 const TABLES_MAX = 3
 
 /** The text of `explain()`. @param withLoads Each step gets a second line, with what its tasks read. */

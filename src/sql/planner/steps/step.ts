@@ -6,7 +6,7 @@ import type { Exchange, Piece, Relation, StoredTable } from './relation.ts'
 export interface Load {
   /** Absent for CSV and JSON files, whose rows are not counted before they are read. */
   rows?: number
-  /** As stored, of the columns that are read. */
+  /** The stored size of the columns that are read. */
   bytes: number
 }
 
@@ -20,16 +20,16 @@ export interface StepInput extends Load {
   fullestTask: Load
 }
 
-/** A step of a query, as `explain()` tells it. */
+/** A step of a query, as `explain()` reports it. */
 export interface SqlStep {
   how: 'whole' | 'in place' | 'by range' | 'by key' | 'merge'
   what: string
-  /** Its tasks. */
+  /** The number of tasks. */
   parts: number
-  /** What it has passed on to later steps, once it has run. */
+  /** The size of the output, once the step has run. */
   rows?: number
   bytes?: number
-  /** What it reads, once the steps before it have run. */
+  /** Set once the preceding steps have run. */
   inputs?: StepInput[]
   /** The most that one task reads of the inputs that are not broadcast. */
   fullestTask?: Load
@@ -43,32 +43,34 @@ export interface View {
 
 export type Input = View & {
   where?: ByPart<string>
-  /** The rows of the step stay the same when each task divides its inputs further by this expression. */
+  /** A task may slice its inputs by this hash without changing the result. */
   hash?: string
-  /** Where the task of each part is to run. */
+  /** The preferred peer of each task. */
   peers?: string[]
 } & ({ relation: StoredTable; pieces: ByPart<Piece[]> } | { relation: Exchange; buckets: ByPart<number[]> })
 
-/** A fragment that does not know yet where its rows go. */
+/** A plan fragment whose output is not yet chosen. */
 export interface Step extends Pick<SqlStep, 'how' | 'what' | 'parts'> {
   sql: string
   columns: Column[]
   inputs: Input[]
 }
 
-/** Every task reads all of it. */
+/** A broadcast input: every task reads the whole relation. */
 export function allOf({ name, columns }: View, relation: Relation): Input {
   return relation.kind === 'stored'
     ? { name, columns, relation, pieces: [relation.pieces] }
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
-/** Tasks get different parts of it. */
+/** Whether tasks read different parts of the input. */
 export function isPartitioned(input: Input): boolean {
   return ('pieces' in input ? input.pieces : input.buckets).length > 1
 }
 
-/** Each task reads its buckets of a cut by hash, and its rows among those that were too few to cut. @param parts At most one for each bucket. */
+/**
+ * Each task reads its hash buckets, and filters the unpartitioned small outputs. @param parts At most one per bucket.
+ */
 export function bucketOf(view: View, relation: Exchange, parts: number): Input {
   const { cut, filled } = relation
   if (cut.by !== 'hash') return allOf(view, relation)
@@ -85,7 +87,7 @@ export function bucketOf(view: View, relation: Exchange, parts: number): Input {
   }
 }
 
-/** DuckDB's own tables use its hash too, and would be crowded by keys that agree in a part of it: so it is hashed again. */
+/** Hashes twice, because DuckDB's hash tables use the same function, and a bucket's keys would collide in them. */
 export function hashOf(keys: readonly string[]): string {
   return `hash(hash(${keys.join(', ')}))`
 }

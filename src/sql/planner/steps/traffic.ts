@@ -4,14 +4,14 @@ import { bytesOf, bytesOfPieces, readFractionOf, type ReadTable, type Relation }
 import type { Input } from './step.ts'
 import { PART_BYTES } from './tuning.ts'
 
-/** Estimates of the bytes that steps move between peers, and the search for a plan that moves few. */
+/** The network cost model, and the search for a plan with little traffic. */
 
-/** Fewer workers must save more than this factor, where no plan meets the budget. */
+/** If no plan meets the budget, reducing parallelism must save more than this factor. */
 const TRAFFIC_TOLERANCE = 1.1
 /** Bytes of an exchange on the wire for each byte of the same columns as text. */
 const TEXT_SHRINKS_TO = 0.6
 
-/** What a query over these tables may move before it gives up parallelism to move less. */
+/** The traffic that a query over these tables may cause before its parallelism is reduced. */
 export function budgetOf(relations: readonly Relation[], fraction: number): number {
   // Objects in S3 or on the web cross a network in any case, and many downloads at once are the fastest.
   const isRemote = (relation: Relation): boolean =>
@@ -26,7 +26,7 @@ export function budgetOf(relations: readonly Relation[], fraction: number): numb
   return fraction * relations.reduce((sum, relation) => sum + sizeOf(relation), 0)
 }
 
-/** Of a table that every task reads in full. The workers of a peer share their copies of Parquet files, and nothing else. */
+/** The traffic of a broadcast. A peer's workers share only their copies of Parquet files. */
 export function broadcastBytes(table: ReadTable, peers: readonly string[], mesh: Workers): number {
   const { relation, columns } = table
   if (relation.kind === 'exchange') return peers.length * remoteBytes(relation.bytes, mesh)
@@ -36,7 +36,7 @@ export function broadcastBytes(table: ReadTable, peers: readonly string[], mesh:
   return readers.reduce((sum, peer) => sum + bytes - (held.get(peer) ?? 0), 0)
 }
 
-/** Of a table of which each task reads a part. */
+/** The traffic of a partitioned scan. */
 export function scanBytes(input: Input, peers: readonly string[], mesh: Workers): number {
   if (!('pieces' in input)) return remoteBytes(input.relation.bytes, mesh)
   const lacked = peers.reduce((sum, peer, task) => {
@@ -46,7 +46,7 @@ export function scanBytes(input: Input, peers: readonly string[], mesh: Workers)
   return readFractionOf(input.relation, input.columns) * lacked
 }
 
-/** Of a table that is scanned where it lies, and shuffled. Filters are not known to leave out anything. */
+/** The traffic of a local scan followed by a shuffle, assuming that filters drop nothing. */
 export function shuffleBytes({ relation, columns }: ReadTable, mesh: Workers): number {
   const bytes = remoteBytes(bytesOf(relation, columns), mesh)
   if (relation.kind === 'exchange') return 2 * bytes
@@ -55,18 +55,18 @@ export function shuffleBytes({ relation, columns }: ReadTable, mesh: Workers): n
     : (TEXT_SHRINKS_TO * bytes * columns.length) / relation.columns.length
 }
 
-/** The part of bytes that lie all over the mesh which a peer has to fetch. */
+/** The bytes that a peer must fetch of data that is spread evenly over the mesh. */
 export function remoteBytes(bytes: number, mesh: Workers): number {
   return bytes * (1 - 1 / mesh.size)
 }
 
-/** A part of a mesh: so many peers, with at most so many workers of each. */
+/** A degree of parallelism: the number of peers, and the maximum workers on each. */
 export interface Parallelism {
   peers: number
   workersEach: number
 }
 
-/** Parts of the mesh that could process so many bytes, by falling number of workers. The first is all of it. */
+/** The degrees of parallelism that can handle `bytes`, in descending order. The first is the whole mesh. */
 export function parallelismLevels(mesh: Workers, bytes: number): Parallelism[] {
   const most = Math.max(...mesh.values())
   const levels: Parallelism[] = []
@@ -81,9 +81,9 @@ export function parallelismLevels(mesh: Workers, bytes: number): Parallelism[] {
 }
 
 /**
- * The peers that hold the most.
+ * Restricts the mesh to the peers that hold the most input.
  * @param wanted Every peer needs these tables, or an even part of each of their pieces.
- * @param dealt One holder of each of its pieces is enough.
+ * @param scanned One holder of each of its pieces is enough.
  */
 export function narrowed(
   mesh: Workers,
@@ -106,7 +106,7 @@ export function narrowed(
   return Object.assign(chosen, { overNetwork: true }, taskBytes !== undefined && { taskBytes })
 }
 
-/** The first plan within the budget. Without one, the first that moves not notably more than any other. */
+/** The first plan within the budget, or else the first within `TRAFFIC_TOLERANCE` of the cheapest. */
 export function firstAffordable<Plan extends { bytes: number }>(plans: Iterable<Plan>, budget: number): Plan {
   const tried: Plan[] = []
   for (const plan of plans) {

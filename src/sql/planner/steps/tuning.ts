@@ -1,20 +1,20 @@
 const MIB = 2 ** 20
 
-/** Where the planner changes its ways. No answer depends on it. */
+/** The planner's thresholds. They never affect results. */
 export interface SqlTuning {
-  /** A query that reads less of its tables runs in one task: a cut would cost more than it brings. @default 16 MiB */
+  /** A query that reads less runs in one task, because distributing it would not pay. @default 16 MiB */
   wholeBytes: number
-  /** A larger side of a join is cut by its key, where a rule allows it, rather than sent to all tasks. @default 64 MiB */
+  /** A larger join side is partitioned by its key, where possible, instead of broadcast. @default 64 MiB */
   broadcastBytes: number
-  /** So many partial groups are merged by one task. @default 100_000 */
+  /** The maximum number of partial groups that a single task merges. @default 100_000 */
   mergeRows: number
-  /** The memory of a task, by which steps are sized. It does not change what tasks get. @default the least that a peer has for each worker */
+  /** The task memory assumed for planning. It does not change actual limits. @default the smallest memory per worker */
   taskBytes?: number
   /** Tasks of a step. @default by the size of its input and the workers of the mesh */
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean
-  /** Plans for few bytes between peers, not for the least processor time. @default whether the peers are on several machines */
+  /** Minimizes network traffic instead of processor time. @default whether the peers are on several machines */
   network?: boolean
   /** Over a network, a join that would move more than this part of its tables' size runs on fewer workers. @default 0.68 */
   joinBudget: number
@@ -27,19 +27,19 @@ export const TUNING: SqlTuning = {
   broadcastBytes: 64 * MIB,
   mergeRows: 100_000,
   ranges: true,
-  // With what protocols add, and the error of estimates, that is three quarters.
+  // With protocol overhead and estimation error, this comes to three quarters.
   joinBudget: 0.68,
   reuse: true,
 }
 
-/** Of the columns that a task reads. Each builds the tables of its joins anew, and a peer's death costs no more than the most. */
+/** Input bytes per task. `min` amortizes building the join tables, and `max` bounds the work lost with a peer. */
 export const PART_BYTES = { min: 4 * MIB, max: 512 * MIB } as const
 
-/** To write a byte into an exchange and read it there costs about as much as to read so many in place. */
+/** The cost of writing and reading a byte of an exchange, relative to scanning it in place. */
 export const SHUFFLE_COST = 3
 
 /** DuckDB keeps a file open for each bucket. */
 export const BUCKETS_MAX = 256
 
-/** What a task that writes an exchange needs in memory for each bucket. */
+/** The memory per bucket needed to write an exchange. */
 export const BUCKET_BYTES = 2 * MIB

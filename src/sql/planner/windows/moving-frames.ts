@@ -13,11 +13,11 @@ import { reachOf } from './window-frames.ts'
 import type { RangeKeys } from './window-keys.ts'
 
 /**
- * lag, lead and frames of a few ROWS over partitions that are split into ranges. A first step passes on the first and last rows
- * of each range. Each task computes the windows over its own rows and the nearest of these, and drops the results of the latter.
+ * Halo exchange for lag, lead and small ROWS frames over range-partitioned rows. A first step collects the edge rows of
+ * each range. Each task evaluates the windows over its own rows plus the nearest edge rows, then drops the latter.
  */
 
-/** The rows of a task's range, as both steps call them. */
+/** The view of a task's own range, in both steps. */
 export const OWN_ROWS = '__own'
 
 export interface MovingFrames {
@@ -27,11 +27,11 @@ export interface MovingFrames {
   view: View
   /** It shares the FROM and WHERE of the body. */
   result: Select
-  /** Stands before `result`, and gives it the rows of its table. */
+  /** A WITH clause that defines the table that `result` reads. */
   prefix: string
 }
 
-/** @param columns Those that the ranges have of the table. @throws Unproven */
+/** @param columns The table's columns in the exchange. @throws NotDistributable */
 export async function movingFrames(
   body: Select,
   { driving, inQuery, inTable }: RangeKeys,

@@ -29,13 +29,14 @@ import { maySplitPeers, sharedSpecOf } from './window-frames.ts'
 import { isWorthSampling, rangeKeysOf, type RangeKeys } from './window-keys.ts'
 
 /**
- * Windows whose partitions are too large for one task each. Rows are cut by ranges of PARTITION BY and ORDER BY together, and one
- * more step tells each task what it needs of the other ranges. Windows without any key take the table's parts as their ranges.
+ * Windows whose partitions are too large for one task. Rows are range-partitioned by PARTITION BY and ORDER BY
+ * together, and an extra step gives each task what it needs from the other ranges. Keyless windows use the table's own
+ * partitions.
  */
 
 /** A SELECT with windows and without aggregates. */
 export interface Windowed {
-  /** Without its ending, and with the hidden columns of that. */
+  /** Without the result modifiers, but with their hidden columns. */
   body: Select
   columns: Column[]
   modifiers: ResultModifiers
@@ -70,7 +71,7 @@ export async function rangedWindows(windowed: Windowed, planning: PlannerContext
     : await planModifiers(body, windowed.modifiers, planning)
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 async function rangePlanOf(
   { body, columns, analysis, scanPlanner }: Windowed,
   planning: PlannerContext,
@@ -94,7 +95,7 @@ async function rangePlanOf(
   const sample = isPartitioned
     ? await skewedSampleOf(source, key.join(' || '), inTable.partition, planning)
     : await sampleOf(source, key.join(' || '), planning)
-  // Without skew a cut by hash does, which needs no further step.
+  // Without skew, hash partitioning suffices and needs no extra step.
   if (sample === undefined) return undefined
   const split =
     !keys.maySplitTies && windowsOf(body).every(maySplitPeers)
@@ -189,7 +190,7 @@ async function withEdges(
   return { ...placement, sql: prefix + (await binder.print(result)), inputs: [...inputs, allOf(view, found)] }
 }
 
-/** Whether the query ends in nothing but an ORDER BY by which each range comes after the one before it. */
+/** Whether the only result modifier is an ORDER BY that agrees with the order of the ranges. */
 function followsRanges({ driving, terms, maySplitTies }: RangeKeys, windowed: Windowed): boolean {
   const { orders, isDistinct, distinctOn, limit, offset } = windowed.modifiers
   if (orders.length === 0 || isDistinct || distinctOn.length > 0 || limit !== undefined || offset > 0n)

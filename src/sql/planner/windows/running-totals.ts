@@ -11,8 +11,8 @@ import { framesPeers, piecesOf, wholeNumberOf, type Pieces } from './window-fram
 import type { RangeKeys } from './window-keys.ts'
 
 /**
- * Running windows over partitions that are split into pieces. A first step totals each piece. Each task then computes the
- * windows over its own pieces, and corrects them by the totals of the others.
+ * Running windows as a parallel prefix sum. A first step totals each piece of a window partition. Each task then
+ * evaluates the windows over its own pieces, and adjusts them by the totals of the others.
  */
 
 export interface RunningTotals {
@@ -23,17 +23,19 @@ export interface RunningTotals {
   result: Select
 }
 
-/** The other pieces that count: by their number, or by how their rows compare with the task's own in the window's order. */
+/**
+ * Selects the other pieces that contribute, by number or by window order. "Peers" here are rows that tie in that order.
+ */
 type Counted = Pieces | 'before' | 'before, peers once' | 'before or peers' | 'behind or peers'
 
-/** Where no rows that tie lie in two pieces. */
+/** Used when tied rows never span pieces. */
 const BY_NUMBER = new Map<Counted, Pieces>([
   ['before', '<'],
   ['before, peers once', '<'],
   ['before or peers', '<'],
   ['behind or peers', '>'],
 ])
-/** Else pieces that hold peers have the same first key, `__first`. */
+/** Used otherwise. Pieces that share tied rows have the same first key, `__first`. */
 const BY_KEY = new Map<Counted, string>([
   ['before', '__first < __own'],
   ['before, peers once', '__first < __own QUALIFY row_number() OVER (PARTITION BY __key, __first) = 1'],
@@ -61,8 +63,8 @@ interface Parts {
 
 /**
  * The queries share the FROM and WHERE of `body`.
- * @param splitsPeers Rows that tie may lie in several pieces, which then hold no other rows.
- * @throws Unproven
+ * @param splitsPeers Tied rows may span several pieces, which then hold no other rows.
+ * @throws NotDistributable
  */
 export async function runningTotals(
   body: Select,
@@ -185,7 +187,7 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
       const nearest = (value: string): string =>
         parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, pieces)
       if (window.ignore_nulls === true) return `coalesce(${own}, ${nearest(x)})`
-      // In a list, a NULL is told from a partition that has no totals.
+      // Wrapping in a list distinguishes a NULL value from a partition without totals.
       return `coalesce(${nearest(`[${x}]`)}, [${own}])[1]`
     }
     case 'count':

@@ -8,7 +8,7 @@ import { ownExpressions, type Expression, type Order } from '../../parser/tree.t
  */
 export type WindowKind = 'running' | 'moving'
 
-/** How the number of a piece that counts compares with that of the task's own. */
+/** How the numbers of the contributing pieces compare with the task's own. */
 export type Pieces = '<' | '<=' | '>' | '>=' | '<>'
 
 /** What the windows of one step have in common. */
@@ -16,15 +16,15 @@ export interface SharedWindowSpec {
   kind: WindowKind
   partitions: Expression[]
   orders: Order[]
-  /** No window needs the rows together that tie in the order. */
+  /** No window needs tied rows to be in one task. */
   maySplitTies: boolean
 }
 
-/** Every task reads so many rows of each end of each range, at most. */
+/** The maximum number of edge rows at each end of a range. They are broadcast. */
 const REACH_MAX = 1_000
 
 const TOTALLED = new Set(['count', 'sum', 'avg', 'mean', 'min', 'max', 'bool_and', 'bool_or', 'count_if'])
-/** They ignore their frames. By whether they give rows that tie different values. */
+/** Ranking functions, which ignore their frame, mapped to whether tied rows get different values. */
 const RANKINGS = new Map([
   ['WINDOW_ROW_NUMBER', true],
   ['WINDOW_NTILE', true],
@@ -84,7 +84,7 @@ export function piecesOf(window: Expression): Pieces | undefined {
   return hasOwnRow && (pieces === towards || pieces === '<>') ? `${towards}=` : undefined
 }
 
-/** How many rows before or behind its own a moving window sees. Undefined for other windows. */
+/** How many preceding or following rows a moving window needs. Undefined for other windows. */
 export function reachOf(window: Expression): number | undefined {
   const { type, orders = [], offset_expr: offset } = window
   if (orders.length === 0) return undefined
@@ -97,12 +97,12 @@ export function reachOf(window: Expression): number | undefined {
   return reach <= REACH_MAX ? reach : undefined
 }
 
-/** Whether its frame ends with the last row that ties with its own, or begins with the first. */
+/** Whether the frame extends to the rows that tie with the current row, as RANGE … CURRENT ROW does. */
 export function framesPeers(window: Expression): boolean {
   return [window.start, window.end].includes('CURRENT_ROW_RANGE') && framed(window) !== '<>'
 }
 
-/** Whether rows that tie may lie in several pieces, as long as these hold no other rows. A fill gives them all one value. */
+/** Whether tied rows may span pieces that hold no other rows. Not for a fill, which gives them all the same value. */
 export function maySplitPeers(window: Expression): boolean {
   return !(FRAMED.has(window.type) && window.ignore_nulls === true && framesPeers(window))
 }

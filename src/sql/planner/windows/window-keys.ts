@@ -21,7 +21,7 @@ export interface RangeKeys extends SharedWindowSpec {
   inTable: { partition: string; order: string }
 }
 
-/** @throws Unproven */
+/** @throws NotDistributable */
 export async function rangeKeysOf(
   spec: SharedWindowSpec,
   query: Select,
@@ -111,7 +111,7 @@ export function scannedBy(
   return isScan ? only : undefined
 }
 
-/** Whether the skew of a table's keys is worth a scan to find out. To parse text once more pays only against running out of memory. */
+/** Whether detecting skew is worth an extra scan. Parsing text again pays only if memory could run out. */
 export function isWorthSampling(table: TableOccurrence, planning: PlannerContext): boolean {
   const isText = table.relation.kind === 'stored' && table.relation.columnFractions === undefined
   return (isText ? exceedsTask : isHeavy)(weightOfAll([table]), planning)

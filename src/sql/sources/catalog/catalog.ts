@@ -23,7 +23,7 @@ const NAME_BYTES_MAX = 200
 const VERSIONED = z.object({ version: z.int().positive() })
 const VIEW_ENTRY = z.object({ version: z.literal(ENTRY_VERSION), type: z.literal('view'), sql: z.string() })
 
-/** What a name stands for: a view, a table, or neither. */
+/** The result of a catalog lookup: a view, a table, or neither. */
 export interface StoredName {
   /** Not parsed, so that a damaged one can be dropped or replaced. */
   view: Uint8Array | undefined
@@ -97,11 +97,11 @@ export async function findStored(
     files.store.read(viewPath(name), options),
     isDeltaTable(files, tablePath(name), options),
   ])
-  // In a table, the file is that of a CREATE VIEW which has come too late.
+  // A view file inside a table is left by a CREATE VIEW that lost the race.
   return { view: isTable ? undefined : view, isTable }
 }
 
-/** Sorted. Only `findStored` tells whether a directory is a table. */
+/** Sorted directory names. Use `findStored` to check that one is a table or view. */
 export async function candidateNames(files: FileResolver, options: AbortOptions): Promise<string[]> {
   return (await files.store.list(TABLES, options))
     .filter(({ name, isDirectory }) => isDirectory && name === folded(name) && faultOf(name) === undefined)
@@ -133,7 +133,7 @@ function jsonOf(entry: Uint8Array): unknown {
   }
 }
 
-/** @returns what has the name instead: a table, or another view if `overwrite` is not set */
+/** @returns the kind of the conflicting object: a table, or another view if `overwrite` is not set */
 export async function storeView(
   files: FileResolver,
   name: string,
@@ -142,7 +142,7 @@ export async function storeView(
 ): Promise<'table' | 'view' | undefined> {
   const { signal } = options
   const isPut = await putEntry(files, name, sql, options)
-  // From here on no table can be created, but one may have been since the caller looked.
+  // The file now blocks table creation, but a table may have been created since the caller's check.
   if (!(await isDeltaTable(files, tablePath(name), { signal }))) return isPut ? undefined : 'view'
   await files.store.remove(viewPath(name), { signal, skipTrash: true })
   return 'table'
@@ -161,7 +161,7 @@ async function putEntry(
     return true
   } catch (error) {
     if (!(error instanceof ShoalError) || options.signal?.aborted === true) throw error
-    // Only the reply may have been lost.
+    // The write may have succeeded, with only its reply lost.
     const stored = await files.store.read(path, { signal: options.signal }).catch(() => undefined)
     if (stored !== undefined && entry.equals(stored)) return true
     if (hasCode(error, 'ALREADY_EXISTS') && !options.overwrite) return false

@@ -25,18 +25,18 @@ export type TableNames = ReadonlyMap<string, string | TableSource>
 
 /** Views that one view may expand to, and how deeply they may nest. */
 const VIEWS = { countMax: 1_000, depthMax: 32 } as const
-/** Of the names that an error suggests. */
+/** The maximum number of names that an error suggests. */
 const SUGGESTED_MAX = 20
 
-/** What a query has in common with its views. */
+/** State that a query shares with its views. */
 export interface SharedLookup {
   meshOnly: boolean
   queryOf(sql: string, tables: NamedTables): TableSource
-  /** By paths and options, so that all of them read the same version of a table. */
+  /** Keyed by paths and options, so that all references read the same version of a table. */
   files: Map<string, TableSource>
 }
 
-/** Finds what the names in a query's FROM stand for. Each is looked up once, so all actions read the same versions of files. */
+/** Resolves the table names of a query. Each is resolved once, so all actions read the same file versions. */
 export class NamedTables {
   readonly #names: TableNames
   readonly #shared: SharedLookup
@@ -58,17 +58,17 @@ export class NamedTables {
     this.#expanded = expanded
   }
 
-  /** Holds nothing that this one has found. */
+  /** Returns a copy that retains no names or resolved tables. */
   emptied(): NamedTables {
     return new NamedTables(new Map(), { ...this.#shared, files: new Map() })
   }
 
-  /** What a table is called that has no alias. */
+  /** The implicit alias of a table. */
   aliasOf(name: string, { readers }: Statement): string {
     return this.#names.has(folded(name)) ? name : (readers.get(name)?.name ?? defaultAlias(name))
   }
 
-  /** The tables of a statement, by the names that it has for them. @throws SQL_INVALID for a name that nobody has given */
+  /** Resolves all tables of a statement, keyed by their names in it. @throws SQL_INVALID for an unknown name */
   async findAll(
     statement: Statement,
     lookup: TableLookup,
@@ -179,7 +179,7 @@ export class NamedTables {
     try {
       return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
     } catch (error) {
-      // The outer error would tell that the planner's machine has such a file.
+      // The outer error would reveal that the file exists on the planner's machine.
       throw meshOnly && hasCode(error, 'NOT_FOUND') && hasCode(error.cause, 'NOT_FOUND') ? error.cause : error
     }
   }
@@ -208,7 +208,7 @@ export class NamedTables {
   }
 }
 
-/** Of two lookups at the same time, both go on with the result of the first. */
+/** Concurrent lookups all use the result that arrived first. */
 function firstOf(found: Map<string, TableSource>, key: string, source: TableSource): TableSource {
   if (!found.has(key)) found.set(key, source)
   return found.get(key)!
@@ -248,7 +248,7 @@ function checkInMesh(path: string): void {
     )
 }
 
-/** The errors of a query with a signed URL do not show it. */
+/** Redacts signed URLs from a query's error. */
 export function withoutUrlSecrets(error: unknown, text: string): unknown {
   if (!hasCode(error, 'SQL_INVALID') || withShownPaths(text) === text) return error
   return new ShoalError(

@@ -10,7 +10,7 @@ import { readStatement, type Statement } from '../../parser/statement.ts'
 import { nameOf, outerTables } from '../../parser/table-names.ts'
 import { replaceNode, type Query } from '../../parser/tree.ts'
 
-/** Further views of a query are computed, each once, so that its tree stays small. */
+/** Further views are materialized instead of inlined, to bound the size of the tree. */
 const INLINED_MAX = 100
 
 type Sources = ReadonlyMap<string, TableSource>
@@ -21,7 +21,7 @@ interface Scope {
   aliasOf(name: string, statement: Statement): string
 }
 
-/** A query under a stored name. It is bound alone first: else a column that its tables have lost could bind to the outer query. */
+/** A stored query. It is first bound alone, so that a dropped column cannot resolve to one of the outer query. */
 export class View implements TableSource {
   readonly name: string
   readonly sql: string

@@ -8,7 +8,7 @@ const NEWLINE = 0x0a
 const RETURN = 0x0d
 const SPACE = 0x20
 
-/** Stored bytes as DuckDB gets them: decompressed, in UTF-8, and with one kind of line end. */
+/** Normalizes stored text for DuckDB: decompressed, in UTF-8, and with uniform line endings. */
 export function cleanText(
   path: string,
   stored: AsyncIterable<Uint8Array>,
@@ -24,7 +24,7 @@ export function cleanText(
   )
 }
 
-/** Cleaning would leave all these bytes of a file as they are. For a small one, the streams cost far more than this test. */
+/** Whether `cleanText` would change nothing. For a small file, this check is far cheaper than the streams. */
 export function isClean(stored: Uint8Array, encoding: string): boolean {
   return (
     encoding === 'utf-8' &&
@@ -85,7 +85,7 @@ function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
   return found
 }
 
-/** Blank lines are looked for in so much of a text's end. */
+/** The length of the tail that is searched for blank lines. */
 const END_BYTES = 1_024
 const FOOTER_BYTES_MAX = 2 ** 20
 
@@ -96,8 +96,8 @@ export function blankEndBytes(text: Uint8Array): number {
 }
 
 /**
- * Leaves out the lines of spaces that editors leave at the end, which DuckDB would take for short records.
- * @param footerLines So many lines before those are left out, too.
+ * Drops trailing lines of spaces, which DuckDB would parse as short records.
+ * @param footerLines The number of preceding lines to drop as well.
  */
 export async function* withoutBlankEnd(
   text: AsyncIterable<Uint8Array>,

@@ -9,7 +9,7 @@ export interface FileConstant extends Column {
   values: (string | null)[]
 }
 
-/** The first that fits all values of a folder's column is its type. Numbers with zeros in front stay text. */
+/** A Hive partition column gets the first type that fits all values. Numbers with leading zeros stay text. */
 const FOLDER_TYPES = [
   ['BIGINT', /^(?:0|-?[1-9]\d{0,17})$/],
   ['DATE', /^\d{4}-\d\d-\d\d$/],
@@ -35,7 +35,7 @@ export async function fileConstants({ files, options, database }: FileLook): Pro
       ([, form]) => options.infersFolderTypes && values.every(value => value === null || form.test(value)),
     )
     const named = Object.hasOwn(options.folderTypes, name) ? options.folderTypes[name] : undefined
-    // A named type is a text of the user's, which only DuckDB may take for SQL.
+    // The type name is user input, so it is passed as a literal for DuckDB to parse.
     const [described] =
       named === undefined
         ? []

@@ -6,12 +6,12 @@ import type { DuckError } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { Staging } from './staged-files.ts'
 
-/** DuckDB's complaints about its copies of files, told as ones about the files of the mesh. */
+/** Translates DuckDB's errors about staged copies into errors about the original files. */
 
-/** To tell a line by its number in the whole file, no more than this is read. */
+/** The most that is read to compute an absolute line number. */
 const COUNTED_BYTES_MAX = 256 * 2 ** 20
 
-/** What helps, by what DuckDB has said. */
+/** Advice for each pattern in DuckDB's message. */
 const ADVICE: Record<Scan['format'], readonly [RegExp, string][]> = {
   csv: [
     [/unicode|utf-?8/i, `name its encoding: read_csv(path, encoding = 'windows-1252')`],
@@ -46,7 +46,7 @@ const ADVICE: Record<Scan['format'], readonly [RegExp, string][]> = {
   parquet: [],
 }
 
-/** The expression for the message about a number that is not whole, in plans of 0.2.0. @param path @param value Expressions */
+/** SQL for the error about a non-integer value, for plans from 0.2.0 clients. `path` and `value` are expressions. */
 export function notWholeText(path: string, column: string, value: string): string {
   const before = literal(`column "${column}" has `)
   return `${before} || ${value} || ', but its first rows had small whole numbers' || chr(10) || ' file = ' || ${path}`

@@ -21,13 +21,12 @@ export interface InspectedFiles {
   readSmall(files: readonly InspectedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
 }
 
-/** What the planner has to find out how files are a table. */
+/** The inputs for inspecting files to determine their schema and pieces. */
 export interface FileLook extends InspectedFiles {
   options: ReaderOptions
   database: Database
 }
 
-/** What it finds. */
 export interface Findings extends Pick<
   StoredTable,
   'columns' | 'pieces' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
@@ -38,7 +37,7 @@ export interface Findings extends Pick<
 }
 
 const FILES_AT_ONCE = 16
-/** The first read of a Parquet footer has all of such a file. */
+/** A file up to this size is fetched whole by the first read of its Parquet footer. */
 export const SMALL_FILE_BYTES = 64 * 1024
 
 export function inspectedFiles(
@@ -58,7 +57,7 @@ export function inspectedFiles(
   return { files, readSmall: (some, end) => resolver.readSmall?.(some, { end, signal }) }
 }
 
-/** @param firstBytes So many of a small file are fetched ahead, together with those of others. */
+/** @param firstBytes How much of each small file to prefetch in batches. */
 export async function ofEachFile<T>(
   inspection: InspectedFiles,
   firstBytes: number,
@@ -74,7 +73,7 @@ export async function ofEachFile<T>(
   return found
 }
 
-/** The same files. The first bytes of the small ones are in memory, and come in batches as the files are taken. */
+/** Yields the files, lazily prefetching the heads of the small ones in batches. */
 export async function* prefetched(
   inspection: InspectedFiles,
   files: readonly InspectedFile[],
@@ -100,7 +99,7 @@ function withHead(file: InspectedFile, head: Uint8Array): InspectedFile {
   }
 }
 
-/** One piece for each block of a file that may be cut there, else one for all of it. */
+/** One piece per block if the file is splittable, or else one for the whole file. */
 export function blockPieces(
   { blocks, holders = [] }: FoundFile,
   file: number,
@@ -117,7 +116,7 @@ export function blockPieces(
   return isSplittable ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
 }
 
-/** Bytes [start, end) of a file as one piece. @param blocks Those in which they lie. */
+/** Bytes [start, end) of a file as one piece. @param blocks The blocks that the range overlaps. */
 export function pieceAcross(blocks: readonly Piece[], start: number, end: number): Piece {
   const first = blocks[0]!
   if (blocks.length === 1) return { ...first, start, end }
@@ -129,7 +128,7 @@ export function pieceAcross(blocks: readonly Piece[], start: number, end: number
   return { ...first, start, end, holders, spans }
 }
 
-/** Tells what DuckDB has against the sample of a file as an error of that file, or of the options. */
+/** Reports a DuckDB error about a sample as an error of the original file, or of the options. */
 export async function ofSample<T>(
   format: Scan['format'],
   path: string,

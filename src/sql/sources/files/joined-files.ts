@@ -8,18 +8,18 @@ import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.
 import type { Staging } from './staged-files.ts'
 
 /**
- * Joins small files into few inputs of DuckDB: a file of its own costs more than the parsing of some kilobytes. The inputs depend
- * only on the content of the files, so all attempts of a task have the same.
+ * Concatenates small files, because DuckDB's per-file overhead exceeds the cost of parsing a few kilobytes. The result
+ * depends only on the files' content, so it is the same for every attempt of a task.
  */
 
-/** Of a small file, and of one input. To name the file and line of a fault, the files of an input are read again one by one. */
+/** Limits of a small file and of a combined input. To locate an error, an input's files are read again one by one. */
 export const JOINED = { fileBytes: 64 * 1024, bytes: 2 ** 20, files: 1_024 } as const
 const CHECKED_BYTES = 4 * 2 ** 20
 
 export interface Staged extends Staging {
-  /** Of Parquet. Joined files have the schema of the first. */
+  /** Only for Parquet. Combined files have the schema of the first. */
   footer?: ParquetFooter | undefined
-  /** Of joined files, of which `file` is the first: stages each of them by itself. */
+  /** Set for combined files, of which `file` is the first. Stages each of them separately. */
   split?: () => Promise<Staging[]>
 }
 
@@ -27,9 +27,9 @@ export type Unstaged = Omit<Staging, 'path'>
 
 /** A small file in memory. */
 export interface Part {
-  /** What DuckDB reads if it stays alone. */
+  /** The bytes to stage if the file is not combined. */
   content: Buffer
-  /** Neighbours that agree in this are joined. Undefined: it stays alone. */
+  /** Adjacent files with equal values are combined. Undefined prevents combining. */
   common: Buffer | undefined
   footer?: ParquetFooter
 }
@@ -43,11 +43,11 @@ export interface Joiner<P extends Part> {
 
 export interface Stager {
   newPath(): string
-  /** As large files are staged. */
+  /** Stages one file separately, like a large file. */
   alone(file: Unstaged): Promise<Staged>
 }
 
-/** The range is of a small file among others, and of text it is all. */
+/** Whether the range is in a small file of a multi-file scan. For text it must cover the whole file. */
 export function isSmall({ files, format }: Scan, { blocks }: ScannedFile, { start, end }: Extent): boolean {
   const sizeBytes = sizeOf(blocks)
   return (

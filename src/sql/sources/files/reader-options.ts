@@ -4,18 +4,18 @@ import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
 
-/** The options of `read_csv` and its like: the values of those that Shoal acts on, and the SQL of those for DuckDB. */
+/** Options of `read_csv` and similar readers: parsed values for Shoal, and SQL text to pass to DuckDB. */
 export interface ReaderOptions {
   encoding: string
-  /** Undefined where the user has not said. */
+  /** union_by_name, if the user has set it. */
   isByName: boolean | undefined
   /** The name of the column with each row's file. */
   filename: string | undefined
-  /** Whether folders name columns. Undefined: when all files have the same ones. */
+  /** hive_partitioning. If undefined, it applies when all files have the same partition columns. */
   hasFolders: boolean | undefined
   folderTypes: Record<string, string>
   infersFolderTypes: boolean
-  /** So many records decide the types of text. */
+  /** The number of records used for type inference. */
   sampleRows: number
   /** ignore_errors and all_varchar. */
   isLenient: boolean
@@ -28,13 +28,13 @@ export interface ReaderOptions {
   passed: ReadonlyMap<string, string>
 }
 
-/** As DuckDB has it. */
+/** DuckDB's default. */
 const SAMPLE_ROWS = 20_480
 const OWN = [...TABLE_OPTIONS, 'encoding', 'sample_size', 'skip_empty_rows', 'skip_footer']
-/** DuckDB gets these, and Shoal has to know them, too. */
+/** Passed to DuckDB, and also interpreted by Shoal. */
 const SHARED = ['ignore_errors', 'all_varchar', 'decimal_separator', 'thousands']
 const FOOTER_LINES_MAX = 100
-/** The content tells these, and DuckDB gets it unpacked and with one kind of line end. */
+/** Shoal detects these from the content, and gives DuckDB decompressed text with uniform line endings. */
 const IGNORED = ['compression', 'new_line', 'files_to_sniff', 'maximum_sample_files']
 /** They need tables or keys that outlast a task, or change which column is which. */
 const REFUSED = /^(?:store_rejects|rejects_\w+|encryption_config|schema)$/
@@ -91,7 +91,7 @@ export function checkOptionsFor(
     throw sqlInvalid(`skip_empty_rows and skip_footer are options of read_csv, not of read_${format}`)
 }
 
-/** The options for DuckDB as arguments, without those that the planner has settled. */
+/** The arguments to pass to DuckDB, except those that the planner sets itself. */
 export function passedOn({ passed }: ReaderOptions, settled: readonly string[] = []): string[] {
   return [...passed]
     .filter(([name]) => !settled.includes(name))

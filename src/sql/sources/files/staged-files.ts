@@ -19,20 +19,20 @@ import { claimCopy, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
 import { ParquetFooter, type ColumnChunk, type Extent } from '../../duckdb/parquet/parquet-footer.ts'
 
 /**
- * Brings ranges of stored files into DuckDB's directory. A block of this peer that DuckDB can read as it is gets a hard link
- * there. Everything else is copied: of Parquet only the wanted columns of the wanted row groups, into a file with holes.
+ * Stages ranges of stored files in DuckDB's directory. A local block that DuckDB can read unchanged is hard-linked.
+ * Everything else is copied: for Parquet, only the needed column chunks, into a sparse file.
  */
 
-/** Checksums of a linked block that has not changed are verified again after so long. */
+/** The interval at which the checksums of an unchanged linked block are verified again. */
 const VERIFIED_MS = 600_000
 /** Whether a block may be read in place, by block file and period. */
 const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
-/** By their column chunks, of some 200 bytes each. */
+/** The size is counted in column chunks, of about 200 bytes each. */
 const footers = new LRUCache<string, ParquetFooter>({
   maxSize: 100_000,
   sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
 })
-/** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
+/** The decompressed size is unknown, so free space is checked each time this much is written. */
 const CHECKED_BYTES = 4 * 2 ** 20
 const RETURN = 0x0d
 
@@ -42,7 +42,7 @@ export interface Staging {
   format: Scan['format']
   file: ScannedFile
   range: Extent
-  /** Where DuckDB is to find it. */
+  /** The local path that DuckDB reads. */
   path: string
 }
 
@@ -100,7 +100,7 @@ function footerKey({ blocks, footer }: ScannedFile): string {
   return JSON.stringify([blocks.at(-1), footer === undefined])
 }
 
-/** Text arrives unpacked, in UTF-8, and with one kind of line end. */
+/** Stages text decompressed, in UTF-8, and with uniform line endings. */
 export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   const { host, file, range, signal } = staging
   const reading = scan.readings[file.reading]!
@@ -132,7 +132,7 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   )
   let uncheckedBytes = 0
   let isFirst = true
-  // An old name could be a link to a block.
+  // Create exclusively: an existing path could be a hard link to a block.
   writeFileSync(staging.path, '', { flag: 'wx' })
   for await (const chunk of chunks) {
     signal.throwIfAborted()
@@ -157,7 +157,7 @@ function blockAt({ blocks }: ScannedFile, { start, end }: Extent): StoredBlock |
   return undefined
 }
 
-/** Links a block of this peer whose checksums hold, and all of whose chunks pass the test. False when it has to be copied. */
+/** Hard-links a local block if its checksums match and all chunks pass `test`. Returns false if it must be copied. */
 async function linked(
   { host, path }: Staging,
   block: StoredBlock | undefined,

@@ -8,19 +8,19 @@ import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { prefetched, type FileLook, type InspectedFile } from './file-look.ts'
 
-/** The first records of text files, which the planner fetches for DuckDB to tell their form and types. */
+/** Fetches the first records of text files, from which DuckDB infers the dialect and types. */
 
 const NEWLINE = 0x0a
-/** A file is asked for in growing ranges, so that little more comes than is looked at. */
+/** Ranges grow exponentially, to limit over-fetching. */
 const READ_BYTES = { first: 16 * 1024, most: 8 * 2 ** 20 } as const
 export const HEAD_BYTES = 16 * 1024
 /** Long records end a sample early, unless all rows are asked for. */
 const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
 
-/** When a sample has enough records, so many of the other files still add their beginnings. */
+/** Once the sample is full, the heads of up to this many other files are still added. */
 const EXTRA_HEADS = { files: 32, bytes: 8 * 1024 } as const
 
-/** What DuckDB's sniffer tries as quotes, escapes and the start of a comment. */
+/** The quote, escape and comment characters that DuckDB's sniffer tries. */
 const CSV_MARKS = ['"', "'", '\\', '#']
 
 export interface Sample {
@@ -34,7 +34,7 @@ export interface Sample {
 
 interface SampleOptions {
   format: 'csv' | 'json'
-  /** Bytes that each file begins with, and that the sample has once. */
+  /** The length of the header, which each file has but the sample includes only once. */
   headBytes: number
   rows: number
 }
@@ -58,7 +58,7 @@ function textOf(
   return format === 'csv' ? pipe(text, withPlainLineEnds, lines => withoutBlankEnd(lines, footerLines)) : text
 }
 
-/** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
+/** At least the first line and a few kilobytes of a file, as a Latin-1 view of its UTF-8 bytes. */
 export async function headOf(file: InspectedFile, format: 'csv' | 'json', encoding: string): Promise<string> {
   const { content } = file
   if (content !== undefined && isClean(content, encoding))
@@ -131,7 +131,7 @@ export async function sampleOf(
   return sample
 }
 
-/** Behind the first line end that is not in quotes. */
+/** The offset after the first unquoted line ending. */
 function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | undefined {
   let found: number | undefined
   for (let at = 0; at < chunk.length;) {
@@ -145,8 +145,8 @@ function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | u
 }
 
 /**
- * So many records from the start of a file, decompressed and in UTF-8; fewer if they are very long.
- * @param onCut Called if the rest of the file is not read.
+ * Yields the first `records` records of a file, decompressed and in UTF-8, or fewer if they are very long.
+ * @param onTruncated Called if the rest of the file is not read.
  */
 export async function* firstRecords(
   file: ByteSource,
@@ -168,7 +168,7 @@ export async function* firstRecords(
     }
     yield chunk
     bytes += chunk.length
-    // A quote that is never closed: DuckDB names the fault.
+    // An unterminated quote. DuckDB will report it.
     if (bytes >= SAMPLE_BYTES.enough) return onTruncated()
   }
 }

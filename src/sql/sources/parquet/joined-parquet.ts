@@ -4,7 +4,7 @@ import { CHUNK_METADATA, GROUP, ParquetFooter, type RowGroup } from '../../duckd
 import { integerBytes, ThriftReader } from '../../duckdb/parquet/thrift-reader.ts'
 import type { Joiner, Part } from '../files/joined-files.ts'
 
-/** Parquet files are joined as they are, behind one another, with a footer that lists the row groups of all. */
+/** Concatenates Parquet files unchanged, and appends a footer that lists all their row groups. */
 
 interface ParquetPart extends Part {
   footer: ParquetFooter
@@ -12,11 +12,11 @@ interface ParquetPart extends Part {
 
 /** The fields of parquet.thrift that hold positions in the file. */
 const POSITIONS = { group: [5], chunk: [2, 4, 6], metadata: [9, 10, 11, 14] } as const
-/** Writers note smaller ones where there is nothing to point at. */
+/** Writers use smaller offsets to mean "absent". */
 const POSITION_MIN = 4
 
 export function parquetJoiner({ options }: Reading): Joiner<ParquetPart> {
-  // Others, such as file_row_number, may tell the files apart.
+  // Other options, such as file_row_number, may depend on file boundaries.
   const mayJoin = options.every(option => /^"(?:binary_as_string|can_have_nan)" = /.test(option))
   return {
     async partOf({ file, range }, stored) {
@@ -27,7 +27,7 @@ export function parquetJoiner({ options }: Reading): Joiner<ParquetPart> {
         bytes: (start, end) => bodyOf(content.subarray(start, end)),
       })
       if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
-      // The writer's name and notes decide, beside the schema, how DuckDB reads values and statistics.
+      // Besides the schema, created_by and the key-value metadata affect how DuckDB reads values and statistics.
       return { content, footer, common: mayJoin ? footer.tailFor([]) : undefined }
     },
     join(parts) {
@@ -42,7 +42,7 @@ export function parquetJoiner({ options }: Reading): Joiner<ParquetPart> {
   }
 }
 
-/** With its description for a place so many bytes further on. */
+/** Shifts the offsets in a row group's metadata by `bytes`. */
 function moved(group: RowGroup, bytes: number): RowGroup {
   const { encoded } = group
   const reader = new ThriftReader(Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length))

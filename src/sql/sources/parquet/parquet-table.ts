@@ -8,7 +8,7 @@ import { ofEachFile, ofSample, SMALL_FILE_BYTES, type FileLook, type Findings } 
 import { passedOn } from '../files/reader-options.ts'
 import { RowGroups } from './row-groups.ts'
 
-/** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
+/** Reads the footers of all files. DuckDB describes each distinct schema once. */
 export async function parquetTable(inspection: FileLook): Promise<Findings> {
   const { files, database } = inspection
   const options = passedOn(inspection.options)

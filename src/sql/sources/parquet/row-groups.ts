@@ -10,17 +10,17 @@ import {
 } from '../../planner/steps/relation.ts'
 import { blockPieces, pieceAcross } from '../files/file-look.ts'
 
-/** Footers of one table that a plan carries. A task's own first read of a footer has as much. */
+/** The footer bytes per table that a plan may embed. It equals the size of a task's own first footer read. */
 const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
 
-/** What the footers of a table's Parquet files tell the planner: their pieces, and the sizes of the columns. */
+/** Derives a table's pieces and column sizes from its Parquet footers. */
 export class RowGroups {
   readonly #columnBytes = new Map<string, number>()
   readonly #weights = new Map<string, number>()
   readonly #footers = new Map<number, Uint8Array>()
   #totalBytes = 0
 
-  /** @param columns Of the file, with folded names. @param mayCut Tasks may read some of its row groups without the others. */
+  /** @param columns The file's columns, with folded names. @param isSplittable Row groups can be read separately. */
   add(
     file: FoundFile,
     index: number,
@@ -42,7 +42,7 @@ export class RowGroups {
     return pieces
   }
 
-  /** Of the files that were added. */
+  /** Totals over the files added so far. */
   sizes(): Pick<StoredTable, 'columnFractions' | 'weights' | 'footers'> {
     const relative = (sums: Map<string, number>): Map<string, number> =>
       new Map([...sums].map(([name, bytes]) => [name, bytes / this.#totalBytes]))

@@ -7,7 +7,7 @@ import { identifier, literal, reader } from '../../duckdb/sql-text.ts'
 import { fileError } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
 
-/** Fits the files of a Delta table to its schema. The planner has not opened them, so each task finds their columns itself. */
+/** Adapts Delta data files to the table's schema. Each task reads their schemas, because the planner has not. */
 
 /** Footers give wrong bounds for wider unsigned integers, which Delta Lake does not have. */
 const INTEGER = /^(?:U?TINYINT|U?SMALLINT|INTEGER|BIGINT)$/
@@ -19,7 +19,7 @@ export interface AdaptedFile {
   kind: string
   /** All columns of the file. */
   names: readonly string[]
-  /** By the name of a column of the table: its value, as SQL. Absent where the file lacks it. */
+  /** SQL for each table column, by name. Absent if the file lacks the column. */
   values: ReadonlyMap<string, string>
 }
 
@@ -29,7 +29,7 @@ export class SchemaAdapter {
   readonly #bySchema = new Map<string | undefined, AdaptedFile>()
   #types: Map<string, DuckDBType> | undefined
 
-  /** @param columns Those that the query reads of the files. */
+  /** @param columns The columns that the query reads from the files. */
   constructor(database: Database, columns: readonly Column[]) {
     this.#database = database
     this.#columns = columns
@@ -117,7 +117,7 @@ function entriesOf(struct: DuckDBType): Map<string, DuckDBType> {
   )
 }
 
-/** Names in a Delta table are equal whatever their case. */
+/** Delta column names are case-insensitive. An exact match wins. */
 function entryNamed(struct: DuckDBType, name: string): [string, DuckDBType] | undefined {
   const entries = [...entriesOf(struct)]
   return (

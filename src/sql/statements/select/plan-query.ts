@@ -17,13 +17,13 @@ import { NotDistributable, withFallback } from '../../parser/unproven.ts'
 
 type Basics = Pick<PlannerContext, 'binder' | 'catalog'> & Sizing
 
-/** Rewrites of rewrites end here, should a rule match its own output. */
+/** Bounds the optimizer's recursion, in case a rule matches its own output. */
 const REWRITES_MAX = 48
 
 /**
- * Runs all steps of a query but the last, and gives that one. It cuts where a rule proves that the answer stays the same.
- * Everything else runs whole: in one task, over tables that were filtered where they lie.
- * @param depth The rewrites that have led to this query.
+ * Optimizes and plans a query adaptively: runs all steps but the last, and returns that one. It distributes only what
+ * provably keeps the result. The rest runs in a single task, over tables that are filtered at their holders.
+ * @param depth The number of optimizer rules applied so far.
  */
 export async function planQuery(query: Query, planning: PlannerContext, depth = 0): Promise<Step> {
   const { binder, catalog } = planning
@@ -66,7 +66,7 @@ export async function planQuery(query: Query, planning: PlannerContext, depth = 
   )
 }
 
-/** The one step of a query that reads little. Undefined for others. */
+/** The single-task plan of a query with little input. Undefined for other queries. */
 export async function planSmall(query: Query, basics: Basics): Promise<Step | undefined> {
   const inputs = plainInputs(query, basics.catalog)
   const isSmall =
@@ -75,11 +75,11 @@ export async function planSmall(query: Query, basics: Basics): Promise<Step | un
   return isSmall ? await singleTask(query, inputs, 'it is small', basics) : undefined
 }
 
-/** Tasks, and attempts of one task, must agree on what each part of a query gives. */
+/** All tasks and attempts must compute the same value for each part of the query. */
 function checkRepeatable(query: Query, { functions }: PlannerContext): void {
   for (const each of nodesIn(query, isExpression)) {
     if (functions.isVolatile(each)) throw new NotDistributable(`it calls ${each.function_name}()`)
-    // An exchange would lose it.
+    // An exchange would drop the collation.
     if (each.class === 'COLLATE') throw new NotDistributable('it has COLLATE')
   }
   const sources = [...nodesIn(query, isFrom), ...nodesIn(query, isQuery)]

@@ -47,13 +47,13 @@ export interface BoundQuery {
   columns: Column[]
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
-  /** Runs all steps but the last. @param rowsMax Only so many of the first rows are wanted. */
+  /** Runs all steps but the last. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
   plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[] }>
 }
 
 /**
- * Binds a query in a DuckDB that lasts as long as `use`. Steps that still run when it ends are cancelled.
- * @param part Of the query, to bind in its place.
+ * Binds a query in a DuckDB that lives as long as `use`. Steps still running at the end are cancelled.
+ * @param part A part of the query to bind instead.
  */
 export async function withBound<T>(
   spec: QuerySpec,
@@ -79,7 +79,7 @@ export async function withBound<T>(
   }
 }
 
-/** Runs the query for the values of a PIVOT, even where only its columns are wanted. @param told Gets its steps. */
+/** Runs the query for a PIVOT's values, even in a dry run. @param reports Receives its steps. */
 async function textsOf(
   values: Statement,
   spec: QuerySpec,
@@ -100,7 +100,7 @@ async function textsOf(
   return await withBound(spec, action, run, values)
 }
 
-/** The way from a statement to its steps. */
+/** Takes a parsed statement through name resolution, binding and planning. */
 class QueryRun {
   readonly #spec: QuerySpec
   readonly #statement: Statement
@@ -204,7 +204,7 @@ class QueryRun {
     }
   }
 
-  /** Without a tree that prints and binds, the user's own text runs whole, or fails in its own words. */
+  /** The fallback without a usable tree: the user's text runs in a single task, and errors refer to that text. */
   async #bindText(sources: ReadonlyMap<string, TableSource>, reason: string): Promise<BoundQuery> {
     const sql = `FROM (\n${this.#statement.sql}\n)`
     const named = [...sources].filter(

@@ -18,7 +18,7 @@ export type SavedFormat = PartitionOptions &
     | ({ format: 'json' } & PackedOptions)
   )
 
-/** The step with the columns that the files are to have, followed by the partition columns as text, and how it is written. */
+/** Projects a step to the data columns followed by the partition columns as text, and chooses its file output. */
 export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: Step; output: FragmentOutput } {
   if (saved.format === 'delta')
     return {
@@ -103,7 +103,7 @@ function columnsOf(all: Column[], saved: SavedFormat): Column[] {
       ...find(name),
       type: sqlTypeOf(name, type),
     }))
-  // DuckDB would write whole numbers of 128 bits, as all sums are, as DOUBLE.
+  // DuckDB would write HUGEINT, the type of all integer sums, as DOUBLE.
   const exact = (type: string): string =>
     type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
       /^['"]/.test(found) ? found : 'DECIMAL(38,0)',

@@ -9,8 +9,8 @@ import { Functions } from '../../parser/functions.ts'
 import { isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
 
 /**
- * The tables of a query without the files that its conditions rule out, which then are not even looked up.
- * @param sources By their names in the tree, each of which occurs once. The result has only those that can skip files.
+ * Applies data skipping to a query's tables, so that excluded files are not even resolved.
+ * @param sources Keyed by their unique names in the tree. The result has only those that support skipping.
  */
 export async function withoutSkippedFiles(
   tree: Query,

@@ -32,11 +32,11 @@ export type DeclaredColumns<Row> = { readonly [Name in keyof Row]-?: KindOf<Row[
 export interface QueryOptions extends RowOptions {
   /** Values of `$1`, `$2` … and `?`, or of `$name`. They are bound, never pasted into the text. */
   values?: readonly SqlValue[] | Readonly<Record<string, SqlValue>>
-  /** What the result must have. @default anything */
+  /** The expected result columns. @default any */
   columns?: Readonly<Record<string, ValueKind>>
-  /** Of timestamps with a time zone, and of `current_date`. @default 'UTC', wherever the peers stand */
+  /** Applies to timestamps with a time zone and to `current_date`. @default 'UTC', regardless of the peers' zones */
   timeZone?: string
-  /** Refuses `file:` paths and remote addresses, for text from somebody who may only use the mesh. @default false */
+  /** Refuses `file:` paths and remote addresses, for SQL from users who may access only the mesh. @default false */
   meshOnly?: boolean
   tuning?: Partial<SqlTuning>
 }

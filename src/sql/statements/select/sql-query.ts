@@ -29,7 +29,7 @@ import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
 
-/** Computes a lineage once, and gives one that reads its partitions from replicated files. */
+/** Materializes a lineage, and returns one that reads its partitions from replicated files. */
 type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
 interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
@@ -40,13 +40,13 @@ interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
 
 /** A table that is computed: a query or a dataset. */
 export interface ComputedSource extends TableSource {
-  /** Stores its result unless that has been done, so that it needs its files no more. */
+  /** Stores the result once, so that it no longer depends on its input files. */
   store(action: ActionContext): Promise<void>
 }
 
 /**
- * One query over its life: it is planned once, by the first action that runs it, and later ones go on from its last step.
- * What is lost is computed again, unless the result has been stored: then all later actions read that.
+ * The lifecycle of one query. The first action plans it, and later actions reuse all steps but the last. Lost output is
+ * recomputed from lineage, unless the result has been stored, in which case all later actions read that.
  */
 export class SqlQuery implements ComputedSource {
   #spec: QuerySpec
@@ -57,10 +57,10 @@ export class SqlQuery implements ComputedSource {
   #result: Result | undefined
   #isDeterministic: boolean | undefined
   #isStored = false
-  /** Of a result with types that no exchange carries, only the rows in JavaScript can be stored. */
+  /** A result with types that cannot be shuffled is stored as JavaScript rows instead. */
   #storedRows: Lineage | undefined
 
-  /** @throws SQL_INVALID for options that make no sense; PACKAGE_MISSING without DuckDB */
+  /** @throws SQL_INVALID for invalid options; PACKAGE_MISSING without DuckDB */
   constructor(
     text: string,
     options: QueryOptions,
@@ -110,7 +110,7 @@ export class SqlQuery implements ComputedSource {
     return planText(await this.steps(action), action.runsJobs)
   }
 
-  /** Its elements are the rows. @param rowsMax Others than so many of the first may be left out. */
+  /** The lineage of the result rows. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
   async rows(action: ActionContext, rowsMax?: number): Promise<Lineage> {
     if (this.#storedRows !== undefined) return this.#storedRows
     const { last } =
@@ -126,7 +126,7 @@ export class SqlQuery implements ComputedSource {
     return lineage
   }
 
-  /** Its elements are the numbers of rows, as `{ rows }`. */
+  /** A lineage with each partition's row count, as `{ rows }`. */
   async counts(action: ActionContext): Promise<Lineage> {
     const { last } = await this.#plan(action)
     const counting = {
@@ -137,7 +137,7 @@ export class SqlQuery implements ComputedSource {
     return fragmentOf(counting, { kind: 'rows', options: { integers: 'number' } }, this.#spec.settings)
   }
 
-  /** The elements of each partition are the bytes of a file. @param isSingle Those of all partitions, in order, are one file. */
+  /** A lineage with the bytes of one file per partition. @param isSingle The partitions concatenate to one file. */
   async files(saved: SavedFormat | TableFiles, isSingle: boolean, action: ActionContext): Promise<Lineage> {
     const { last } = await this.#plan(action)
     if (this.#storedRows !== undefined)
@@ -159,7 +159,7 @@ export class SqlQuery implements ComputedSource {
       columns,
       inputs: [],
     }
-    // The header is no step of the plan that people see.
+    // The header is hidden from the displayed plan.
     const { step: _step, ...first } = this.#written(header, saved)
     return { op: 'union', ...origin('sql'), parents: [first, rows] }
   }
@@ -171,15 +171,15 @@ export class SqlQuery implements ComputedSource {
     return lineage
   }
 
-  /** The first result, for other queries. */
+  /** The result as an input of other queries. Every call returns the same rows. */
   async relation(action: ActionContext): Promise<Result> {
     if (await this.#needsStoring(action)) await this.store(action)
     return await this.#exchanged(action)
   }
 
   /**
-   * Makes all later actions give the same rows.
-   * @param isAlways Stores a deterministic query too, so that it needs its files no more.
+   * Makes all later actions return the same rows.
+   * @param isAlways Also stores a deterministic query, so that it no longer depends on its input files.
    */
   async pin(action: ActionContext, isAlways = false): Promise<void> {
     if (this.isStored || !(isAlways || (await this.#needsStoring(action)))) return
@@ -201,7 +201,7 @@ export class SqlQuery implements ComputedSource {
     return !this.#isDeterministic
   }
 
-  /** Of two actions that store at the same time, both go on with what the first has stored. */
+  /** Concurrent actions all use the result that was stored first. */
   async store(action: ActionContext): Promise<void> {
     if (this.#isStored) return
     const result = await stored(await this.#exchanged(action), this.#store, action)
@@ -210,7 +210,7 @@ export class SqlQuery implements ComputedSource {
     this.#isDeterministic = false
     this.#result = result
     this.#planned = { before: result.steps, last: bucketByBucket(result.relation, 'the stored result') }
-    // It is never bound again, and must not hold the stored results of the tables that it has read.
+    // The query is never bound again, and must not retain the stored results of its inputs.
     this.#spec = { ...this.#spec, tables: this.#spec.tables.emptied() }
   }
 
@@ -218,7 +218,7 @@ export class SqlQuery implements ComputedSource {
     if (this.#result !== undefined) return this.#result
     const { before, last } = await this.#plan(action)
     const { environment, settings, tuning } = this.#spec
-    // What runs whole may draw random numbers.
+    // A single-task step may call volatile functions, so its output must not be reused.
     const runner = new StepRunner(
       environment,
       last.how === 'whole' ? { ...settings, nonce: randomUUID() } : settings,
@@ -232,7 +232,7 @@ export class SqlQuery implements ComputedSource {
     return action.runsJobs ? (this.#result ??= result) : result
   }
 
-  /** Of two actions that plan at the same time, both go on with what the first has made. */
+  /** Concurrent actions all use the plan that finished first. */
   async #plan(action: ActionContext): Promise<Planned> {
     const planned = this.#planned ?? (await this.#bound(action, query => query.plan()))
     return action.runsJobs ? (this.#planned ??= planned) : planned
