@@ -1,3 +1,4 @@
+import { FRAGMENT_BYTES_MIN } from '../../rdd/plan/fragment.ts'
 import type { StoredFile } from '../../rdd/plan/stored-file.ts'
 import type { NativePorts } from '../../rdd/plan/task.ts'
 import type { ByteSource } from './parquet/parquet-footer.ts'
@@ -30,4 +31,9 @@ export interface FragmentHost {
   countRead(bytes: number): void
   /** Records the number of rows in the task's output files. */
   countSaved?(rows: number): void
+}
+
+/** Whether the peer has less memory per worker than DuckDB's minimum. */
+export function isOvercommitted({ native }: FragmentHost): boolean {
+  return native.tasksBytes / native.workers < FRAGMENT_BYTES_MIN
 }

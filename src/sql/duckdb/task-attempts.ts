@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
-import type { FragmentHost } from './fragment-host.ts'
+import { isOvercommitted, type FragmentHost } from './fragment-host.ts'
 
 /** The sequence of attempts to run a fragment, each with a memory grant from the peer. */
 
@@ -44,10 +44,6 @@ export async function* attemptsOf(
     await awaitGrant(host, signal)
   }
   yield { way: 'frugal', bytes: granted(host, tasksBytes, minimumGrantBytes(host)), threads: 1 }
-}
-
-export function isOvercommitted({ native }: FragmentHost): boolean {
-  return native.tasksBytes / native.workers < FRAGMENT_BYTES_MIN
 }
 
 /** Whether the step's input exceeds one worker's share of the memory. */

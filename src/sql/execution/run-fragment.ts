@@ -1,5 +1,4 @@
 import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
-import { bucketRowsOf } from './bucket-rows.ts'
 import { Database } from '../duckdb/database.ts'
 import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-room.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
@@ -11,7 +10,7 @@ import { savedFiles } from './saved-files.ts'
 import { DuckError, sqlFailed } from '../duckdb/sql-errors.ts'
 import { renamed } from '../duckdb/sql-text.ts'
 import { withinMemory } from './within-memory.ts'
-import { exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
+import { bucketRowsOf, exchangePairs, writeExchange, type WriteBuffers } from './written-files.ts'
 
 const MIB = 2 ** 20
 /** Limits of the Parquet column cache: a fraction of the free disk space, and an absolute cap. */

@@ -1,16 +1,10 @@
 import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
 import type { Database } from '../duckdb/database.ts'
-import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { isOvercommitted, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { inputTooLarge, isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import {
-  attemptsOf,
-  fillsMemory,
-  isOvercommitted,
-  isStreamed,
-  type Attempt,
-} from '../duckdb/task-attempts.ts'
+import { attemptsOf, fillsMemory, isStreamed, type Attempt } from '../duckdb/task-attempts.ts'
 import { computeInSlices } from './task-slices.ts'
 import type { WriteBuffers } from './written-files.ts'
 

@@ -10,6 +10,7 @@ import {
 } from '../../rdd/plan/fragment.ts'
 import { negativeZeroOptions, encodedColumn } from '../duckdb/carried-types.ts'
 import type { Database } from '../duckdb/database.ts'
+import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'
 
 /** Writes a fragment's output: exchange buckets and saved files. */
@@ -160,6 +161,19 @@ function rangeNumber(bounds: readonly string[], first: number): string {
   const below = rangeNumber(bounds.slice(0, middle), first)
   const above = rangeNumber(bounds.slice(middle + 1), first + middle + 1)
   return `CASE WHEN __sort_key < ${blobLiteral(bounds[middle]!)} THEN ${below} ELSE ${above} END`
+}
+
+/** Counts the rows written to each bucket, from the Parquet footers. */
+export async function bucketRowsOf({ rows, files, unpartitionedRows }: WrittenExchange): Promise<BucketRows> {
+  if (unpartitionedRows !== undefined) return unpartitionedRows
+  const counts: BucketRows = []
+  for (const { bucket, path } of files) counts.push([bucket, files.length === 1 ? rows : await rowsIn(path)])
+  return counts
+}
+
+async function rowsIn(path: string): Promise<number> {
+  const { groups } = await ParquetFooter.readLocal(path)
+  return groups.reduce((sum, { rows }) => sum + rows, 0)
 }
 
 /** The pairs of the shuffle that carries the files. */

@@ -1,6 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
 import { keyType } from './steps/step.ts'
-import { resultsOf, type Functions } from '../parser/functions.ts'
+import { isUnnest, resultsOf, type Functions } from '../parser/functions.ts'
 import { column, conjuncts, fieldsOf, isPlainStar } from '../parser/nodes.ts'
 import {
   isQuery,
@@ -316,12 +316,7 @@ export class QueryAnalysis {
     const items: Item[] = []
     for (const item of list) {
       if (isPlainStar(item) && leaf?.isOpen === false && other === undefined) items.push(...leaf.columns)
-      else if (
-        ownExpressions(item).some(
-          each => each.class === 'STAR' || /^un(?:nest|list)$/.test(each.function_name ?? ''),
-        )
-      )
-        return undefined
+      else if (ownExpressions(item).some(each => each.class === 'STAR' || isUnnest(each))) return undefined
       else items.push([item.alias || (item.column_names?.at(-1) ?? ''), this.#termOf(item, own)])
     }
     return items

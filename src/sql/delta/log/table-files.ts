@@ -8,7 +8,7 @@ import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 
 /** Reads a table's files in the mesh, locally or in S3. Names are never globbed: each resolves to exactly one file. */
 
-const READ_AT_ONCE = 16
+const REQUESTS_AT_ONCE = 16
 
 /** Resolves one file per name. @throws an error that satisfies `isMissing` if one does not exist */
 export async function filesBelow(
@@ -49,7 +49,7 @@ export async function* contentsOf(
     )
   let index = 0
   for await (const small of resolver.readSmall?.(files, { signal }) ?? files.map(() => undefined))
-    if (waiting.push({ file: files[index++]!, small }) === READ_AT_ONCE) yield* await readWaiting()
+    if (waiting.push({ file: files[index++]!, small }) === REQUESTS_AT_ONCE) yield* await readWaiting()
   yield* await readWaiting()
 }
 
@@ -58,4 +58,15 @@ function patternOf(table: string, name: string): string {
   if (!/^file:\/\//i.test(table)) return escaped(`${table}/${name}`)
   const root = escaped(table).replaceAll(/%(?:2A|3F|5[B-D]|7[BD])/gi, '\\$&')
   return `${root}/${escaped(name).replaceAll('%', '%25')}`
+}
+
+/** Makes one request per item, with bounded concurrency. The results keep the order. */
+export async function inBatches<Item, Result>(
+  items: readonly Item[],
+  request: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (let at = 0; at < items.length; at += REQUESTS_AT_ONCE)
+    results.push(...(await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request))))
+  return results
 }

@@ -6,13 +6,12 @@ import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { MANIFESTS, type WrittenFile } from '../../../rdd/plan/inputs/file-pieces.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import { inBatches } from '../log/table-files.ts'
 import { COMMIT } from './commit.machine.ts'
 
 export const PENDING_COMMIT = '_commit.json'
 /** The folder of one write in its table. */
 export const DATA_FOLDER = /^data-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
-/** Concurrent store requests per write or VACUUM. */
-const REQUESTS_AT_ONCE = 16
 
 /** CANCELLED without a cancellation by the caller comes from a peer that is shutting down. */
 const TRANSIENT: readonly ErrorCode[] = [
@@ -116,15 +115,4 @@ export class StagedWrite implements Disposable {
 /** The same request may succeed a moment later, through another peer. */
 export function isTransient(error: unknown): boolean {
   return TRANSIENT.some(code => hasCode(error, code))
-}
-
-/** The results, in order. */
-export async function inBatches<Item, Result>(
-  items: readonly Item[],
-  request: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = []
-  for (let at = 0; at < items.length; at += REQUESTS_AT_ONCE)
-    results.push(...(await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request))))
-  return results
 }

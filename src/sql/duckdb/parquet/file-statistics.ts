@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer'
-import { createReadStream, statSync } from 'node:fs'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import {
   CHUNK_METADATA,
@@ -29,11 +28,7 @@ type Side = 'min' | 'max'
 
 /** @returns JSON. A bound that is unknown, or that JSON cannot hold, is left out. */
 export async function fileStatistics(path: string, columns: readonly Column[]): Promise<string> {
-  const { groups } = await ParquetFooter.read({
-    path,
-    sizeBytes: statSync(path).size,
-    bytes: (start, end) => createReadStream(path, { start, end: end - 1 }),
-  })
+  const { groups } = await ParquetFooter.readLocal(path)
   const all = groups.map(scalarChunks)
   const members: Record<Side | 'nulls', string[]> = { min: [], max: [], nulls: [] }
   for (const { name, type } of columns.slice(0, COLUMNS_MAX)) {

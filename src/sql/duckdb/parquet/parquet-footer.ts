@@ -1,3 +1,4 @@
+import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
@@ -130,6 +131,14 @@ export class ParquetFooter {
       if (!(error instanceof RangeError)) throw error
       throw badContent(path, `its Parquet footer is damaged: ${error.message}`, error)
     }
+  }
+
+  static readLocal(path: string): Promise<ParquetFooter> {
+    return ParquetFooter.read({
+      path,
+      sizeBytes: statSync(path).size,
+      bytes: (start, end) => createReadStream(path, { start, end: end - 1 }),
+    })
   }
 
   /** The names of the top-level columns. */

@@ -1,7 +1,7 @@
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { allOf, type Input, type Step } from '../steps/step.ts'
-import { windowsOf } from '../../parser/functions.ts'
+import { isUnnest, windowsOf } from '../../parser/functions.ts'
 import { column, isPlainStar, signature } from '../../parser/nodes.ts'
 import { ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable, withFallback } from '../../parser/unproven.ts'
@@ -213,8 +213,7 @@ function itemAt(position: number, { body, columns, analysis }: Windowed): Expres
   const [first, ...rest] = body.select_list
   const starred = isPlainStar(first!) && analysis.rows.leaves.length === 1
   const items = starred ? rest : body.select_list
-  const isOdd = (each: Expression): boolean =>
-    each.class === 'STAR' || /^un(?:nest|list)$/.test(each.function_name ?? '')
+  const isOdd = (each: Expression): boolean => each.class === 'STAR' || isUnnest(each)
   if (ownExpressions(items).some(isOdd)) return undefined
   const before = columns.length - items.length
   return position < before ? column(columns[position]!.name) : items[position - before]

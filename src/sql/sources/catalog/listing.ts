@@ -1,11 +1,10 @@
 import type { AbortOptions } from '../../../base/deadline.ts'
 import { toWire } from '../../../base/errors.ts'
+import { inBatches } from '../../delta/log/table-files.ts'
 import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { candidateNames, findStored, tablePath } from './catalog.ts'
-
-const LOOKUPS_AT_ONCE = 16
 
 const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: 'VARCHAR' }))
 const DETAILS = [
@@ -61,11 +60,4 @@ export async function listingSql(
     return `(${items.map((item, index) => `${item}::${columns[index]!.type}`).join(', ')})`
   })
   return `FROM (VALUES ${rows.join(', ')}) AS tables(${nameList(columns)})`
-}
-
-async function inBatches<T, R>(all: readonly T[], map: (each: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = []
-  for (let at = 0; at < all.length; at += LOOKUPS_AT_ONCE)
-    results.push(...(await Promise.all(all.slice(at, at + LOOKUPS_AT_ONCE).map(map))))
-  return results
 }
