@@ -11,7 +11,7 @@ import {
   type Scan,
   type ScannedRange,
 } from '../../rdd/plan/fragment.ts'
-import { decodedColumn } from '../duckdb/carried-types.ts'
+import { decodedColumn } from '../duckdb/exchange-types.ts'
 import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
 import type { Database } from '../duckdb/database.ts'
 import { fileError } from '../sources/files/file-errors.ts'
@@ -25,7 +25,7 @@ import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
-import { SchemaAdapter } from '../sources/parquet/table-schema.ts'
+import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 

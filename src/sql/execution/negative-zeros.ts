@@ -1,5 +1,5 @@
 import type { Column } from '../../rdd/plan/fragment.ts'
-import { fitsTable, negativeZeroOptions } from '../duckdb/carried-types.ts'
+import { fitsTable, negativeZeroOptions } from '../duckdb/exchange-types.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier, literal } from '../duckdb/sql-text.ts'
 import { withLists, type SqlType } from '../duckdb/sql-types.ts'

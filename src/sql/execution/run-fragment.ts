@@ -1,6 +1,6 @@
 import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
 import { Database } from '../duckdb/database.ts'
-import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-room.ts'
+import { checkFreeSpace, diskFull, spareBytesIn } from '../duckdb/disk-space.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { InputViews } from './input-views.ts'
 import { loadLibrary } from '../duckdb/library.ts'

@@ -4,7 +4,7 @@ import { isOvercommitted, type FragmentHost } from '../duckdb/fragment-host.ts'
 import { inputTooLarge, isOutOfMemory, queryTooLarge } from './memory-errors.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { attemptsOf, fillsMemory, isStreamed, type Attempt } from '../duckdb/task-attempts.ts'
+import { attemptsOf, fillsMemory, isStreamed, type Attempt } from './task-attempts.ts'
 import { computeInSlices } from './task-slices.ts'
 import type { WriteBuffers } from './written-files.ts'
 

@@ -8,7 +8,7 @@ import {
   type Cut,
   type ExchangeSizes,
 } from '../../rdd/plan/fragment.ts'
-import { negativeZeroOptions, encodedColumn } from '../duckdb/carried-types.ts'
+import { negativeZeroOptions, encodedColumn } from '../duckdb/exchange-types.ts'
 import type { Database } from '../duckdb/database.ts'
 import { ParquetFooter } from '../duckdb/parquet/parquet-footer.ts'
 import { blobLiteral, literal } from '../duckdb/sql-text.ts'

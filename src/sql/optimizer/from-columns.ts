@@ -1,5 +1,5 @@
 import { folded } from '../duckdb/sql-text.ts'
-import type { PlannerContext } from '../planner/planning.ts'
+import type { PlannerContext } from '../planner/planner-context.ts'
 import { column, select, signature, star } from '../parser/nodes.ts'
 import {
   copied,
@@ -11,7 +11,7 @@ import {
   type Join,
   type Select,
 } from '../parser/tree.ts'
-import { NotDistributable } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
 import { named, qualified } from './trees.ts'
 
 /** A column in the expansion of `*`. */

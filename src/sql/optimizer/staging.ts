@@ -1,6 +1,6 @@
 import { folded } from '../duckdb/sql-text.ts'
-import { sidesOf } from '../planner/facts.ts'
-import type { PlannerContext } from '../planner/planning.ts'
+import { sidesOf } from '../planner/query-analysis.ts'
+import type { PlannerContext } from '../planner/planner-context.ts'
 import { isMethodCall } from '../planner/scope.ts'
 import { bareName, column, conjuncts, constant, isPlainStar, select } from '../parser/nodes.ts'
 import {
@@ -18,7 +18,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import { NotDistributable, withFallback } from '../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../parser/not-distributable.ts'
 import {
   expandStars,
   FromColumns,

@@ -11,7 +11,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import { NotDistributable } from '../parser/unproven.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
 
 /** Syntax tree builders for optimizer rules. */
 

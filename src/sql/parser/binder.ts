@@ -17,7 +17,7 @@ import {
   type Query,
   type Select,
 } from './tree.ts'
-import { NotDistributable } from './unproven.ts'
+import { NotDistributable } from './not-distributable.ts'
 
 declare global {
   interface JSON {

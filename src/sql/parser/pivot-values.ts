@@ -6,7 +6,7 @@ import { edited, editedAgain, type Edit } from './source-text.ts'
 import type { Statement } from './statement.ts'
 import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
 import { copied, isExpression, isFrom, isQuery, walk, type Query } from './tree.ts'
-import { NotDistributable } from './unproven.ts'
+import { NotDistributable } from './not-distributable.ts'
 
 /**
  * DuckDB has no tree for a PIVOT whose data decide its columns. So its values are found first, as DuckDB would find them.

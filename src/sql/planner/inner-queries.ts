@@ -13,9 +13,9 @@ import {
   type Modifier,
   type Query,
 } from '../parser/tree.ts'
-import { withFallback } from '../parser/unproven.ts'
+import { withFallback } from '../parser/not-distributable.ts'
 import { hasBareNull, standInFor } from './null-columns.ts'
-import type { PlannerContext } from './planning.ts'
+import type { PlannerContext } from './planner-context.ts'
 
 /** A small result with more buckets is coalesced, because every reader would fetch every bucket. */
 const SCATTERED_BUCKETS = 8

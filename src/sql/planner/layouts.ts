@@ -7,14 +7,14 @@ import {
   weightOfAll,
   type Exchange,
 } from './steps/relation.ts'
-import { assignToReplicas } from './steps/replica-shares.ts'
+import { assignToReplicas } from './steps/replica-assignment.ts'
 import { type Input, type Step } from './steps/step.ts'
 import { remoteBytes, narrowed, scanBytes, shuffleBytes, type Parallelism } from './steps/traffic.ts'
-import type { ScanPlanner } from './extractor.ts'
-import type { QueryAnalysis } from './facts.ts'
+import type { ScanPlanner } from './scan-planner.ts'
+import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
 import { inputsByRange, rangesOf } from './keys/key-ranges.ts'
-import { shuffleByKeys } from './keys/keyed-scan.ts'
+import { shuffleByKeys } from './keys/shuffle-by-keys.ts'
 import {
   bucketsFor,
   byKey,
@@ -25,7 +25,7 @@ import {
   largest,
   partsFor,
   type PlannerContext,
-} from './planning.ts'
+} from './planner-context.ts'
 import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
 
 /** The partitioned tables of a SELECT, and each task's part of them. */

@@ -17,7 +17,7 @@ import {
   type Query,
   type Select,
 } from '../parser/tree.ts'
-import type { QueryCatalog } from './planning.ts'
+import type { QueryCatalog } from './planner-context.ts'
 
 /**
  * Column pruning: a table keeps every column whose name appears anywhere in the query. This over-approximates, but

@@ -1,7 +1,7 @@
 import type { Binder } from '../parser/binder.ts'
 import { column, select, star, table } from '../parser/nodes.ts'
 import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
-import type { PlannerContext } from './planning.ts'
+import type { PlannerContext } from './planner-context.ts'
 
 /**
  * Builds the query that reads a materialized result. An untyped NULL column adapts to its context, but becomes INTEGER

@@ -1,9 +1,9 @@
 import type { Parallelism } from './steps/traffic.ts'
-import { sizeOf, type ScanPlanner } from './extractor.ts'
-import type { QueryAnalysis } from './facts.ts'
+import { sizeOf, type ScanPlanner } from './scan-planner.ts'
+import type { QueryAnalysis } from './query-analysis.ts'
 import { HashKeys, type CoPartitionGroup } from './keys/hash-keys.ts'
 import { bytesOfKeys, type Layout, type Layouts } from './layouts.ts'
-import { isLargeInput, largest, partsOfTables, type PlannerContext } from './planning.ts'
+import { isLargeInput, largest, partsOfTables, type PlannerContext } from './planner-context.ts'
 import type { TableOccurrence, ColumnOrigin } from './scope.ts'
 
 /** The tables of a SELECT to co-partition, chosen to cover the most bytes of its large tables. Nothing has run yet. */

@@ -3,11 +3,11 @@ import { allOf, type Input, type Step } from './steps/step.ts'
 import { broadcastBytes, firstAffordable, parallelismLevels, type Parallelism } from './steps/traffic.ts'
 import { SHUFFLE_COST, PART_BYTES } from './steps/tuning.ts'
 import type { BaseTable } from '../parser/tree.ts'
-import { NotDistributable } from '../parser/unproven.ts'
-import { sizeOf, titleOf, type ScanPlanner } from './extractor.ts'
-import type { QueryAnalysis } from './facts.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
+import { sizeOf, titleOf, type ScanPlanner } from './scan-planner.ts'
+import type { QueryAnalysis } from './query-analysis.ts'
 import type { CoPartitionGroup } from './keys/hash-keys.ts'
-import { spreadsNullKeys, shuffleByKeys } from './keys/keyed-scan.ts'
+import { spreadsNullKeys, shuffleByKeys } from './keys/shuffle-by-keys.ts'
 import { Layouts, partsOfKeys, weightOfKeys, type PartitionedInputs, type Layout } from './layouts.ts'
 import { partitioningOf } from './partitioning.ts'
 import {
@@ -19,7 +19,7 @@ import {
   isLargeInput,
   partsFor,
   type PlannerContext,
-} from './planning.ts'
+} from './planner-context.ts'
 import { isSameOrigin, type TableOccurrence, type ColumnOrigin } from './scope.ts'
 
 /** Which rows of which table each task of a SELECT gets. */

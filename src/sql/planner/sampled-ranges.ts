@@ -1,10 +1,10 @@
 import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/sql-text.ts'
 import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
 import { bytesOfPieces, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
-import { evenPieces, evenRuns } from './steps/shares.ts'
+import { evenPieces, evenRuns } from './steps/scan-assignment.ts'
 import { checkExchangeable } from './steps/step-runner.ts'
 import type { Input, Step } from './steps/step.ts'
-import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planning.ts'
+import { bucketsMax, exceedsTask, fitBytes, partsFor, type PlannerContext } from './planner-context.ts'
 
 /**
  * Range partitioning with sampled bounds. The key is a byte-comparable BLOB, so one comparison covers all types,

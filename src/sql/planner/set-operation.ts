@@ -3,9 +3,9 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { weightOfAll } from './steps/relation.ts'
 import { keyText, type Input, type Step } from './steps/step.ts'
 import type { Query, SetOperation } from '../parser/tree.ts'
-import { NotDistributable } from '../parser/unproven.ts'
-import { planModifiers, resultModifiersOf } from './ending.ts'
-import { bucketsFor, byKey, hashCut, type PlannerContext } from './planning.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
+import { planModifiers, resultModifiersOf } from './result-modifiers.ts'
+import { bucketsFor, byKey, hashCut, type PlannerContext } from './planner-context.ts'
 
 /** Plans each side separately. UNION ALL concatenates their partitions, and other operators hash on whole rows. */
 export async function planSetOperation(

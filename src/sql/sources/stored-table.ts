@@ -15,7 +15,7 @@ import { listingAhead, warnOfTableFormats, type Lister } from '../../rdd/plan/ta
 import type { StoredTable } from '../planner/steps/relation.ts'
 import { withoutWorkbooks } from './workbook/workbook-files.ts'
 import { csvTable } from './csv/csv-table.ts'
-import { deltaSource } from './delta-source.ts'
+import { deltaSource } from './delta/delta-source.ts'
 import { fileConstants } from './files/file-constants.ts'
 import { inspectedFiles, type FileLook } from './files/file-look.ts'
 import { jsonTable } from './json/json-table.ts'

@@ -8,7 +8,7 @@ import { parseCreate } from './create.ts'
 import type { Cursor } from './cursor.ts'
 import { parseInsert } from './insert.ts'
 import { parseDrop, parseVacuum } from './removals.ts'
-import { RowChange } from './row-changes.ts'
+import { RowChange } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
 import type { ParsedStatement, Session } from './session.ts'
 

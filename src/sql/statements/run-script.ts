@@ -10,7 +10,7 @@ import { errorPosition, located, relocated, withPosition, type EditedText } from
 import { readStatement } from '../parser/statement.ts'
 import { Cursor } from './cursor.ts'
 import { parseStatement } from './parse-statement.ts'
-import { RowChange } from './row-changes.ts'
+import { RowChange } from './row-changes/row-change.ts'
 import { Script } from './script.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
 

@@ -2,7 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { decimalOf, duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
 import { canonicalValue } from '../read/partition-values.ts'
-import { castFailure } from './fitted-values.ts'
+import { castFailure } from './checked-cast.ts'
 
 /** The values of partition columns, which a log holds as text. */
 

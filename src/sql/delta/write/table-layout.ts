@@ -5,7 +5,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import { duckTypeOf, fieldNamed, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { schemaFor } from './delta-types.ts'
-import { checkedCast } from './fitted-values.ts'
+import { checkedCast } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 
 /** How the columns of a query become those of a table's files. */

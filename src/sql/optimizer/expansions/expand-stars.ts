@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import type { PlannerContext } from '../../planner/planning.ts'
+import type { PlannerContext } from '../../planner/planner-context.ts'
 import { select } from '../../parser/nodes.ts'
 import {
   copied,
@@ -9,9 +9,9 @@ import {
   type From,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 import { FromColumns, withoutStars } from '../from-columns.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 import { named } from '../trees.ts'
 
 /**

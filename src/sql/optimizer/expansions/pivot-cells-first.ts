@@ -1,8 +1,8 @@
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import { haveSameTypes } from '../../planner/aggregation.ts'
+import { haveSameTypes } from '../../planner/aggregates/aggregation.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
-import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planning.ts'
+import { bucketsFor, byKey, hashCut, fitsOneMerge } from '../../planner/planner-context.ts'
 import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
 import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
 import type { Binder } from '../../parser/binder.ts'
@@ -17,8 +17,8 @@ import {
   type Pivot,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
-import type { OptimizerRule, RuleContext } from '../rewrite.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, RuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
 
 /**

@@ -6,7 +6,7 @@ import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import { allOf } from '../../planner/steps/step.ts'
 import { derivedTable } from '../../parser/nodes.ts'
 import { replaceNode, isFrom, nodesIn } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 import { summaryOf } from './summary-sql.ts'
 
 /**

@@ -8,7 +8,7 @@ import {
   ranksOf,
   sampleOf,
 } from '../../planner/aggregates/sketches.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 
 /**
  * The two phases of SUMMARIZE as SQL. Columns of one type share their partial columns and their merge formulas: with formulas

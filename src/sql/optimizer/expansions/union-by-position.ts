@@ -3,7 +3,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { column, derivedTable, select } from '../../parser/nodes.ts'
 import type { Query, SetOperation } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 
 /**
  * Schema alignment: turns UNION BY NAME into a positional UNION, padding each side with typed NULLs.

@@ -11,7 +11,7 @@
  * aggregates qualify only if they return NULL for empty input.
  */
 import { hasCode } from '../../../base/errors.ts'
-import type { QueryAnalysis } from '../../planner/facts.ts'
+import type { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type TableOccurrence } from '../../planner/scope.ts'
 import { keyType } from '../../planner/steps/step.ts'
@@ -27,10 +27,10 @@ import {
   type Query,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/unproven.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, expressionOf, named } from '../trees.ts'
-import { estimatePartitioning, readBy } from './outlook.ts'
+import { estimatePartitioning, readBy } from './partitioning-estimate.ts'
 
 const COUNTS = new Set(['count', 'count_star'])
 const NULL_ON_EMPTY = new Set([

@@ -9,8 +9,8 @@
  * its measured size then decides whether the join is split and by which key it is partitioned.
  */
 import { resultOf } from '../../planner/inner-queries.ts'
-import type { OptimizerRule } from '../rewrite.ts'
-import { estimatePartitioning } from './outlook.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+import { estimatePartitioning } from './partitioning-estimate.ts'
 
 export const filterFirst: OptimizerRule = {
   name: 'filter-first',

@@ -16,10 +16,10 @@ import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
 import { termOf, type Scope } from '../../planner/scope.ts'
 import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
 import { replaceNode, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/unproven.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { withFallback } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named } from '../trees.ts'
-import { estimatePartitioning, readBy } from './outlook.ts'
+import { estimatePartitioning, readBy } from './partitioning-estimate.ts'
 
 /** `=` and IN treat NULLs inside nested types differently. */
 const NESTED = /^(?:STRUCT|MAP|UNION|VARIANT)|\]$/

@@ -1,12 +1,12 @@
-import { sidesOf } from '../../planner/facts.ts'
-import type { PlannerContext } from '../../planner/planning.ts'
+import { sidesOf } from '../../planner/query-analysis.ts'
+import type { PlannerContext } from '../../planner/planner-context.ts'
 import type { TableOccurrence } from '../../planner/scope.ts'
 import { conjuncts, constant, select, signature, trueLiteral } from '../../parser/nodes.ts'
 import { replaceNode, type From, type Join, type Select } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expandStars, FromColumns, isMergedBeside, joinsOf } from '../from-columns.ts'
 import { conjunction } from '../trees.ts'
-import { readBy } from './outlook.ts'
+import { readBy } from './partitioning-estimate.ts'
 
 /**
  * Reorders the leading inner joins so that these tables are joined first. Their ON conditions move to WHERE. Mutates

@@ -10,17 +10,17 @@
  * Outer joins and USING joins keep their order. It rejects cross products, and avoids join explosion on low-cardinality
  * keys.
  */
-import { QueryAnalysis } from '../../planner/facts.ts'
+import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { isOrigin, type TableOccurrence, type Term } from '../../planner/scope.ts'
 import { bytesOf } from '../../planner/steps/relation.ts'
 import { replaceNode, copied, type From, type Select } from '../../parser/tree.ts'
-import { NotDistributable, withFallback } from '../../parser/unproven.ts'
+import { NotDistributable, withFallback } from '../../parser/not-distributable.ts'
 import { joinsOf, leavesOf } from '../from-columns.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
 import { fenced } from '../trees.ts'
 import { commaFirst, joinedFirst, joinsAfterComma } from './join-order.ts'
-import { estimatePartitioning, readBy, type PartitioningEstimate } from './outlook.ts'
+import { estimatePartitioning, readBy, type PartitioningEstimate } from './partitioning-estimate.ts'
 
 /** A join subtree that could run first. `find` locates it in a copy of the query, and may reorder that copy. */
 interface Candidate {

@@ -13,10 +13,10 @@
  */
 import { conjuncts, select } from '../../parser/nodes.ts'
 import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/unproven.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { withFallback } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
-import { estimatePartitioning, readBy, type PartitioningEstimate } from './outlook.ts'
+import { estimatePartitioning, readBy, type PartitioningEstimate } from './partitioning-estimate.ts'
 
 export const splitSubqueries: OptimizerRule = {
   name: 'split-subqueries',

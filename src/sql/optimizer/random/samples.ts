@@ -1,5 +1,5 @@
 import { NeededColumns } from '../../planner/needed-columns.ts'
-import type { PlannerContext } from '../../planner/planning.ts'
+import type { PlannerContext } from '../../planner/planner-context.ts'
 import { isUnnest } from '../../parser/functions.ts'
 import { column, conjuncts, derivedTable, select, star } from '../../parser/nodes.ts'
 import {
@@ -13,7 +13,7 @@ import {
   type Sample,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 import { stage } from '../staging.ts'
 import { conjunction, selectOf } from '../trees.ts'
 

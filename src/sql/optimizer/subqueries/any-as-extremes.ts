@@ -11,7 +11,7 @@
 import type { Binder } from '../../parser/binder.ts'
 import { isPlainStar } from '../../parser/nodes.ts'
 import { isExpression, nodesIn } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 import { selectOf } from '../trees.ts'
 
 /** Two extremes and two NULLs. */

@@ -1,4 +1,4 @@
-import { isConstant } from '../../planner/grouping.ts'
+import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { conjuncts } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Select } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'

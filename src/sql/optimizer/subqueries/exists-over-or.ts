@@ -7,8 +7,8 @@
  */
 import { conjuncts, constant, select } from '../../parser/nodes.ts'
 import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
-import { withFallback } from '../../parser/unproven.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { withFallback } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
 import { BRANCHES_MAX, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
 

@@ -10,7 +10,7 @@
  *
  * To avoid duplicates, each branch excludes the earlier conditions. It uses IS NOT TRUE, because NOT would lose NULLs.
  */
-import { sidesOf } from '../../planner/facts.ts'
+import { sidesOf } from '../../planner/query-analysis.ts'
 import { overOneTable } from '../../planner/scope.ts'
 import { conjuncts, trueLiteral, typed } from '../../parser/nodes.ts'
 import {
@@ -23,7 +23,7 @@ import {
   type Query,
 } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { stage } from '../staging.ts'
 import { conjunction, unionAll } from '../trees.ts'
 import { BRANCHES_MAX, conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'

@@ -9,7 +9,7 @@
  */
 import { conjuncts, signature } from '../../parser/nodes.ts'
 import { replaceNode, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction } from '../trees.ts'
 import { conjunctsOf, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
 

@@ -10,7 +10,7 @@
  * reference fails to bind, which cancels the rule.
  */
 import { folded } from '../../duckdb/sql-text.ts'
-import { isConstant } from '../../planner/grouping.ts'
+import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { resultsOf } from '../../parser/functions.ts'
 import { column, conjuncts, select } from '../../parser/nodes.ts'
 import {
@@ -22,11 +22,11 @@ import {
   type Expression,
   type Select,
 } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
 import { leavesOf } from '../from-columns.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, fenced, named, qualified } from '../trees.ts'
-import { resolveSelect, type ResolvedSelect } from '../windows/spelled-out.ts'
+import { resolveSelect, type ResolvedSelect } from '../resolve-select.ts'
 
 export const subqueryOverGroups: OptimizerRule = {
   name: 'subquery-over-groups',

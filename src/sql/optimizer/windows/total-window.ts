@@ -15,11 +15,11 @@ import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { select, signature } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
-import { NotDistributable } from '../../parser/unproven.ts'
-import type { OptimizerRule, SelectRuleContext } from '../rewrite.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
+import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { expressionOf, named, withCte } from '../trees.ts'
-import { isTotal, largeWindowsOf, readsOneTable, skewOf } from './placing.ts'
-import { resolveSelect } from './spelled-out.ts'
+import { isTotal, largeWindowsOf, readsOneTable, skewOf } from './window-analysis.ts'
+import { resolveSelect } from '../resolve-select.ts'
 
 export const totalWindow: OptimizerRule = {
   name: 'total-window',

@@ -9,9 +9,9 @@ import { bareName } from '../../parser/nodes.ts'
 import { resultsOf } from '../../parser/functions.ts'
 import { ownExpressions } from '../../parser/tree.ts'
 import { folded } from '../../duckdb/sql-text.ts'
-import type { OptimizerRule } from '../rewrite.ts'
-import { largeWindowsOf } from './placing.ts'
-import { resolveSelect } from './spelled-out.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+import { largeWindowsOf } from './window-analysis.ts'
+import { resolveSelect } from '../resolve-select.ts'
 
 export const windowAliases: OptimizerRule = {
   name: 'window-aliases',

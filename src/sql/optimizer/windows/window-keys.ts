@@ -5,13 +5,13 @@
  *
  *   SELECT rank() OVER (PARTITION BY k ORDER BY ts) FROM (SELECT mail.lower() AS k, ts FROM t)
  */
-import { QueryAnalysis } from '../../planner/facts.ts'
+import { QueryAnalysis } from '../../planner/query-analysis.ts'
 import { isMethodCall, overOneTable } from '../../planner/scope.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { isExpression, nodesIn, type Expression } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
-import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { resolveSelect } from './spelled-out.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './window-analysis.ts'
+import { resolveSelect } from '../resolve-select.ts'
 
 export const windowKeys: OptimizerRule = {
   name: 'window-keys',

@@ -9,9 +9,9 @@
 import { sharedSpecOf } from '../../planner/windows/window-frames.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import type { Expression } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
-import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { resolveSelect, type ResolvedSelect } from './spelled-out.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './window-analysis.ts'
+import { resolveSelect, type ResolvedSelect } from '../resolve-select.ts'
 
 export const windowLevels: OptimizerRule = {
   name: 'window-levels',

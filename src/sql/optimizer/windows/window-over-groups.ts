@@ -6,14 +6,14 @@
  *   SELECT g0, g1, rank() OVER (PARTITION BY g0 ORDER BY g2)
  *   FROM (SELECT a AS g0, b AS g1, sum(x) AS g2 FROM t GROUP BY a, b)
  */
-import { isConstant } from '../../planner/grouping.ts'
+import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { windowsOf } from '../../parser/functions.ts'
 import { constant, select } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
-import type { OptimizerRule } from '../rewrite.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
 import { fenced, named, qualified } from '../trees.ts'
-import { hasLargeInput } from './placing.ts'
-import { resolveSelect } from './spelled-out.ts'
+import { hasLargeInput } from './window-analysis.ts'
+import { resolveSelect } from '../resolve-select.ts'
 
 export const windowOverGroups: OptimizerRule = {
   name: 'window-over-groups',

@@ -7,9 +7,9 @@
  *   SELECT id, rank() OVER (PARTITION BY country ORDER BY ts)
  *   FROM (SELECT id, country, ts FROM events JOIN users USING (user_id))
  */
-import type { OptimizerRule } from '../rewrite.ts'
-import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './placing.ts'
-import { resolveSelect } from './spelled-out.ts'
+import type { OptimizerRule } from '../optimizer-rule.ts'
+import { computeFirst, isPartitionableAsIs, largeWindowsOf, readsOneTable } from './window-analysis.ts'
+import { resolveSelect } from '../resolve-select.ts'
 
 export const windowOverJoin: OptimizerRule = {
   name: 'window-over-join',

@@ -1,6 +1,6 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
-import { evenPieces } from '../steps/shares.ts'
+import { evenPieces } from '../steps/scan-assignment.ts'
 import { hashOf, keyText, type Input } from '../steps/step.ts'
 import type { ColumnOrigin } from '../scope.ts'
 

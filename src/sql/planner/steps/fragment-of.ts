@@ -1,4 +1,4 @@
-import { fitsTable } from '../../duckdb/carried-types.ts'
+import { fitsTable } from '../../duckdb/exchange-types.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
   FragmentInput,

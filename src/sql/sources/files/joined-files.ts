@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { collect } from '../../../base/body.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
-import { checkFreeSpace } from '../../duckdb/disk-room.ts'
+import { checkFreeSpace } from '../../duckdb/disk-space.ts'
 import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import type { Staging } from './staged-files.ts'
 

@@ -1,6 +1,6 @@
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import { QueryAnalysis } from '../../planner/facts.ts'
-import { QueryCatalog } from '../../planner/planning.ts'
+import { QueryAnalysis } from '../../planner/query-analysis.ts'
+import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import type { Relation, StoredTable } from '../../planner/steps/relation.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'

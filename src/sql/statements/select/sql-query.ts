@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../../../rows/codec/index.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
-import { isExchangeable } from '../../duckdb/carried-types.ts'
+import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { duckdbVersion } from '../../duckdb/library.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
@@ -22,7 +22,7 @@ import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.
 import { planText } from '../../planner/steps/step-text.ts'
 import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
-import { withFallback } from '../../parser/unproven.ts'
+import { withFallback } from '../../parser/not-distributable.ts'
 import type { ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 

@@ -1,0 +1,50 @@
+import { ScanPlanner } from '../../planner/scan-planner.ts'
+import type { QueryAnalysis } from '../../planner/query-analysis.ts'
+import { Layouts } from '../../planner/layouts.ts'
+import { partitioningOf, type Partitioning } from '../../planner/partitioning.ts'
+import { isLargeInput, partsOfTables, type PlannerContext } from '../../planner/planner-context.ts'
+import type { TableOccurrence } from '../../planner/scope.ts'
+import { tablesIn } from '../../parser/tree.ts'
+
+/** How a SELECT would be partitioned without further optimization. */
+export interface PartitioningEstimate extends Pick<Partitioning, 'by' | 'partitioned' | 'broadcast'> {
+  large: TableOccurrence[]
+  parts: number
+  scanPlanner: ScanPlanner
+}
+
+/** Undefined for a query that has no large table to join. */
+export async function estimatePartitioning(
+  analysis: QueryAnalysis,
+  planning: PlannerContext,
+): Promise<PartitioningEstimate | undefined> {
+  const { occurrences, rows } = analysis
+  const largeOnes = (): TableOccurrence[] =>
+    occurrences.filter(each => isLargeInput(each, partsOfTables(occurrences, planning), planning))
+  if (occurrences.length < 2 || analysis.hasOuterAggregate) return undefined
+  const [first, second] = largeOnes()
+  if (first === undefined || (second === undefined && rows.linear.includes(first))) return undefined
+  const scanPlanner = new ScanPlanner(analysis, planning)
+  await scanPlanner.pruneFiles()
+  const layouts = new Layouts(analysis, scanPlanner, planning)
+  const { by, partitioned, broadcast } = await partitioningOf(
+    analysis,
+    { scanPlanner, layouts },
+    [],
+    planning,
+  )
+  return {
+    by,
+    partitioned,
+    broadcast,
+    large: largeOnes(),
+    parts: partsOfTables(occurrences, planning),
+    scanPlanner,
+  }
+}
+
+/** Filters `tables` to those read by a subtree of the query, or of a copy of it. */
+export function readBy(tree: unknown, tables: readonly TableOccurrence[]): TableOccurrence[] {
+  const names = new Set(tablesIn(tree).map(each => each.table_name))
+  return tables.filter(({ name }) => names.has(name))
+}

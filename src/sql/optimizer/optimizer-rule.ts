@@ -1,0 +1,39 @@
+import type { Column } from '../../rdd/plan/fragment.ts'
+import type { QueryAnalysis } from '../planner/query-analysis.ts'
+import type { PlannerContext } from '../planner/planner-context.ts'
+import type { ReadTable } from '../planner/steps/relation.ts'
+import type { Step } from '../planner/steps/step.ts'
+import type { BaseTable, Query, Select } from '../parser/tree.ts'
+
+/**
+ * An SQL-to-SQL rule that turns a query into an equivalent one that distributes better. `apply` receives its own copy
+ * of the tree, and declines by returning undefined or throwing `NotDistributable`. A rule judges its own benefit, and
+ * must not match its output. The stages are:
+ *
+ * - 'written': the original query, with CTEs and volatile functions.
+ * - 'inlined': uncorrelated subqueries are materialized, and no CTE or volatile function is left.
+ * - 'select': the same, for a SELECT that is about to be partitioned.
+ */
+export type OptimizerRule = { /** Its file name, which explain() shows. */ name: string } & (
+  | {
+      stage: 'written' | 'inlined'
+      apply(query: Query, context: RuleContext): Promise<Query | undefined>
+    }
+  | { stage: 'select'; apply(query: Select, context: SelectRuleContext): Promise<Query | undefined> }
+)
+
+export interface RuleContext extends PlannerContext {
+  /** The query's output columns. Names may repeat. */
+  columns: Column[]
+  /** Runs all steps of another query but the last. */
+  plan: (query: Query) => Promise<Step>
+  /** Runs another query now. @returns a table of the catalog with its result */
+  run: (query: Query) => Promise<BaseTable>
+}
+
+export interface SelectRuleContext extends RuleContext {
+  /** Computed on first access, from the rule's copy of the query in its state at that time. */
+  readonly analysis: QueryAnalysis
+  /** Whether a table is too large to broadcast, ignoring filters. */
+  isLarge: (table: ReadTable) => boolean
+}

@@ -1,0 +1,91 @@
+import { withUniqueNames } from '../duckdb/sql-text.ts'
+import { haveSameTypes } from '../planner/aggregates/aggregation.ts'
+import { QueryAnalysis } from '../planner/query-analysis.ts'
+import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
+import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
+import type { Step } from '../planner/steps/step.ts'
+import { table } from '../parser/nodes.ts'
+import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
+import { NotDistributable, withFallback } from '../parser/not-distributable.ts'
+import { OPTIMIZER_RULES } from './rules.ts'
+import type { OptimizerRule, RuleContext } from './optimizer-rule.ts'
+
+const REWRITTEN_BY = '; rewritten by '
+
+/**
+ * Tries the optimizer rules of a stage, and plans the first valid result. Undefined if no rule applies.
+ * @param plan Plans a query from the start, so that further rules apply to it.
+ */
+export async function planOptimized(
+  stage: OptimizerRule['stage'],
+  query: Query,
+  planning: PlannerContext,
+  plan: (query: Query) => Promise<Step>,
+): Promise<Step | undefined> {
+  const { binder, catalog } = planning
+  const columns = await binder.describe(query)
+  const planOther = async (other: Query): Promise<Step> => await plan(await normalized(other, planning))
+  const context: RuleContext = {
+    ...planning,
+    columns,
+    plan: planOther,
+    run: async other => table(await catalog.add(await resultOf(await planOther(other), planning))),
+  }
+  for (const rule of OPTIMIZER_RULES.filter(each => each.stage === stage)) {
+    const tree = await withFallback(
+      async () => {
+        const made = await applied(rule, copied(query), context)
+        return made && (await checked(await normalized(made, planning), context))
+      },
+      () => undefined,
+    )
+    if (tree === undefined) continue
+    const step = await plan(tree)
+    const [what, later] = step.what.split(REWRITTEN_BY)
+    const names = new Set([rule.name, ...(later?.split(', ') ?? [])])
+    return { ...step, what: what + REWRITTEN_BY + [...names].join(', '), columns: withUniqueNames(columns) }
+  }
+  return undefined
+}
+
+async function applied(rule: OptimizerRule, query: Query, context: RuleContext): Promise<Query | undefined> {
+  if (rule.stage !== 'select') return await rule.apply(query, context)
+  if (query.type !== 'SELECT_NODE') return undefined
+  let analysis: QueryAnalysis | undefined
+  const analysisOf = (): QueryAnalysis => (analysis ??= new QueryAnalysis(query, context))
+  return await rule.apply(query, {
+    ...context,
+    get analysis() {
+      return analysisOf()
+    },
+    isLarge: input => isLargeInput(input, partsOfTables(analysisOf().occurrences, context), context),
+  })
+}
+
+/** Returns a copy with flattened AND and OR, as the parser produces, and a unique name for each table reference. */
+async function normalized(query: Query, { catalog }: PlannerContext): Promise<Query> {
+  const tree = copied(query)
+  for (const node of nodesIn(tree, isExpression).toReversed()) {
+    if (node.class === 'CONJUNCTION')
+      node.children = node.children!.flatMap(child => (child.type === node.type ? child.children! : [child]))
+  }
+  const seen = new Set<string>()
+  for (const each of tablesIn(tree)) {
+    if (seen.has(each.table_name) && catalog.relations.has(each.table_name))
+      each.table_name = await catalog.addAgain(each.table_name)
+    seen.add(each.table_name)
+  }
+  return tree
+}
+
+/** @throws NotDistributable */
+async function checked(query: Query, context: RuleContext): Promise<Query> {
+  if (!haveSameTypes(await context.binder.describe(query), context.columns))
+    throw new NotDistributable('a rewrite would change its types')
+  // A fenced query that cannot be materialized would match the rule again. One that reads a CTE cannot bind yet.
+  const isOwn = (inner: Query): boolean =>
+    tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))
+  for (const inner of nodesIn(Object.values(query), isQuery))
+    if (isFenced(inner) && isOwn(inner)) await checkRunsFirst(inner, context)
+  return query
+}

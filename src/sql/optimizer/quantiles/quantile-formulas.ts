@@ -1,0 +1,158 @@
+import { literal } from '../../duckdb/sql-text.ts'
+import { isConstant } from '../../planner/aggregates/grouping.ts'
+import { isMethodCall } from '../../planner/scope.ts'
+import { checkExchangeable } from '../../planner/steps/step-runner.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { select } from '../../parser/nodes.ts'
+import type { Expression, From } from '../../parser/tree.ts'
+import { NotDistributable } from '../../parser/not-distributable.ts'
+import { expressionOf } from '../trees.ts'
+
+/** A quantile from the values at one or two ranks, with DuckDB's own arithmetic. Ranks count from 0, among `__n` values. */
+
+export interface Quantile {
+  /** The argument. NULL for rows that the FILTER drops. */
+  value: Expression
+  /** The result type. */
+  type: string
+  fractions: number[]
+  /** The ranks that the formula needs, as SQL. */
+  ranks: string[]
+  /** @param at The SQL of the value at a rank. */
+  formula(at: (rank: string) => string): string
+}
+
+type Kind = 'median' | 'discrete' | 'continuous'
+
+interface Fraction {
+  number: number
+  /** A DECIMAL keeps its type: 0.55 of 100 values is the 55th, but as a DOUBLE the 56th. */
+  text: string
+}
+
+const KINDS = new Map<string | undefined, Kind>([
+  ['median', 'median'],
+  ['quantile', 'discrete'],
+  ['quantile_disc', 'discrete'],
+  ['quantile_cont', 'continuous'],
+])
+
+const NUMBER = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|DOUBLE)$/
+const OTHER_TYPE = /^(?:FLOAT|DECIMAL\(\d+,\d+\)|DATE|TIME|INTERVAL|TIMESTAMP(?:_\w+| WITH TIME ZONE)?)$/
+/** The highest precision of a 64-bit DECIMAL. */
+const NARROW_DIGITS = 18
+
+export function isQuantile(aggregate: Expression): boolean {
+  return KINDS.has(aggregate.function_name)
+}
+
+/** @throws NotDistributable */
+export async function quantileOf(call: Expression, from: From, binder: Binder): Promise<Quantile> {
+  const { children = [], filter, function_name: name } = call
+  const kind = KINDS.get(name)!
+  // WITHIN GROUP (ORDER BY x) is parsed as `quantile_cont(fraction ORDER BY x)`.
+  const orders = call.order_bys?.orders ?? []
+  const isWithinGroup = kind !== 'median' && children.length === 1 && orders.length === 1
+  const [argument, fraction, more] = isWithinGroup ? [orders[0]!.expression, ...children] : children
+  const isOdd =
+    call.distinct === true ||
+    call.export_state === true ||
+    isMethodCall(call) ||
+    (isWithinGroup ? orders[0]!.type.startsWith('DESC') : orders.length > 0)
+  if (
+    isOdd ||
+    argument === undefined ||
+    more !== undefined ||
+    (kind === 'median') !== (fraction === undefined)
+  )
+    throw new NotDistributable(`of the way it calls ${name}()`)
+  const [result] = await binder.describe(select([call], from))
+  const [values] = await binder.describe(select([argument], from))
+  checkExchangeable([result!])
+  if (!NUMBER.test(values!.type) && !OTHER_TYPE.test(values!.type))
+    throw new NotDistributable(`it has ${name}() of ${values!.type}`)
+  const fractions = fraction ? await fractionsOf(fraction, binder) : [{ number: 0.5, text: '0.5::DOUBLE' }]
+  const points = fractions.map(({ text }) => pointOf(kind, text, values!.type))
+  return {
+    value: filter
+      ? await expressionOf(binder, 'CASE WHEN c THEN x END', { c: filter, x: argument })
+      : argument,
+    type: result!.type,
+    fractions: fractions.map(({ number }) => number),
+    ranks: points.flatMap(({ ranks }) => ranks),
+    formula: at => {
+      const items = points.map(point => point.formula(at)).join(', ')
+      return `${result!.type.endsWith('[]') ? `[${items}]` : `(${items})`}::${result!.type}`
+    },
+  }
+}
+
+/** @throws NotDistributable */
+async function fractionsOf(expression: Expression, binder: Binder): Promise<Fraction[]> {
+  if (!isConstant(expression)) throw new NotDistributable('the fraction of its quantile is not constant')
+  const [{ type } = { type: '' }] = await binder.describe(select([expression]))
+  const text = await binder.printExpression(expression)
+  const rows = await binder.database.rows<[string, number | null]>(
+    `SELECT f::VARCHAR, TRY_CAST(f AS DOUBLE) FROM unnest(${type.endsWith(']') ? text : `[${text}]`}) t(f)`,
+  )
+  const [decimal, digits] = /^DECIMAL\((\d+),\d+\)/.exec(type) ?? []
+  // A negative fraction counts from the other end.
+  if (
+    rows.length === 0 ||
+    Number(digits) > NARROW_DIGITS ||
+    rows.some(([, number]) => number === null || number < 0)
+  )
+    throw new NotDistributable('the fraction of its quantile is odd')
+  return rows.map(([shown, number]) => ({
+    number: number!,
+    text: decimal === undefined ? `${literal(String(number))}::DOUBLE` : `${literal(shown)}::${decimal}`,
+  }))
+}
+
+/** @throws NotDistributable */
+function pointOf(kind: Kind, fraction: string, type: string): Pick<Quantile, 'ranks' | 'formula'> {
+  if (kind === 'discrete') {
+    const rank = `(greatest(1, __n - floor(__n - __n * ${fraction})::BIGINT) - 1)`
+    return { ranks: [rank], formula: at => at(rank) }
+  }
+  const place = `((__n - 1) * ${fraction}::DOUBLE)`
+  const [below, above] = [`floor(${place})::BIGINT`, `ceil(${place})::BIGINT`]
+  const between =
+    kind === 'median'
+      ? (low: string, high: string) => `list_median([${low}, ${high}])`
+      : interpolation(type, `(${place} - floor(${place}))`)
+  const exact = (value: string): string => (kind === 'median' ? `list_median([${value}])` : value)
+  return {
+    ranks: [below, above],
+    formula: at =>
+      `CASE WHEN ${below} = ${above} THEN ${exact(at(below))} ELSE ${between(at(below), at(above))} END`,
+  }
+}
+
+/** Linear interpolation at the fraction `d` between two values. @throws NotDistributable */
+function interpolation(type: string, d: string): (low: string, high: string) => string {
+  const weighted = (low: string, high: string): string =>
+    `((${low})::DOUBLE * (1 - ${d}) + (${high})::DOUBLE * ${d})`
+  if (NUMBER.test(type)) return weighted
+  if (type === 'FLOAT') return (low, high) => `${low} + ((${high} - ${low}) * ${d})::FLOAT`
+  if (/^(?:DATE|TIMESTAMP(?: WITH TIME ZONE)?)$/.test(type)) {
+    const make = type.endsWith('ZONE') ? 'make_timestamptz' : 'make_timestamp'
+    // Infinity is stored as the greatest number of microseconds.
+    const micros = (value: string): string =>
+      `coalesce(epoch_us(${value}), if(${value} > DATE '1970-01-01', 1, -1) * 9223372036854775807)`
+    return (low, high) =>
+      `if(${low} = ${high} AND isinf(${low}), ${low}, ${make}(round(${weighted(micros(low), micros(high))})::BIGINT))`
+  }
+  const [, digits, scale] = /^DECIMAL\((\d+),(\d+)\)$/.exec(type)?.map(Number) ?? []
+  if (digits === undefined || scale === undefined)
+    throw new NotDistributable(`it interpolates values of the type ${type}`)
+  const units = (value: string): string => `replace(${value}::VARCHAR, '.', '')::HUGEINT`
+  const unit = scale === 0 ? '1' : `'0.${'1'.padStart(scale, '0')}'::DECIMAL(${scale},${scale})`
+  return (low, high) => {
+    const found =
+      digits <= NARROW_DIGITS
+        ? `${units(low)} + trunc((${units(high)} - ${units(low)})::DOUBLE * ${d})::HUGEINT`
+        : `trunc(${weighted(units(low), units(high))})::HUGEINT`
+    return `((${found})::DECIMAL(38,0) * ${unit})::${type}`
+  }
+}

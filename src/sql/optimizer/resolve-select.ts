@@ -1,0 +1,95 @@
+import { folded } from '../duckdb/sql-text.ts'
+import { QueryAnalysis } from '../planner/query-analysis.ts'
+import { Grouping, isConstant } from '../planner/aggregates/grouping.ts'
+import { bareName, constant, isOrderByAll, positionOf, signature } from '../parser/nodes.ts'
+import { ownExpressions, rewritten, type Expression, type Modifier, type Select } from '../parser/tree.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
+import { withoutStars } from './from-columns.ts'
+import type { RuleContext } from './optimizer-rule.ts'
+import { named } from './trees.ts'
+
+export interface ResolvedSelect {
+  query: Select
+  /** Equal for expressions that differ only in how they name their columns. */
+  meaningOf: (expression: Expression) => string
+  /** An item or a window used the alias of an item. */
+  usedAliases: boolean
+}
+
+/**
+ * Resolves stars, GROUP BY ALL and select aliases, so that each expression can move to another SELECT. The items lose
+ * their aliases, so an unresolved reference fails to bind instead of being captured by another column.
+ * @throws NotDistributable
+ */
+export async function resolveSelect(given: Select, context: RuleContext): Promise<ResolvedSelect> {
+  const { columns, functions } = context
+  const query = await withoutStars(given, context)
+  const analysis = new QueryAnalysis(query, context)
+  if (query.select_list.length !== columns.length) throw new NotDistributable('an item has several columns')
+  if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
+  const grouping = await Grouping.of(query, analysis.rows, context)
+  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
+  const isGrouped = functions.isGrouped(query)
+
+  // Outside aggregates, an ungrouped name must be an alias: `sum(a) AS a … HAVING a > 1`.
+  const resolved = <Tree>(tree: Tree): Tree =>
+    rewritten(grouping.withoutAliases(tree), each => {
+      if (!isGrouped || functions.isAggregate(each) || each.class === 'LAMBDA') return each
+      const item = inKeys.has(folded(bareName(each) ?? '')) ? undefined : grouping.aliased(each)
+      return item && grouping.withoutAliases(item)
+    })
+
+  // Output names take precedence over input columns.
+  const resolvedTerm = (term: Expression): Expression => {
+    const name = bareName(term)
+    const places = columns.flatMap((each, at) =>
+      name !== undefined && folded(each.name) === folded(name) ? [at] : [],
+    )
+    if (places.length > 1) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
+    return places[0] === undefined ? resolved(term) : constant(places[0] + 1)
+  }
+  const resolvedModifier = (modifier: Modifier): Modifier => {
+    if (modifier.type === 'DISTINCT_MODIFIER')
+      return { ...modifier, distinct_on_targets: modifier.distinct_on_targets.map(resolvedTerm) }
+    if (modifier.type !== 'ORDER_MODIFIER' || isOrderByAll(modifier.orders)) return modifier
+    return {
+      ...modifier,
+      orders: modifier.orders.map(each => ({ ...each, expression: resolvedTerm(each.expression) })),
+    }
+  }
+
+  const windows = ownExpressions([query.qualify, query.modifiers]).filter(each => each.class === 'WINDOW')
+  const users = [query.select_list, windows]
+  return {
+    query: {
+      ...query,
+      ...explicitGroups(grouping),
+      select_list: resolved(query.select_list).map((item, at) => named(item, `__item${at}`)),
+      where_clause: grouping.withoutAliases(query.where_clause),
+      having: resolved(query.having),
+      qualify: resolved(query.qualify),
+      modifiers: query.modifiers.map(resolvedModifier),
+    },
+    meaningOf: expression => grouping.meaningOf(expression),
+    usedAliases: signature(grouping.withoutAliases(users)) !== signature(users),
+  }
+}
+
+/** @throws NotDistributable */
+function explicitGroups(
+  grouping: Grouping,
+): Pick<Select, 'group_expressions' | 'group_sets' | 'aggregate_handling'> {
+  const { sets } = grouping
+  const all = grouping.keys.map(key => named(key, ''))
+  const keys = [...new Map(all.map(key => [grouping.meaningOf(key), key])).values()]
+  const isOdd =
+    sets.length > 1
+      ? keys.length < all.length || keys.some(isConstant)
+      : keys.some(key => positionOf(key) !== undefined)
+  if (isOdd) throw new NotDistributable('it groups by a constant, or by a key twice')
+  return {
+    group_expressions: keys,
+    group_sets: sets.length === 1 ? [[...keys.keys()]] : sets,
+    aggregate_handling: 'STANDARD_HANDLING',
+  }
+}

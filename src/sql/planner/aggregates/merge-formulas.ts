@@ -1,0 +1,53 @@
+import type { Expression } from '../../parser/tree.ts'
+import { MOMENTS_OF_ONE, MOMENTS_OF_TWO } from './moments.ts'
+import { DISTINCT_COUNT } from './sketches.ts'
+
+/**
+ * Decomposable aggregates, over the arguments x and y. In each formula, the partial phase computes the arguments and
+ * filters of the outer aggregates, and the final phase the rest. All ignore rows in which x is NULL.
+ */
+
+const COUNT = 'sum(count(x))'
+const MEAN = `sum(sum(x))::DOUBLE / ${COUNT}`
+const GEOMETRIC_MEAN = `exp(sum(sum(ln(x))) / ${COUNT})`
+const WEIGHTED_MEAN = 'sum(sum(x * y)) / sum(sum(CASE WHEN x IS NOT NULL THEN y ELSE 0 END))'
+const OWN_MERGE = ['sum', 'min', 'max', 'bool_and', 'bool_or', 'bit_and', 'bit_or', 'bit_xor', 'any_value']
+
+const best = (which: 'min' | 'max'): string =>
+  `arg_${which}(arg_${which}(x, y), ${which}(CASE WHEN x IS NOT NULL THEN y END))`
+
+/** By the number of arguments, and by name. */
+const FORMULAS: readonly Record<string, string>[] = [
+  { count_star: 'coalesce(sum(count(*)), 0)::BIGINT' },
+  {
+    ...Object.fromEntries(OWN_MERGE.map(name => [name, `${name}(${name}(x))`])),
+    count: `coalesce(${COUNT}, 0)::BIGINT`,
+    count_if: 'sum(count_if(x))',
+    countif: 'sum(count_if(x))',
+    avg: MEAN,
+    mean: MEAN,
+    geomean: GEOMETRIC_MEAN,
+    geometric_mean: GEOMETRIC_MEAN,
+    approx_count_distinct: DISTINCT_COUNT,
+    ...MOMENTS_OF_ONE,
+  },
+  {
+    ...Object.fromEntries(['arg_min', 'argmin', 'min_by'].map(name => [name, best('min')])),
+    ...Object.fromEntries(['arg_max', 'argmax', 'max_by'].map(name => [name, best('max')])),
+    weighted_avg: WEIGHTED_MEAN,
+    wavg: WEIGHTED_MEAN,
+    ...MOMENTS_OF_TWO,
+  },
+]
+
+/** Undefined if the aggregate cannot be decomposed. */
+export function formulaOf({
+  function_name: name = '',
+  children = [],
+  order_bys: order,
+  distinct = false,
+}: Expression): string | undefined {
+  // The parts of a formula would each have their own distinct values, not the distinct pairs.
+  if (order?.orders.length !== 0 || (distinct && children.length > 1)) return undefined
+  return FORMULAS[children.length]?.[name]
+}

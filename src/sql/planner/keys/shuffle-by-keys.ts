@@ -1,0 +1,43 @@
+import { nameList } from '../../duckdb/sql-text.ts'
+import { PART_NUMBER, type Cut } from '../../../rdd/plan/fragment.ts'
+import type { Exchange } from '../steps/relation.ts'
+import type { ScanAssignment } from '../steps/scan-assignment.ts'
+import type { ScanPlanner } from '../scan-planner.ts'
+import type { KeyedTable } from './hash-keys.ts'
+import type { PlannerContext } from '../planner-context.ts'
+
+/** Whether rows with a NULL key are spread over all tasks, so that equal keys are no longer co-located. */
+export function spreadsNullKeys({ unmatched }: KeyedTable): boolean {
+  return unmatched.some(key => key.isPresent !== undefined)
+}
+
+/**
+ * Shuffles a table by its join keys. To avoid skew, rows with a NULL key are dropped or salted.
+ * @param assignment A replica-aware assignment. It selects rows by their key hash, which rules out salting.
+ */
+export async function shuffleByKeys(
+  member: KeyedTable,
+  cut: Cut & { by: 'hash' },
+  scanPlanner: ScanPlanner,
+  { runner }: PlannerContext,
+  assignment?: ScanAssignment,
+): Promise<Exchange> {
+  const { occurrence, dropped, unmatched } = member
+  const scan = await scanPlanner.scan(occurrence, { assignment })
+  scanPlanner.dropPushedFilters(occurrence, scan)
+  const filtered = (tests: readonly string[]): typeof scan =>
+    tests.length === 0 ? scan : { ...scan, sql: `FROM (${scan.sql}) WHERE ${tests.join(' AND ')}` }
+  const tests = dropped.flatMap(key => key.isPresent ?? [])
+  if (!spreadsNullKeys(member) || assignment !== undefined) return await runner.exchange(filtered(tests), cut)
+  const isKeyed = unmatched.flatMap(key => key.isPresent ?? []).join(' AND ')
+  const hash = (salt: string): string =>
+    `CASE WHEN ${isKeyed} THEN ${cut.hash} ELSE hash(${nameList(scan.columns)}) // 2${salt} END`
+  // Rows may be identical, so the salt includes the task number. That is set only if the SQL mentions it.
+  const exchange = await runner.exchange(filtered([...tests, `${PART_NUMBER} >= 0`]), {
+    ...cut,
+    hash: hash(` + ${PART_NUMBER}::UBIGINT`),
+    rowsMin: 0,
+  })
+  // Readers use this hash only for slicing.
+  return { ...exchange, cut: { ...cut, hash: hash(''), rowsMin: 0 } }
+}

@@ -1,0 +1,118 @@
+import { withUniqueNames } from '../duckdb/sql-text.ts'
+import { allOf, type Step } from './steps/step.ts'
+import { resultsOf, windowsOf } from '../parser/functions.ts'
+import { tablesIn, type Expression, type Select } from '../parser/tree.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
+import { planAggregation } from './aggregates/aggregation.ts'
+import { planModifiers, resultModifiersOf, type ResultModifiers } from './result-modifiers.ts'
+import { ScanPlanner, titleOf } from './scan-planner.ts'
+import { QueryAnalysis } from './query-analysis.ts'
+import { Grouping } from './aggregates/grouping.ts'
+import { formulaOf } from './aggregates/merge-formulas.ts'
+import { Placer, type Placement } from './placement.ts'
+import type { PlannerContext } from './planner-context.ts'
+import { originOf } from './scope.ts'
+import { rangedWindows } from './windows/ranged-windows.ts'
+import { commonKeysOf } from './windows/window-keys.ts'
+
+/** A LIMIT up to this is first tried on the table's first piece, before all tasks are launched. */
+const LIMIT_PROBE_ROWS_MAX = 100_000n
+
+/** Plans one SELECT whose uncorrelated subqueries are materialized. Mutates the tree. @throws NotDistributable */
+export async function planSelect(query: Select, planning: PlannerContext): Promise<Step> {
+  const { binder, functions } = planning
+  const analysis = new QueryAnalysis(query, planning)
+  if (query.sample !== null) throw new NotDistributable('it draws a sample')
+  if (analysis.hasOuterAggregate) throw new NotDistributable('a subquery may aggregate the rows around it')
+  const modifiers = await resultModifiersOf(query, binder)
+  const body: Select = { ...query, select_list: [...query.select_list, ...modifiers.hidden], modifiers: [] }
+  const columns =
+    modifiers.hidden.length === 0 ? modifiers.columns : withUniqueNames(await binder.describe(body))
+  const scanPlanner = new ScanPlanner(analysis, planning)
+  await scanPlanner.pruneFiles()
+  const placer = new Placer(analysis, scanPlanner, planning)
+  const singlePhase = async (placement: Placement, isScan = false): Promise<Step> =>
+    planModifiers({ ...placement, sql: await binder.print(body), columns }, modifiers, planning, isScan)
+  const windows = windowsOf(query)
+  if (functions.isGrouped(query)) {
+    const grouping = await Grouping.of(query, analysis.rows, planning)
+    const together =
+      windows.length > 0 ? [] : grouping.commonKeys.flatMap(key => originOf(key, analysis.rows) ?? [])
+    // Users expect list() and first() to follow file order, although SQL does not guarantee it.
+    const keepsOrder = functions.aggregatesIn(resultsOf(query)).some(each => formulaOf(each) === undefined)
+    const inAggregates = tablesIn(functions.aggregatesIn(resultsOf(query)))
+    const early = new Set([...inAggregates, ...tablesIn(grouping.keys)].map(each => each.table_name))
+    const afterGroups = tablesIn(resultsOf(query)).filter(each => !early.has(each.table_name))
+    const placement = await placer.place({ together, keepsOrder, afterGroups })
+    if (placement.isTogether) return await singlePhase(placement)
+    // Placement may have removed pushed predicates from subqueries in the keys.
+    const placed = await Grouping.of(query, analysis.rows, planning)
+    return await planModifiers(
+      await planAggregation({ query: body, columns, grouping: placed, placement }, planning),
+      modifiers,
+      planning,
+    )
+  }
+  if (windows.length > 0) {
+    const ranged = await rangedWindows({ body, columns, modifiers, analysis, scanPlanner, placer }, planning)
+    return ranged ?? (await singlePhase(await placeWindows(windows, analysis, placer, planning)))
+  }
+  const isScan =
+    query.from_table.type === 'BASE_TABLE' && analysis.occurrences.length === 1 && query.where_clause === null
+  const keepsOrder =
+    analysis.rows.leaves.length === 1 && modifiers.orders.length === 0 && !modifiers.isDistinct
+  const probed = keepsOrder ? await fromFirstPiece(analysis, modifiers, planning) : undefined
+  return probed ?? (await singlePhase(await placer.place({ together: [], keepsOrder }), isScan))
+}
+
+/** Partitions a table by the windows' common PARTITION BY keys, so that each window partition is in one task. */
+async function placeWindows(
+  windows: readonly Expression[],
+  analysis: QueryAnalysis,
+  placer: Placer,
+  { binder }: PlannerContext,
+): Promise<Placement> {
+  const common = commonKeysOf(windows, analysis)
+  if (common === undefined)
+    throw new NotDistributable('its windows have no common PARTITION BY over one table')
+  const { driving, keys } = common
+  const origins = keys.flatMap(({ key }) => originOf(key, analysis.rows) ?? [])
+  const ranged = await placer.byRange(
+    origins.map(origin => analysis.followersOf(origin)),
+    origins,
+  )
+  if (ranged !== undefined) return ranged
+  const texts = await Promise.all(keys.map(({ own }) => binder.printExpression(own)))
+  return await placer.byHash(driving, texts)
+}
+
+/** Answers `FROM t LIMIT 10` from the first piece of the table. Undefined when that has too few rows. */
+async function fromFirstPiece(
+  { query, occurrences, rows }: QueryAnalysis,
+  { limit, columns }: ResultModifiers,
+  { binder, runner }: PlannerContext,
+): Promise<Step | undefined> {
+  const [only] = rows.linear
+  if (
+    limit === undefined ||
+    limit > LIMIT_PROBE_ROWS_MAX ||
+    only?.relation.kind !== 'stored' ||
+    occurrences.length > 1
+  )
+    return undefined
+  const inputs = [allOf(only, { ...only.relation, pieces: only.relation.pieces.slice(0, 1) })]
+  const what = `the first rows of ${titleOf(only)}`
+  const found = await runner.exchange(
+    { how: 'in place', what, parts: 1, sql: await binder.print(query), columns, inputs },
+    { by: 'nothing' },
+  )
+  if (found.rows < limit) return undefined
+  return {
+    how: 'merge',
+    what: 'LIMIT',
+    parts: 1,
+    sql: 'FROM __first',
+    columns,
+    inputs: [allOf({ name: '__first', columns }, found)],
+  }
+}

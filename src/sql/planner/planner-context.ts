@@ -1,0 +1,208 @@
+import { identifier } from '../duckdb/sql-text.ts'
+import { FRAGMENT_BYTES_MIN, type Column, type Cut } from '../../rdd/plan/fragment.ts'
+import {
+  bytesOf,
+  weightOf,
+  weightOfAll,
+  type Exchange,
+  type ReadTable,
+  type Relation,
+} from './steps/relation.ts'
+import { countOf, type Workers } from './steps/locality.ts'
+import { evenRuns, assignPieces, type ScanAssignment } from './steps/scan-assignment.ts'
+import type { StepRunner } from './steps/step-runner.ts'
+import { bucketOf, hashOf, type Input, type Step, type View } from './steps/step.ts'
+import { BUCKET_BYTES, BUCKETS_MAX, SHUFFLE_COST, PART_BYTES, type SqlTuning } from './steps/tuning.ts'
+import type { Binder } from '../parser/binder.ts'
+import type { Functions } from '../parser/functions.ts'
+
+/** The tables of one query. Each reference has a unique name, so that it can be filtered and projected separately. */
+export class QueryCatalog {
+  readonly relations = new Map<string, Relation>()
+  /** Tables that hold a materialized subquery. */
+  readonly results = new Set<string>()
+  /** Tables that a prescan has already filtered. */
+  readonly filtered = new Set<string>()
+  readonly #binder: Binder
+  #named = 0
+  #fresh = 0
+
+  constructor(binder: Binder) {
+    this.#binder = binder
+  }
+
+  /** Declares a table whose relation is supplied later. */
+  async declare(columns: readonly Column[]): Promise<string> {
+    const name = `__t${++this.#named}`
+    await this.#binder.declare(name, columns)
+    return name
+  }
+
+  async add(relation: Relation): Promise<string> {
+    const name = await this.declare(relation.columns)
+    this.relations.set(name, relation)
+    return name
+  }
+
+  /** Registers a new name for another reference to a table. */
+  async addAgain(name: string): Promise<string> {
+    const other = await this.add(this.relations.get(name)!)
+    for (const names of [this.results, this.filtered]) if (names.has(name)) names.add(other)
+    return other
+  }
+
+  /** A unique name for an alias, column or CTE, such as `__w7`. */
+  freshName(prefix: string): string {
+    return `__${prefix}${++this.#fresh}`
+  }
+}
+
+/** The per-query state that the planner and the optimizer share. */
+export interface PlannerContext {
+  binder: Binder
+  functions: Functions
+  catalog: QueryCatalog
+  runner: StepRunner
+  tuning: SqlTuning
+  workers: Workers
+  /** The network budget. A join that would exceed it runs on fewer peers. */
+  budgetBytes: number
+}
+
+/** While the workers are unknown, tasks are assumed to have the minimum memory. */
+export type Sizing = Pick<PlannerContext, 'tuning'> & Partial<Pick<PlannerContext, 'workers'>>
+
+/** The fraction of a task's memory planned for rows. The rest is for hash tables, sort keys, readers and writers. */
+const MEMORY_FILL_FACTOR = 1 / 2
+/** However little memory a task has. */
+const BUCKETS_MIN = 4
+
+function taskBytesOf({ tuning, workers }: Sizing): number {
+  return tuning.taskBytes ?? Math.max(FRAGMENT_BYTES_MIN, workers?.taskBytes ?? 0)
+}
+
+/** Whether rows of this weight (estimated in-memory size) exceed one task's memory. */
+export function exceedsTask(weight: number, sizing: Sizing): boolean {
+  return weight > taskBytesOf(sizing)
+}
+
+/** The target weight of one task's rows. */
+export function fitBytes(sizing: Sizing): number {
+  return MEMORY_FILL_FACTOR * taskBytesOf(sizing)
+}
+
+/** Buckets that a task has the memory to write at once. */
+export function bucketsMax(sizing: Sizing): number {
+  return Math.min(BUCKETS_MAX, Math.max(BUCKETS_MIN, Math.floor(taskBytesOf(sizing) / BUCKET_BYTES)))
+}
+
+/** One bucket per task, or more if a bucket would not fit in a task's memory. */
+export function bucketsFor(parts: number, weight: number, planning: PlannerContext): number {
+  const needed = Math.min(Math.ceil(weight / fitBytes(planning)), bucketsMax(planning))
+  return Math.min(BUCKETS_MAX, Math.max(parts, planning.tuning.parts ?? needed))
+}
+
+/** The task count for `bytes` of stored input: one per worker if that pays, or several waves for large inputs. */
+export function partsFor(bytes: number, weight: number, planning: PlannerContext): number {
+  const { tuning, workers } = planning
+  const all = Math.max(1, countOf(workers))
+  const rounds = Math.ceil(bytes / Math.min(PART_BYTES.max, taskBytesOf(planning)) / all)
+  // Only steps with several tasks are planned to allow slicing.
+  const least = exceedsTask(weight, planning) ? 2 : 1
+  return tuning.parts ?? Math.max(least, Math.min(rounds * all, Math.ceil(bytes / PART_BYTES.min)))
+}
+
+export function bytesOfAll(tables: readonly ReadTable[]): number {
+  return tables.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
+}
+
+export function partsOfTables(tables: readonly ReadTable[], planning: PlannerContext): number {
+  return partsFor(bytesOfAll(tables), weightOfAll(tables), planning)
+}
+
+/** What a row costs in the hash table of a join, however well it compresses. */
+const ROW_BYTES_MIN = 16
+
+/** Whether a table is too large to broadcast to `parts` tasks. With few tasks, a broadcast beats a shuffle. */
+export function isLargeInput(table: ReadTable, parts: number, planning: PlannerContext): boolean {
+  const { relation, columns } = table
+  const bytes = bytesOf(relation, columns)
+  const weight = weightOf(relation, columns)
+  const load =
+    relation.kind === 'exchange'
+      ? Math.max(weight, ROW_BYTES_MIN * relation.rows)
+      : Math.max(bytes, ROW_BYTES_MIN * relation.pieces.reduce((sum, { rows = 0 }) => sum + rows, 0))
+  return (
+    (parts > SHUFFLE_COST ? load : (bytes * (parts - 1)) / SHUFFLE_COST) > planning.tuning.broadcastBytes ||
+    exceedsTask(weight, planning)
+  )
+}
+
+/**
+ * Hash partitioning by the given expressions.
+ * @param mayBeFew Tasks count their rows first, and write a small output as one unpartitioned file.
+ */
+export function hashCut(
+  keys: readonly string[],
+  buckets: number,
+  { tuning }: PlannerContext,
+  mayBeFew: boolean,
+): Cut & { by: 'hash' } {
+  // With few buckets, small files cost less than counting.
+  const rowsMin = mayBeFew && buckets > 2 ? Math.ceil(Math.min(tuning.mergeRows, 2 ** 32) / buckets) : 0
+  return { by: 'hash', hash: hashOf(keys), buckets, rowsMin }
+}
+
+/** Divides a relation among tasks without a shuffle. @param given A precomputed assignment of its pieces. */
+export function partitionInPlace(
+  { name, columns }: View,
+  relation: Relation,
+  planning: PlannerContext,
+  keepsOrder: boolean,
+  given?: ScanAssignment,
+): { input: Input; parts: number } {
+  const count = partsFor(bytesOf(relation, columns), weightOf(relation, columns), planning)
+  const view = {
+    name,
+    columns,
+    ...(!keepsOrder && { hash: hashOf(columns.map(each => identifier(each.name))) }),
+  }
+  const atLeastOne = <T>(assignment: T[][]): T[][] => (assignment.length === 0 ? [[]] : assignment)
+  if (relation.kind === 'exchange') {
+    const buckets = atLeastOne(evenRuns(relation.filled, count, () => 1))
+    return { input: { ...view, relation, buckets }, parts: buckets.length }
+  }
+  const assignment = given ?? assignPieces(relation.pieces, count, planning.workers, keepsOrder)
+  const pieces = atLeastOne(assignment.pieces)
+  const isPlaced = planning.workers.overNetwork === true && assignment.peers.length > 0
+  return {
+    input: { ...view, relation, pieces, ...(isPlaced && { peers: assignment.peers }) },
+    parts: pieces.length,
+  }
+}
+
+/**
+ * The tasks and inputs of a step over co-partitioned exchanges. The bucket count was based on the producers' input, so
+ * buckets are coalesced if the output turned out smaller.
+ */
+export function byKey(
+  cut: readonly { view: View; relation: Exchange }[],
+  partsMin: number,
+  planning: PlannerContext,
+): Pick<Step, 'how' | 'parts' | 'inputs'> {
+  const weight = cut.reduce((sum, { relation }) => sum + weightOf(relation, relation.columns), 0)
+  const buckets = cut.map(({ relation }) => (relation.cut.by === 'hash' ? relation.cut.buckets : 1))
+  const parts = Math.min(...buckets, bucketsFor(partsMin, weight, planning))
+  return { how: 'by key', parts, inputs: cut.map(({ view, relation }) => bucketOf(view, relation, parts)) }
+}
+
+/** Whether a single task should merge these partial results. */
+export function fitsOneMerge(parts: Exchange, planning: PlannerContext): boolean {
+  return parts.rows <= planning.tuning.mergeRows && weightOf(parts, parts.columns) <= fitBytes(planning)
+}
+
+/** The first item wins a tie. */
+export function largest<T>(items: readonly T[], measure: (item: T) => number): T | undefined {
+  const sizes = items.map(measure)
+  return items[sizes.indexOf(Math.max(...sizes))]
+}

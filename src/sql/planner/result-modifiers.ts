@@ -1,0 +1,288 @@
+import { folded, identifier, nameList, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
+import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
+import { weightOf, weightOfAll, type Exchange } from './steps/relation.ts'
+import { allOf, keyText, type Step } from './steps/step.ts'
+import type { Binder } from '../parser/binder.ts'
+import { bareName, isOrderByAll, positionOf, signature } from '../parser/nodes.ts'
+import { ownExpressions, type Expression, type Order, type Query } from '../parser/tree.ts'
+import { NotDistributable } from '../parser/not-distributable.ts'
+import {
+  bucketsFor,
+  byKey,
+  partitionInPlace,
+  exceedsTask,
+  hashCut,
+  fitsOneMerge,
+  type PlannerContext,
+} from './planner-context.ts'
+import { partitionByRange, hasSortKey, isHeavy, sampleOf, sortKey, tieBreaker } from './sampled-ranges.ts'
+
+/** A query's DISTINCT, ORDER BY and LIMIT. Each task applies them partially, and one task merges a small remainder. */
+export interface ResultModifiers {
+  columns: Column[]
+  /** ORDER BY and DISTINCT ON expressions that are not in the result. They are appended as extra columns. */
+  hidden: Expression[]
+  isDistinct: boolean
+  /** Positions of the keys of DISTINCT ON. With them `isDistinct` is false. */
+  distinctOn: number[]
+  orders: { position: number; direction: string }[]
+  limit: bigint | undefined
+  offset: bigint
+}
+
+/** The view through which a merge reads the previous step. */
+const PARTS = '__parts'
+
+/** Below this size, sorting in one task is faster than an extra step, regardless of tuning. */
+const SORT_BYTES_MIN = 32 * 1024
+
+/** @throws NotDistributable */
+export async function resultModifiersOf(query: Query, binder: Binder): Promise<ResultModifiers> {
+  const named = await binder.describe(query)
+  const modifiers: ResultModifiers = {
+    columns: withUniqueNames(named),
+    hidden: [],
+    isDistinct: false,
+    distinctOn: [],
+    orders: [],
+    limit: undefined,
+    offset: 0n,
+  }
+  for (const modifier of query.modifiers) {
+    if (modifier.type === 'DISTINCT_MODIFIER') {
+      modifiers.distinctOn = modifier.distinct_on_targets.map(key => placeOf(key, query, named, modifiers))
+      modifiers.isDistinct = modifiers.distinctOn.length === 0
+    } else if (modifier.type === 'ORDER_MODIFIER') {
+      const { orders } = modifier
+      modifiers.orders = isOrderByAll(orders)
+        ? named.map((_, position) => ({ position, direction: directionOf(orders[0]!) }))
+        : orders.map(order => ({
+            position: placeOf(order.expression, query, named, modifiers),
+            direction: directionOf(order),
+          }))
+    } else if (modifier.type === 'LIMIT_MODIFIER') {
+      modifiers.limit = await amountOf(modifier.limit, binder)
+      modifiers.offset = (await amountOf(modifier.offset, binder)) ?? 0n
+    } else throw new NotDistributable('its LIMIT is a percentage')
+  }
+  return modifiers
+}
+
+export function directionOf({ type, null_order: nulls }: Order): string {
+  return (
+    (type.startsWith('DESC') ? 'DESC' : 'ASC') + (nulls.endsWith('FIRST') ? ' NULLS FIRST' : ' NULLS LAST')
+  )
+}
+
+/** In ORDER BY and DISTINCT ON, output names take precedence over input columns. */
+function placeOf(
+  expression: Expression,
+  query: Query,
+  named: readonly Column[],
+  { hidden, isDistinct }: ResultModifiers,
+): number {
+  const items = query.type === 'SELECT_NODE' ? query.select_list : []
+  const name = folded(bareName(expression) ?? '')
+  const [first, second] = named.flatMap((each, index) => (folded(each.name) === name ? [index] : []))
+  if (second !== undefined) throw new NotDistributable(`it is ordered by ${name}, which it has twice`)
+  const position = positionOf(expression) ?? first
+  if (position !== undefined) return position
+  const isSame = (item: Expression): boolean => signature({ ...item, alias: '' }) === signature(expression)
+  const same = items.findIndex(isSame)
+  if (same >= 0 && items.length === named.length) return same
+  if (hidden.some(isSame)) return named.length + hidden.findIndex(isSame)
+  const isOdd = ownExpressions(expression).some(
+    each => each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE',
+  )
+  if (isDistinct || isOdd || items.length === 0)
+    throw new NotDistributable('it is ordered by what is not in its result')
+  return named.length + hidden.push({ ...expression, alias: `__o${hidden.length}` }) - 1
+}
+
+async function amountOf(amount: Expression | null, binder: Binder): Promise<bigint | undefined> {
+  if (amount === null) return undefined
+  const position = positionOf(amount)
+  if (position !== undefined) return BigInt(position + 1)
+  if (ownExpressions(amount).some(each => each.class === 'SUBQUERY'))
+    throw new NotDistributable('its LIMIT is a query')
+  const [row] = await binder.database.rows<[bigint | null]>(
+    `SELECT (${await binder.printExpression(amount)})::BIGINT`,
+  )
+  return row![0] ?? undefined
+}
+
+/**
+ * Applies the modifiers to a step that returns the query's rows and the hidden columns.
+ * @param isScan The step is an unfiltered scan, so running it again costs no more than reading its result.
+ */
+export async function planModifiers(
+  body: Step,
+  modifiers: ResultModifiers,
+  planning: PlannerContext,
+  isScan = false,
+): Promise<Step> {
+  const { columns, orders, limit, offset } = modifiers
+  const isReducing = modifiers.isDistinct || modifiers.distinctOn.length > 0
+  if (!isReducing && orders.length === 0 && limit === undefined && offset === 0n)
+    return modifiers.hidden.length === 0 ? { ...body, columns } : withModifiersPerTask(body, modifiers)
+  const { runner } = planning
+  const weight = weightOfAll(body.inputs)
+  if (body.parts === 1 && (limit !== undefined || !exceedsTask(weight, planning)))
+    return withModifiersPerTask(body, modifiers)
+  const each = { ...body, sql: partialText(renamed(body.sql, body.columns), body.columns, modifiers) }
+  if (isReducing && limit === undefined) return await planDistinct(each, modifiers, planning)
+  const keys = orders.map(({ position, direction }) => ({ ...body.columns[position]!, direction }))
+  const isShort = limit !== undefined && limit + offset <= planning.tuning.mergeRows
+  if (isShort || isReducing || keys.length === 0 || !keys.every(hasSortKey))
+    return merged(await runner.exchange(each, { by: 'nothing' }), modifiers)
+  const sorted = async (source: Step): Promise<Step> => {
+    const key = sortKey(keys.map(term => ({ ...term, text: identifier(term.name) })))
+    // No tie breaker with LIMIT: a retried task may pick other tied rows, and each range must keep its row count.
+    const sample = await sampleOf(
+      source,
+      limit === undefined ? `${key} || ${tieBreaker(body.columns)}` : key,
+      planning,
+    )
+    const { input, ranges } = await partitionByRange(PARTS, sample, planning)
+    const sql = lastText(PARTS, body.columns, { ...modifiers, limit: undefined, offset: 0n })
+    const step: Step = {
+      how: 'by range',
+      what: 'ORDER BY',
+      parts: ranges.length,
+      sql,
+      columns,
+      inputs: [input],
+    }
+    return limit === undefined && offset === 0n ? step : await limited(step, modifiers, planning)
+  }
+  const mayBeLarge = isLargeSort(weight, Infinity, planning)
+  if (isScan && mayBeLarge && limit === undefined) return await sorted(each)
+  const parts = await runner.exchange(each, { by: mayBeLarge ? 'part' : 'nothing' })
+  const partsWeight = weightOf(parts, parts.columns)
+  if (!(mayBeLarge ? isLargeSort(partsWeight, parts.rows, planning) : exceedsTask(partsWeight, planning)))
+    return merged(parts, modifiers)
+  const distributed = partitionInPlace({ name: PARTS, columns: body.columns }, parts, planning, false)
+  return await sorted({
+    ...each,
+    how: 'in place',
+    what: 'the rows to sort',
+    parts: distributed.parts,
+    sql: `FROM ${PARTS}`,
+    inputs: [distributed.input],
+  })
+}
+
+/** Counts the rows in each range of a sort, and gives each task its part of LIMIT and OFFSET. */
+async function limited(
+  sort: Step,
+  { limit, offset }: ResultModifiers,
+  { runner }: PlannerContext,
+): Promise<Step> {
+  const counts = await runner.rowsOf<{ part: number; rows: number }>({
+    ...sort,
+    what: 'counts of the sorted rows',
+    sql: `SELECT ${PART_NUMBER}::INTEGER, count(*)::DOUBLE FROM ${PARTS}`,
+    columns: [
+      { name: 'part', type: 'INTEGER' },
+      { name: 'rows', type: 'DOUBLE' },
+    ],
+  })
+  if (counts === undefined) return sort
+  const limits: bigint[] = []
+  const offsets: bigint[] = []
+  let before = 0n
+  for (const { rows } of counts.toSorted((a, b) => a.part - b.part)) {
+    const count = BigInt(rows)
+    const within = (place: bigint): bigint =>
+      place < before ? 0n : place - before > count ? count : place - before
+    offsets.push(within(offset))
+    limits.push((limit === undefined ? count : within(offset + limit)) - within(offset))
+    before += count
+  }
+  const own = (amounts: readonly bigint[]): string => `[${amounts.join(', ')}][${PART_NUMBER} + 1]`
+  return { ...sort, sql: `${sort.sql} LIMIT ${own(limits)} OFFSET ${own(offsets)}` }
+}
+
+/** Valid only if the step has one task, or is range-partitioned in the ORDER BY order. */
+export function withModifiersPerTask(body: Step, modifiers: ResultModifiers): Step {
+  const sql = lastText(renamed(body.sql, body.columns), body.columns, modifiers)
+  return { ...body, sql, columns: modifiers.columns }
+}
+
+function isLargeSort(weight: number, rows: number, planning: PlannerContext): boolean {
+  return (
+    exceedsTask(weight, planning) ||
+    (isHeavy(weight, planning) && weight > SORT_BYTES_MIN && rows > planning.tuning.mergeRows)
+  )
+}
+
+/** DISTINCT [ON] without LIMIT: deduplicates per task, shuffles by the keys, and deduplicates again. */
+async function planDistinct(each: Step, modifiers: ResultModifiers, planning: PlannerContext): Promise<Step> {
+  const { columns } = each
+  const { isDistinct, distinctOn, orders } = modifiers
+  const keys = isDistinct ? columns : distinctOn.map(position => columns[position]!)
+  const buckets = bucketsFor(each.parts, weightOfAll(each.inputs), planning)
+  // Without ORDER BY, DISTINCT ON takes the first row in file order, which unpartitioned small outputs would disturb.
+  const cut = hashCut(keys.map(keyText), buckets, planning, isDistinct || orders.length > 0)
+  const relation = await planning.runner.exchange(each, cut)
+  if (fitsOneMerge(relation, planning)) return merged(relation, modifiers)
+  const step = {
+    ...byKey([{ view: { name: PARTS, columns }, relation }], each.parts, planning),
+    what: isDistinct ? 'DISTINCT' : 'DISTINCT ON',
+    sql: partialText(PARTS, columns, modifiers),
+    columns,
+  }
+  return await planModifiers(step, { ...modifiers, isDistinct: false, distinctOn: [] }, planning)
+}
+
+function merged(parts: Exchange, modifiers: ResultModifiers): Step {
+  const { columns, isDistinct, distinctOn, orders, limit, offset } = modifiers
+  const what = [
+    isDistinct && 'DISTINCT',
+    distinctOn.length > 0 && 'DISTINCT ON',
+    orders.length > 0 && 'ORDER BY',
+    (limit !== undefined || offset > 0n) && 'LIMIT',
+  ]
+  return {
+    how: 'merge',
+    what: what.filter(Boolean).join(', '),
+    parts: 1,
+    sql: lastText(PARTS, parts.columns, modifiers),
+    columns,
+    inputs: [allOf({ name: PARTS, columns: parts.columns }, parts)],
+  }
+}
+
+/** The per-task DISTINCT and top-N. @param all Includes the hidden columns. */
+function partialText(from: string, all: readonly Column[], modifiers: ResultModifiers): string {
+  const { distinctOn, orders, limit, offset } = modifiers
+  const rows = `${selectText(all, modifiers)} * FROM ${from}`
+  if (limit !== undefined) return `${rows}${orderText(all, orders)} LIMIT ${limit + offset}`
+  if (distinctOn.length === 0) return rows
+  return (
+    rows +
+    orderText(
+      all,
+      orders.filter(({ position }) => !distinctOn.includes(position)),
+    )
+  )
+}
+
+function lastText(from: string, all: readonly Column[], modifiers: ResultModifiers): string {
+  const { columns, orders, limit, offset } = modifiers
+  return (
+    `${selectText(all, modifiers)} ${nameList(all.slice(0, columns.length))} FROM ${from}${orderText(all, orders)}` +
+    (limit === undefined ? '' : ` LIMIT ${limit}`) +
+    (offset === 0n ? '' : ` OFFSET ${offset}`)
+  )
+}
+
+function selectText(all: readonly Column[], { isDistinct, distinctOn }: ResultModifiers): string {
+  if (distinctOn.length > 0) return `SELECT DISTINCT ON (${nameList(distinctOn.map(at => all[at]!))})`
+  return isDistinct ? 'SELECT DISTINCT' : 'SELECT'
+}
+
+function orderText(all: readonly Column[], orders: ResultModifiers['orders']): string {
+  const terms = orders.map(({ position, direction }) => `${identifier(all[position]!.name)} ${direction}`)
+  return terms.length === 0 ? '' : ` ORDER BY ${terms.join(', ')}`
+}

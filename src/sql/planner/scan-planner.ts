@@ -1,0 +1,227 @@
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { identifier, literalList, nameList } from '../duckdb/sql-text.ts'
+import type { Column, Cut } from '../../rdd/plan/fragment.ts'
+import { peersHolding } from './steps/locality.ts'
+import { bytesOf, weightOfAll, type Exchange, type ReadTable } from './steps/relation.ts'
+import type { ScanAssignment } from './steps/scan-assignment.ts'
+import { allOf, type Input, type Step } from './steps/step.ts'
+import { broadcastBytes } from './steps/traffic.ts'
+import { trueLiteral } from '../parser/nodes.ts'
+import { replaceNode, ownExpressions } from '../parser/tree.ts'
+import type { QueryAnalysis } from './query-analysis.ts'
+import { NeededColumns } from './needed-columns.ts'
+import {
+  partitionInPlace,
+  exceedsTask,
+  isLargeInput,
+  partsFor,
+  type PlannerContext,
+} from './planner-context.ts'
+import type { TableOccurrence, ColumnOrigin } from './scope.ts'
+
+/** The maximum size of a semi-join reducer, relative to the table that it filters. */
+const REDUCER_FRACTION_MAX = 1 / 2
+/** A reducer whose traffic is below this fraction of the filtered table is used regardless of the network budget. */
+const CHEAP_REDUCER_FRACTION = 1 / 16
+
+interface ScanOptions {
+  keepsOrder?: boolean
+  /** @default chosen by `partitionInPlace` */
+  assignment?: ScanAssignment | undefined
+}
+
+export function sizeOf({ relation, columns }: TableOccurrence): number {
+  return bytesOf(relation, columns)
+}
+
+/** The table's name in `explain()`. */
+export function titleOf({ table }: TableOccurrence): string {
+  return /^(?:__[a-z]+\d+)?$/.test(table.alias) ? 'an inner result' : table.alias
+}
+
+/**
+ * Plans data-local scans with predicate pushdown, projection pushdown and semi-join reduction. A prescan runs such a
+ * scan as a separate step. A reducer is a small table whose join keys filter a larger one.
+ */
+export class ScanPlanner {
+  readonly #analysis: QueryAnalysis
+  readonly #planning: PlannerContext
+
+  constructor(analysis: QueryAnalysis, planning: PlannerContext) {
+    this.#analysis = analysis
+    this.#planning = planning
+  }
+
+  /** Partition pruning: drops the files whose path-derived columns fail a predicate. */
+  async pruneFiles(): Promise<void> {
+    for (const occurrence of this.#analysis.occurrences) {
+      const { relation } = occurrence
+      if (relation.kind !== 'stored') continue
+      const { constants, files } = relation.scan
+      const conditions = occurrence.conditions.filter(({ own }) =>
+        ownExpressions(own).every(
+          ({ column_names: names }) => names === undefined || constants.includes(names[0]!),
+        ),
+      )
+      if (conditions.length === 0) continue
+      const items = constants.map((name, at) => {
+        const { type } = relation.columns.find(each => each.name === name)!
+        return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${type} AS ${identifier(name)}`
+      })
+      const all = `SELECT unnest(range(${files.length}))::INTEGER AS __file, ${items.join(', ')}`
+      try {
+        const rows = await this.#planning.binder.database.rows<[number]>(
+          `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`,
+        )
+        const matching = new Set(rows.flat())
+        occurrence.relation = {
+          ...relation,
+          pieces: relation.pieces.filter(({ file }) => matching.has(file)),
+        }
+      } catch (error) {
+        // The query will raise the error itself if it reads a row of that file.
+        if (!(error instanceof DuckError)) throw error
+      }
+    }
+  }
+
+  /** Whether a prescan is cheaper than `readers` tasks that each read the whole table. */
+  isWorthPrescan(occurrence: TableOccurrence, readers: number): boolean {
+    const { relation, conditions } = occurrence
+    const isText = relation.kind === 'stored' && relation.columnFractions === undefined
+    const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
+    const { catalog, tuning, workers } = this.#planning
+    if (sparedBytes < tuning.wholeBytes || catalog.filtered.has(occurrence.name)) return false
+    if (isText || conditions.length > 0) return true
+    const reducers = [...new Set(this.#reducersOf(occurrence).map(({ by }) => by.occurrence))]
+    if (reducers.length === 0) return false
+    const weight = weightOfAll([occurrence])
+    const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
+    if (isLarge || readers === 1 || workers.overNetwork === true) return true
+    // Each prescan task reads the reducers in full, and the table's readers read them again.
+    const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
+    const reducerBytes = reducers.reduce((sum, reducer) => sum + sizeOf(reducer), 0)
+    return sparedBytes - tasks * reducerBytes >= tuning.wholeBytes
+  }
+
+  /** Whether semi-join reduction applies to the table. */
+  hasReducer(occurrence: TableOccurrence): boolean {
+    return this.#reducersOf(occurrence).length > 0
+  }
+
+  /** An upper bound on what each reader gets. A prescan drops the columns that only its filters use. */
+  afterPrescan(occurrence: TableOccurrence, readers: number): ReadTable {
+    if (!this.isWorthPrescan(occurrence, readers)) return occurrence
+    return { relation: occurrence.relation, columns: this.#projection(occurrence) }
+  }
+
+  /** Runs the scan. This may remove predicates from the query, which must read the returned exchange from now on. */
+  async prescan(occurrence: TableOccurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
+    const step = await this.scan(occurrence, options)
+    this.dropPushedFilters(occurrence, step)
+    return await this.#planning.runner.exchange(step, cut)
+  }
+
+  /**
+   * Removes the pushed predicates from the query if the scan drops their columns. The query must then read that scan.
+   */
+  dropPushedFilters({ columns, conditions }: TableOccurrence, scan: Step): void {
+    if (scan.columns !== columns) for (const { conjunct } of conditions) replaceNode(conjunct, trueLiteral())
+  }
+
+  /** Plans the step that reads the needed rows and columns of a table. */
+  async scan(
+    occurrence: TableOccurrence,
+    { keepsOrder = false, assignment }: ScanOptions = {},
+  ): Promise<Step> {
+    const columns = this.#projection(occurrence)
+    const { input, parts } = partitionInPlace(
+      occurrence,
+      occurrence.relation,
+      this.#planning,
+      keepsOrder,
+      assignment,
+    )
+    const inputs = new Map<TableOccurrence, Input>([[occurrence, input]])
+    const tests = await this.#printed(occurrence.conditions)
+    for (const {
+      by: { occurrence: reducer, column: key },
+      column,
+    } of this.#reducersOf(occurrence)) {
+      inputs.set(reducer, allOf(reducer, reducer.relation))
+      tests.push(
+        `${identifier(column.name)} IN (SELECT ${identifier(key.name)} FROM ${reducer.name}${where(await this.#printed(reducer.conditions))})`,
+      )
+    }
+    const [, ...reducers] = inputs.keys()
+    const what = [
+      `${columns.length} of ${occurrence.relation.columns.length} columns of ${titleOf(occurrence)}`,
+      ...(occurrence.conditions.length > 0 ? ['filtered'] : []),
+      ...reducers.map(reducer => `only keys of ${titleOf(reducer)}`),
+    ].join(', ')
+    const sql = `SELECT ${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
+    return { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] }
+  }
+
+  /**
+   * Pushed predicates normally stay in the query, because DuckDB orders joins by them. They are removed only if there
+   * is at most one join, and their otherwise unused columns make up most of the bytes.
+   */
+  #projection(occurrence: TableOccurrence): Column[] {
+    const { table, relation, conditions, columns } = occurrence
+    if (this.#analysis.occurrences.length > 2) return columns
+    const conjuncts = conditions.map(({ conjunct }) => conjunct)
+    const rest = new NeededColumns(this.#analysis.query, conjuncts).of(table, relation)
+    const isWorthPrescan = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
+    return isWorthPrescan && rest.every(each => columns.includes(each)) ? rest : columns
+  }
+
+  /** Finds small, probably selective tables in which a column of this table must have a match. */
+  #reducersOf(occurrence: TableOccurrence): { by: ColumnOrigin; column: Column }[] {
+    const bytesMax = Math.min(REDUCER_FRACTION_MAX * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
+    return this.#analysis.occurrences
+      .filter(
+        other =>
+          sizeOf(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
+      )
+      .filter(other => !this.#outnumbers(other, occurrence) && this.#isAffordable(other, occurrence))
+      .flatMap(other => other.columns.map(column => ({ occurrence: other, column })))
+      .flatMap(by =>
+        this.#analysis
+          .followersOf(by)
+          .flatMap(each => (each.occurrence === occurrence ? [{ by, column: each.column }] : [])),
+      )
+  }
+
+  /** A well-encoded result may have few bytes, yet more rows than the table that it would filter. */
+  #outnumbers(reducer: TableOccurrence, target: TableOccurrence): boolean {
+    if (reducer.relation.kind !== 'exchange' || target.relation.kind !== 'stored') return false
+    const targetRows = target.relation.pieces.reduce((sum, { rows = Infinity }) => sum + rows, 0)
+    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    return reducer.relation.rows > targetRows && isLargeInput(reducer, tasks, this.#planning)
+  }
+
+  /** Reducers are broadcast to all scan tasks, and may turn out to filter nothing. */
+  #isAffordable(reducer: TableOccurrence, target: TableOccurrence): boolean {
+    const { workers, budgetBytes } = this.#planning
+    if (workers.overNetwork !== true) return true
+    const tasks = partsFor(sizeOf(target), weightOfAll([target]), this.#planning)
+    const bytes = broadcastBytes(reducer, peersHolding(new Map(), tasks, workers), workers)
+    const spareBytes = this.#analysis.occurrences.reduce((spare, each) => spare - sizeOf(each), budgetBytes)
+    return (
+      bytes <=
+      Math.max(
+        CHEAP_REDUCER_FRACTION * sizeOf(target),
+        Math.min(REDUCER_FRACTION_MAX * sizeOf(target), spareBytes),
+      )
+    )
+  }
+
+  #printed(conditions: TableOccurrence['conditions']): Promise<string[]> {
+    return Promise.all(conditions.map(({ own }) => this.#planning.binder.printExpression(own)))
+  }
+}
+
+function where(tests: readonly string[]): string {
+  return tests.length === 0 ? '' : ` WHERE (${tests.join(') AND (')})`
+}

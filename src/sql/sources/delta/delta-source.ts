@@ -1,0 +1,172 @@
+import { LRUCache } from 'lru-cache'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
+import { rowCountOf } from '../../delta/read/statistics.ts'
+import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, noRows } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
+import { inspectedFiles, ofEachFile, SMALL_FILE_BYTES } from '../files/file-look.ts'
+import { filesMatching } from './file-skipping.ts'
+import { readerOptions } from '../files/reader-options.ts'
+import { RowGroups } from '../parquet/row-groups.ts'
+import type { TableSource } from '../table-source.ts'
+
+/** Column sizes are estimated from the largest files. Others are opened only to split those that span blocks. */
+const OPENED_FILES = 64
+/** The last two are accepted but ignored, because the log determines schema and partitioning. */
+const OPTIONS = ['filename', 'union_by_name', 'hive_partitioning']
+
+/** The size is counted in column chunks, of about 200 bytes each. */
+const footers = new LRUCache<string, ParquetFooter>({
+  maxSize: 100_000,
+  sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+})
+
+interface DeltaTable {
+  snapshot: Snapshot
+  isLatest: boolean
+  columns: Column[]
+  /** The column with each row's file. */
+  filename: string | undefined
+  resolver: FileResolver
+}
+
+/** One version of a Delta table. Its files are looked up when a query is planned, and only those that it needs. */
+export async function deltaSource(
+  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'resolver'>,
+  options: ReadonlyMap<string, string>,
+  database: Database,
+): Promise<TableSource> {
+  const { snapshot } = given
+  const { path, fields } = snapshot
+  const odd = options.keys().find(name => !OPTIONS.includes(name))
+  if (odd !== undefined)
+    throw sqlInvalid(`${path} is a Delta table, which takes the option filename, but not ${odd}`)
+  const { filename } = await readerOptions(options, database)
+  if (filename !== undefined && fieldNamed(fields, filename) !== undefined)
+    throw sqlInvalid(`${path} has a column "${filename}" of its own: name another, as in filename = 'path'`)
+  // The planner compares types in DuckDB's spelling.
+  const columns = await database.describe(
+    noRows(fields.map(({ name, type }) => ({ name, type: duckTypeOf(type) }))),
+  )
+  if (filename !== undefined) columns.push({ name: filename, type: 'VARCHAR' })
+  const table = { ...given, columns, filename }
+  return {
+    columns: async () => columns,
+    relation: async ({ options: { signal } }) => ({
+      relation: await relationOf(table, dataFilesOf(snapshot), { signal }),
+      steps: [],
+    }),
+    skipping: async (conditions, binder, { options: { signal } }) =>
+      await relationOf(table, await filesMatching(snapshot, conditions, binder), { signal }),
+  }
+}
+
+async function relationOf(
+  table: DeltaTable,
+  live: readonly DataFile[],
+  options: AbortOptions,
+): Promise<StoredTable> {
+  const { snapshot, isLatest, columns, filename, resolver } = table
+  const { path, version } = snapshot
+  const withNul = live.find(({ values }) => values.some(value => value?.includes('\0')))
+  if (withNul !== undefined)
+    throw badContent(
+      `${path}/${withNul.path}`,
+      'SQL cannot read its partition value, which has a NUL character',
+    )
+  const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest })
+  const partitions = partitionFields(snapshot)
+  const storedColumn = (name: string): Column => {
+    const field = fieldNamed(snapshot.fields, name)
+    return field === undefined || partitions.includes(field)
+      ? { name: '', type: '' }
+      : { name: folded(field.name), type: duckTypeOf(field.type) }
+  }
+  const opened = await withTrashFallback(resolver, snapshot, { ...options, isLatest }, async trashed => {
+    const placed = found.map((file, index) => {
+      const moved = trashed.get(live[index]!.path)
+      return moved === undefined ? file : { ...file, path: moved }
+    })
+    const read = await footersOf(placed, resolver, options)
+    return placed.map(file => read.get(file))
+  })
+  const groups = new RowGroups()
+  const pieces: Piece[] = []
+  for (const [index, file] of found.entries()) {
+    const footer = opened[index]
+    if (footer === undefined) pieces.push(wholePiece(file, index, rowCountOf(live[index]!.add)))
+    else pieces.push(...groups.add(file, index, footer, footer.names().map(storedColumn), true))
+  }
+  const files = found.map((file, index) => ({
+    path: file.path,
+    fileId: file.fileId,
+    blocks: file.blocks,
+    reading: 0,
+    constants: filename === undefined ? live[index]!.values : [...live[index]!.values, file.path],
+  }))
+  return {
+    kind: 'stored',
+    columns,
+    pieces,
+    warnings: [],
+    ...groups.sizes(),
+    scan: {
+      format: 'parquet',
+      encoding: 'utf-8',
+      paths: [path],
+      table: { path, id: snapshot.metadata.id, version, isLatest },
+      files,
+      readings: [{ names: [], options: [], headOptions: [] }],
+      constants: [...partitions.map(({ name }) => name), ...(filename === undefined ? [] : [filename])],
+      guessedWhole: [],
+    },
+  }
+}
+
+/** The only piece of a single-block file. */
+function wholePiece({ blocks, holders }: FoundFile, file: number, rows: number | undefined): Piece {
+  const { blockId, bytes } = blocks[0]!
+  const piece: Piece = { file, start: 0, end: bytes, blockId, holders: holders?.[0] ?? [] }
+  if (rows !== undefined) piece.rows = rows
+  return piece
+}
+
+async function footersOf(
+  all: readonly FoundFile[],
+  resolver: FileResolver,
+  options: AbortOptions,
+): Promise<Map<FoundFile, ParquetFooter>> {
+  const chosen = all
+    .map(file => ({ file, bytes: sizeOf(file.blocks) }))
+    .sort((a, b) => b.bytes - a.bytes)
+    .filter(({ file, bytes }, rank) => rank < OPENED_FILES || file.blocks.length > 1 || bytes === 0)
+  const opened = new Map<FoundFile, ParquetFooter>()
+  const unknown: FoundFile[] = []
+  for (const { file } of chosen) {
+    const footer = footers.get(footerKey(file))
+    if (footer === undefined) unknown.push(file)
+    else opened.set(file, footer)
+  }
+  const read = await ofEachFile(inspectedFiles(unknown, resolver, options), SMALL_FILE_BYTES, file =>
+    ParquetFooter.read(file),
+  )
+  for (const [index, file] of unknown.entries()) {
+    footers.set(footerKey(file), read[index])
+    opened.set(file, read[index]!)
+  }
+  return opened
+}
+
+function footerKey({ fileId, blocks }: FoundFile): string {
+  return JSON.stringify([fileId, blocks.length, blocks.at(-1)])
+}

@@ -1,0 +1,81 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { answerOf, difference, Judge, type Answer } from '../../../scripts/bench/tpch/judge.ts'
+import type { SqlTuning } from '../../../src/sql/planner/steps/tuning.ts'
+import { tempFolder } from '../temp-folder.ts'
+import { runs } from '../thorough.ts'
+import { Dice } from './dice.ts'
+import { nastyTables } from './nasty-tables.ts'
+import { scattered } from './scattered.ts'
+import { WAYS } from './ways.ts'
+
+interface RandomQuery {
+  sql: string
+  isOrdered: boolean
+}
+
+interface RuleCheck {
+  /** Text that the plan of at least one query must have: the name of the rule. */
+  rule: string
+  /** Over the nasty tables t, u and v, and over e, which has the columns of t and no rows. */
+  select: (dice: Dice) => string | RandomQuery
+  /** How many queries. `SHOAL_SQL_SEEDS=100-999` plays other seeds. @default 3, and 30 in the full run */
+  seeds?: number
+  /** Over that of each way. */
+  tuning?: Partial<SqlTuning>
+}
+
+const tables = { t: '/t', u: '/u', v: '/v', e: '/e' }
+/** The seeds take turns. */
+const TUNINGS = [
+  { ...WAYS['by key'], parts: 5 },
+  WAYS['by range'],
+  { ...WAYS['by key'], parts: 4, network: true, joinBudget: 0 },
+]
+
+/** Asserts that seeded random queries have the answers of one DuckDB, and that a rule fires for some. Ten share their tables. */
+export async function checkRule({ rule, select, seeds = runs(3, 30), tuning }: RuleCheck): Promise<void> {
+  const [first = 0, last = first] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${9 + seeds}`)
+    .split('-')
+    .map(Number)
+  const all = Array.from({ length: last - first + 1 }, (_, at) => first + at)
+  let hasFired = false
+  for (const [tablesSeed, some] of Map.groupBy(all, seed => Math.floor(seed / 10))) {
+    using judge = await Judge.open()
+    const local = scattered({ ...(await nastyTables(judge, tablesSeed)), ...(await emptyTable(judge)) }, 5)
+    for (const seed of some) {
+      const made = select(new Dice(seed))
+      const query = typeof made === 'string' ? { sql: made, isOrdered: false } : made
+      const wanted = await agreedAnswer(judge, query)
+      if (wanted === undefined) continue
+      const way = { ...TUNINGS[seed % TUNINGS.length], ...tuning }
+      const table = local.sql(query.sql, { tables, tuning: way, asText: true })
+      const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
+      expect.soft(fault, `seed ${seed}: ${query.sql}`).toBeUndefined()
+      if (fault === undefined) hasFired ||= (await table.explain({ analyze: true })).includes(rule)
+    }
+  }
+  expect(hasFired, `some plan has "${rule}"`).toBe(true)
+}
+
+async function emptyTable(judge: Judge): Promise<Record<string, Uint8Array>> {
+  await using folder = await tempFolder('empty')
+  const path = join(folder.path, 'part.parquet')
+  await judge.run('create or replace table e as from t limit 0')
+  await judge.run('copy e to $1 (format parquet)', [path])
+  return { '/e/0.parquet': await readFile(path) }
+}
+
+/** Undefined when DuckDB refuses the query, or answers otherwise without its optimizer. */
+export async function agreedAnswer(judge: Judge, query: RandomQuery): Promise<Answer | undefined> {
+  try {
+    await judge.run('pragma disable_optimizer')
+    const plain = await judge.answer(query.sql)
+    await judge.run('pragma enable_optimizer')
+    const optimized = await judge.answer(query.sql)
+    return difference(plain, optimized, query) === undefined ? optimized : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { measurements } from '../../../support/sql/measurements.ts'
+import * as random from '../../../support/sql/random-groups.ts'
+import { checkRule } from '../../../support/sql/rule-check.ts'
+import { WAYS } from '../../../support/sql/ways.ts'
+import { isFull, runs } from '../../../support/thorough.ts'
+
+const { mesh, checked, rows } = measurements()
+
+test.for([
+  ['expand-stars', random.stars],
+  ['union-by-position', random.unionsByName],
+  ['pivot-cells-first', random.pivots],
+  ['summarize-in-parts', random.summaries],
+  ['an inner result', random.nullColumns],
+] as const)(
+  'random SELECTs with %s have the answers of one DuckDB',
+  { timeout: 120_000 },
+  async ([rule, select]) => {
+    await checkRule({ rule, select, seeds: runs(1, 30) })
+  },
+)
+
+test.runIf(isFull).for([
+  [
+    /expand-stars/,
+    `select kind, max(greatest(*columns('^(id|n)$'))) as most, count(distinct columns('^s')) from m group by 1`,
+  ],
+  [/by key \(3 tasks\): PIVOT/, `pivot m on kind using sum(n), count(*) as c group by site order by site`],
+  [
+    /values of a PIVOT[^]*values of a PIVOT/,
+    `pivot (pivot (select site, kind, day, n from m) on kind using sum(n)) on site using max(a) group by day`,
+  ],
+  [
+    /pivot-cells-first/,
+    `from (select site, kind, n from m) pivot (avg(n) for site in (0, 1 as one, 99) kind in ('a'))`,
+  ],
+  [
+    /in place \(3 tasks\): partial groups of m/,
+    `select name, sum(value) from (unpivot m on n, site) group by 1`,
+  ],
+  [
+    /partial groups of m/,
+    `with w as (select n, null as z from m group by n) select count(*), max(coalesce(b.z, 'text')) from w a join w b using (n)`,
+  ],
+  [
+    /partial summaries/,
+    `select * exclude (std) from (summarize select day, ts, ts::time, ts::timestamptz, [n], if(id = 3, 'infinity', day) from m where id % 20 = 3)`,
+  ],
+  [/partial summaries/, `summarize select kind, kind from m`],
+  [/partial summaries/, `summarize select kind, null as note from m`],
+] as const)('%s: %s', async ([steps, sql]) => {
+  expect(await checked(sql)).toMatch(steps)
+})
+
+test.runIf(isFull)(
+  'the quartiles of SUMMARIZE are near the true ones, and its other figures are those of one DuckDB',
+  async () => {
+    const source = `select id, n, exp(n / 50) as skewed, ts from m`
+    await checked(`select * exclude ("avg", std, q25, q50, q75), std::double from (summarize ${source})`)
+    const summary = mesh.sql(`summarize ${source}`, { tuning: WAYS['in place'] })
+    for (const { column_name: name, q25, q50, q75 } of await summary.collect()) {
+      const shares = [q25, q50, q75].map(value => `count_if(${name} <= '${value}') / count(${name})`)
+      const [found] = await rows(`select ${shares.join(', ')} from (${source})`)
+      expect(found!.map(Number)).toEqual([0.25, 0.5, 0.75].map(share => expect.closeTo(share, 2)))
+    }
+    expect(await summary.take(1)).toMatchObject([{ column_name: 'id' }])
+  },
+)
+
+test.runIf(isFull)('a PIVOT without values, or with a mistake, runs as it was written', async () => {
+  const tuning = WAYS['by key']
+  const none = mesh.sql(
+    `pivot (select site, null::varchar as kind from m where id < 1) on kind group by site`,
+    { tuning },
+  )
+  expect(await none.collect()).toEqual([{ site: 0 }])
+  await expect(mesh.sql(`pivot m on nothing using sum(n)`, { tuning }).collect()).rejects.toThrow(
+    /"nothing" not found/,
+  )
+})

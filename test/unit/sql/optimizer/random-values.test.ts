@@ -1,0 +1,103 @@
+import { expect, test, vi } from 'vitest'
+import { Database } from '../../../../src/sql/duckdb/database.ts'
+import { PART_NUMBER } from '../../../../src/rdd/plan/fragment.ts'
+import { numberedByValues } from '../../../../src/sql/optimizer/random/seeded-values.ts'
+import { measurements } from '../../../support/sql/measurements.ts'
+import { randomValues } from '../../../support/sql/random-groups.ts'
+import { checkRule } from '../../../support/sql/rule-check.ts'
+import { WAYS } from '../../../support/sql/ways.ts'
+import { isFull, runs } from '../../../support/thorough.ts'
+
+/** The seeds of these queries differ in each run. Each bound is at least seven standard deviations wide. */
+
+const { mesh, rows } = measurements()
+const tuning = WAYS['by key']
+
+async function drawn(sql: string): Promise<Record<string, unknown>[]> {
+  const table = mesh.sql(sql, { tuning, integers: 'number' })
+  expect(await table.explain()).toMatch(/\([2-9] tasks\).*with random values/)
+  return await table.collect()
+}
+
+const between = (low: number, high: number): unknown =>
+  expect.toSatisfy((value: number) => value >= low && value <= high)
+
+test('random SELECTs with random values have the answers of one DuckDB', { timeout: 120_000 }, async () => {
+  await checkRule({ rule: 'seeded-random', select: randomValues, seeds: runs(1, 40) })
+})
+
+test('each row has its own UUID, which all readers of a WITH see', async () => {
+  const sql = `with w as (select uuid() as u, id from m)
+    select count(distinct u) as n, count_if(a.id = b.id) as same, min(uuid_extract_version(u)) as version from w a join w b using (u)`
+  expect(await drawn(sql)).toEqual([{ n: 3000, same: 3000, version: 4 }])
+})
+
+test('a sample has its share of the rows, and is aggregated where it is drawn', async () => {
+  const sql = `select count(*) as n, avg(id) as mean from m using sample 50%`
+  expect(await drawn(sql)).toEqual([{ n: between(1300, 1700), mean: between(1380, 1620) }])
+  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. in place \(3 tasks\): partial groups of m/)
+})
+
+test.runIf(isFull)(
+  'calls of random() are uniform, and independent of each other and of the run',
+  async () => {
+    const sql = `select avg(a) as mean, var_pop(a) as spread, corr(a, b) as ab, corr(a, id) as aid
+    from (select id, random() as a, random() as b from m)`
+    const first = await drawn(sql)
+    const near = between(-0.13, 0.13)
+    expect(first).toEqual([{ mean: between(0.46, 0.54), spread: between(0.073, 0.094), ab: near, aid: near }])
+    expect(await drawn(sql)).not.toEqual(first)
+  },
+)
+
+test.runIf(isFull)('a number of rows is drawn from all files, before WHERE', async () => {
+  const ids = (await drawn(`select id from m using sample 300 rows`)).map(({ id }) => Number(id))
+  expect(new Set(ids).size).toBe(300)
+  expect(ids.filter(id => id < 1500).length).toEqual(between(90, 210))
+  const left = await drawn(`select count(*) as n from m where id < 1500 using sample 300 rows`)
+  expect(left).toEqual([{ n: between(90, 210) }])
+})
+
+test
+  .runIf(isFull)
+  .for([
+    `select count(*) from m using sample 10% (bernoulli, 42)`,
+    `select count(*) from m using sample reservoir(10%)`,
+    `select site from m group by site having random() < 0.5`,
+    `select id + 1 as next, count(*) from m where next * random() < 9 group by 1`,
+    `select list_transform([1, 2], lambda x: random()) from m`,
+    `select uuid(), uuidv7() from m`,
+  ])('%s runs whole', async sql => {
+  expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. whole [^\n]*$/)
+})
+
+test('a row keeps its number when its task gets the rows in another order', async () => {
+  const columns = [
+    { name: 'kind', type: 'VARCHAR' },
+    { name: 'total', type: 'DOUBLE' },
+  ]
+  const numbers = (order: string, error: number): Promise<unknown> => {
+    const given = `(select kind, id % 7 + ${error} as total from m where id < 50 order by ${order})`
+    return rows(
+      `select kind, total::integer, __row from (${numberedByValues(given, columns, true).replace(PART_NUMBER, '1')}) order by 3`,
+    )
+  }
+  expect(await numbers('id desc', 1e-9)).toEqual(await numbers('hash(id)', 0))
+})
+
+test.runIf(isFull).for([
+  [false, `select id, random() from m where n > 3`],
+  [true, `select site, uuid() from m group by site`],
+  [true, `select a.id, random() from m a join m b using (id)`],
+  [true, `select site, uuid() from (select distinct site from m)`],
+] as const)('rows are numbered by their values (%s): %s', async ([isByValues, sql]) => {
+  using run = vi.spyOn(Database.prototype, 'run')
+  await mesh.sql(sql, { tuning }).collect()
+  expect(run.mock.calls.some(([text]) => text.includes('ORDER BY hash('))).toBe(isByValues)
+})
+
+test.runIf(isFull)('the order of a derived table survives', async () => {
+  const sql = `select id + floor(random()) as id from (select id from m group by id order by id desc limit 2000)`
+  const found = await mesh.sql(sql, { tuning, integers: 'number' }).collect()
+  expect(found.map(({ id }) => id)).toEqual(Array.from({ length: 2000 }, (_, at) => 2999 - at))
+})

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest'
+import { below, seededRandom, shuffled } from '../../../../src/base/random.ts'
+import { pieceAcross } from '../../../../src/sql/sources/files/file-look.ts'
+import { bytesOfPieces, type Piece } from '../../../../src/sql/planner/steps/relation.ts'
+import { assignToReplicas } from '../../../../src/sql/planner/steps/replica-assignment.ts'
+import { assignPieces } from '../../../../src/sql/planner/steps/scan-assignment.ts'
+import { firstAffordable, parallelismLevels } from '../../../../src/sql/planner/steps/traffic.ts'
+
+const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
+const meshOf = (workersEach: number) =>
+  Object.assign(new Map(PEERS.map(peer => [peer, workersEach])), { overNetwork: true })
+const SEEDS = Array.from({ length: 50 }, (_, seed) => seed)
+
+/** The row groups of a file of ten blocks of 6 MB, each on three random peers. */
+function rowGroups(seed: number, groupBytes: number): Piece[] {
+  const random = seededRandom(seed)
+  const blocks = Array.from({ length: 10 }, (_, at) => ({
+    file: 0,
+    start: at * 6e6,
+    end: (at + 1) * 6e6,
+    blockId: `${at}`,
+    holders: shuffled(random, PEERS).slice(0, 3),
+  }))
+  return Array.from({ length: Math.floor(60e6 / groupBytes) }, (_, at) => {
+    const [start, end] = [at * groupBytes, (at + 1) * groupBytes]
+    const touched = blocks.filter(block => block.start < end && block.end > start)
+    return pieceAcross(touched, start, end)
+  })
+}
+
+test('all tasks of a scan but one read only what their peers hold, though row groups cross blocks', () => {
+  const remoteTasks = SEEDS.map(seed => {
+    const groups = rowGroups(seed, 3.5e6)
+    const { pieces, peers } = assignPieces(groups, 9, meshOf(1), false)
+    expect(pieces.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
+    return pieces.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
+  })
+  // With many row groups that nobody holds entirely, one task would be too slow.
+  expect(remoteTasks.filter(count => count <= 1).length).toBeGreaterThan(0.8 * SEEDS.length)
+})
+
+test.for(SEEDS.slice(0, 10))(
+  'a shuffle from all replicas writes each bucket of each piece once: %i',
+  seed => {
+    const random = seededRandom(seed)
+    const groups = rowGroups(seed, 1e6 + below(random, 7e6))
+    const readers = Array.from({ length: 1 + below(random, 18) }, (_, task) => PEERS[task % 9]!)
+    const { pieces, peers } = assignToReplicas(groups, { hash: 'h', buckets: 32 }, readers, meshOf(2), 1)!
+    const written = pieces.flatMap((own, at) =>
+      own.flatMap(({ start, holders, where }) => {
+        const tasks =
+          where === undefined ? [...readers.keys()] : /\((.*)\)/.exec(where)![1]!.split(',').map(Number)
+        for (const task of tasks) if (holders.includes(readers[task]!)) expect(peers[at]).toBe(readers[task])
+        return tasks.map(task => `${start} ${task}`)
+      }),
+    )
+    expect(written.sort()).toEqual(
+      groups.flatMap(({ start }) => readers.map((_, task) => `${start} ${task}`)).sort(),
+    )
+  },
+)
+
+test('with three replicas on nine peers it moves two thirds, not eight ninths', () => {
+  const groups = rowGroups(1, 3e6)
+  const { movedBytes } = assignToReplicas(groups, { hash: 'h', buckets: 9 }, PEERS, meshOf(1), 1)!
+  expect(movedBytes / bytesOfPieces(groups)).toBeCloseTo(2 / 3)
+})
+
+test('a join gives up workers only for the budget or a notable saving, and a large one keeps enough', () => {
+  const chosen = (budget: number) =>
+    firstAffordable(
+      [200, 105, 100].map(bytes => ({ bytes })),
+      budget,
+    ).bytes
+  expect([200, 150, 100, 0].map(chosen)).toEqual([200, 105, 100, 105])
+  expect(parallelismLevels(meshOf(1), 1e6).at(-1)).toEqual({ peers: 1, workersEach: 1 })
+  expect(parallelismLevels(meshOf(1), 2 ** 31).at(-1)).toEqual({ peers: 4, workersEach: 1 })
+  expect(parallelismLevels(meshOf(4), 2 ** 40)).toEqual([{ peers: 9, workersEach: 4 }])
+})
