@@ -76,9 +76,10 @@ test('jobs, tasks and workers are counted by how they end', async () => {
     mesh
       .parallelize([1], 1)
       .map(() => {
-        for (;;);
+        // Blocks the worker like an endless loop, but uses no CPU.
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
       })
-      // A task that is stopped before it has reached the loop ends by itself, and keeps its worker.
+      // A task that is stopped before it blocks ends by itself, and keeps its worker.
       .count({ taskTimeoutMs: 2_000 }),
   ).rejects.toThrow(/partition/)
   for (const name of [
