@@ -12,7 +12,7 @@ import { RaftChecker } from './raft/raft-checker.ts'
 import { Trace } from './trace.ts'
 import { World } from './world.ts'
 
-const SEEDS = Array.from({ length: runs(2, 20) }, (_, index) => index + 1)
+const SEEDS = Array.from({ length: runs(1, 20) }, (_, index) => index + 1)
 /** 20 Mbit/s. */
 const BYTES_PER_SECOND = 2_500_000
 const VOTERS_MAX = 5

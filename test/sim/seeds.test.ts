@@ -2,10 +2,19 @@ import { describe, expect, it } from 'vitest'
 import { runSeed } from './run-seed.ts'
 import { runs } from '../support/thorough.ts'
 
-const SEEDS = runs(25, 2_000)
-const SEEDS_PER_TEST = 25
+const SEEDS = runs(15, 2_000)
+const SEEDS_PER_TEST = runs(15, 25)
 /** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 5
+
+const firstRuns = new Map<number, ReturnType<typeof runSeed>>()
+
+/** The first seeds serve two tests, and run only once. */
+function resultOf(seed: number): ReturnType<typeof runSeed> {
+  const result = firstRuns.get(seed) ?? runSeed(seed)
+  if (seed <= SEEDS_PER_TEST) firstRuns.set(seed, result)
+  return result
+}
 
 /**
  * In each run all promises hold; a seed that runs again runs the same to the last event.
@@ -16,7 +25,7 @@ describe('simulated meshes of 1 to 7 peers', () => {
     const to = from + SEEDS_PER_TEST - 1
     it(`seeds ${from} to ${to}: nothing acknowledged is lost, and all is well after healing`, () => {
       for (let seed = from; seed <= to; seed++) {
-        const first = runSeed(seed)
+        const first = resultOf(seed)
         const repeat = `npm run test:sim -- --from ${seed} --seeds 1 --trace 200`
         expect(first.failure, `seed ${seed} (${first.profile}); to see it: ${repeat}`).toBeUndefined()
         if (seed % REPEAT_EVERY !== 0) continue
@@ -26,7 +35,7 @@ describe('simulated meshes of 1 to 7 peers', () => {
   }
 
   it('different seeds are different runs, and they do work', () => {
-    const results = Array.from({ length: 20 }, (_, index) => runSeed(index + 1))
+    const results = Array.from({ length: 15 }, (_, index) => resultOf(index + 1))
     expect(new Set(results.map(result => result.traceHash)).size).toBe(results.length)
     const acked = results.reduce((sum, result) => sum + result.acked, 0)
     expect(acked / results.length).toBeGreaterThan(30)

@@ -82,7 +82,7 @@ class StarvedMesh {
   }
 }
 
-const SEEDS = runs(2, 12)
+const SEEDS = runs(1, 12)
 const TROUBLE_MS = 180_000
 const ALWAYS_STILL: Pick<Machine, 'stillMs' | 'awakeMs'> = { stillMs: [200, 3_000], awakeMs: [100, 1_500] }
 

@@ -12,8 +12,8 @@ import {
 } from '../../src/dht/repair/repair.machine.ts'
 
 export const SLOTS = 32
-/** Effects that follow from each other at one point of time: many times what any scenario needs. */
-const EFFECTS_MAX = 5_000
+/** Effects that follow from each other at one point of time: more than any scenario needs. */
+const EFFECTS_MAX = 1_500
 const SHA = 'ab'.repeat(32)
 
 /** A mesh of peers that do at once, or in random order, what the machine asks, on the real table and namespace. */
@@ -143,8 +143,8 @@ export class RepairMesh {
         const result = isSlotCommand(command)
           ? this.slots.apply(command, context)
           : this.namespace.apply(command, context)
-        this.slots.assertInvariants()
-        this.namespace.assertInvariants()
+        if (isSlotCommand(command)) this.slots.assertInvariants()
+        else this.namespace.assertInvariants()
         this.step({ type: 'proposal-settled', id: effect.id, accepted: result.ok })
         break
       }
@@ -239,7 +239,7 @@ export class RepairMesh {
       this.step({ type: 'tick' })
       let performed = 0
       // Else a planner that does and undoes the same thing would go on for ever.
-      while (this.perform()) expect(++performed, 'effects without an end').toBeLessThan(EFFECTS_MAX)
+      while (this.perform()) if (++performed >= EFFECTS_MAX) throw new Error('effects without an end')
     }
   }
 

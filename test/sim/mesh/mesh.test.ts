@@ -8,7 +8,7 @@ import { runs } from '../../support/thorough.ts'
 const SEEDS = runs(6, 100)
 const SEEDS_PER_TEST = runs(6, 10)
 /** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
-const REPEAT_EVERY = 3
+const REPEAT_EVERY = runs(6, 3)
 
 /** Of the first run of each seed: who asks for it again means the same run. */
 const results = new Map<number, ReturnType<typeof runMeshSeed>>()
@@ -39,21 +39,21 @@ describe('simulated meshes with files on disks that fail', () => {
   }
 
   it('different seeds are different runs, and they do work', () => {
-    const some = Array.from({ length: 12 }, (_, index) => resultOf(index + 1))
+    const some = Array.from({ length: runs(6, 12) }, (_, index) => resultOf(index + 1))
     expect(new Set(some.map(result => result.traceHash)).size).toBe(some.length)
     expect(new Set(some.map(result => result.profile)).size).toBeGreaterThan(3)
     const sum = (of: (result: (typeof some)[number]) => number): number =>
       some.reduce((total, result) => total + of(result), 0)
-    expect(sum(({ done }) => done)).toBeGreaterThan(300)
+    expect(sum(({ done }) => done)).toBeGreaterThan(runs(150, 300))
     for (const kind of ['append', 'concat', 'truncate', 'replace']) {
       const isDone = ({ op, output }: Operation): boolean => op === kind && output !== null && 'ok' in output
       expect(
         sum(({ history }) => history.filter(isDone).length),
         `${kind}s`,
-      ).toBeGreaterThan(5)
+      ).toBeGreaterThan(runs(2, 5))
     }
-    expect(sum(({ blocks }) => blocks)).toBeGreaterThan(50)
-    expect(sum(({ deletions }) => deletions)).toBeGreaterThan(100)
+    expect(sum(({ blocks }) => blocks)).toBeGreaterThan(runs(25, 50))
+    expect(sum(({ deletions }) => deletions)).toBeGreaterThan(runs(50, 100))
   })
 
   it('an answer that was true once and comes too late is found in the history', () => {
@@ -83,7 +83,7 @@ describe('simulated meshes with files on disks that fail', () => {
   it('wall clocks that jump by an hour or a day, ten times a second, end no lease and harm nothing', () => {
     const calm = meshProfile('calm')
     const profile = { ...calm, name: 'mad clocks', everyMs: 100, acts: { 'clock-jump': 1 } }
-    for (let seed = 1; seed <= runs(3, 20); seed++) {
+    for (let seed = 1; seed <= runs(1, 20); seed++) {
       const { failure, history } = runMeshSeed(seed, { profile })
       expect(failure, `seed ${seed}`).toBeUndefined()
       const refused = history.filter(

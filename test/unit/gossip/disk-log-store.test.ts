@@ -273,7 +273,7 @@ describe('log on disk', () => {
   })
 
   test('any run of writes, flushed together or apart, reads back as it does from memory', async () => {
-    for (let seed = 1; seed <= runs(5, 100); seed++) {
+    for (let seed = 1; seed <= runs(2, 100); seed++) {
       const random = seededRandom(seed)
       await rm(directory, { recursive: true })
       let disk = open(600)

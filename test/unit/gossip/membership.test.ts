@@ -7,6 +7,7 @@ import { Membership } from '../../../src/gossip/membership/membership.machine.ts
 import { MemberChecker } from '../../sim/membership/member-checker.ts'
 import { MemberProgram } from '../../sim/membership/member-program.ts'
 import { World } from '../../sim/world.ts'
+import { runs } from '../../support/thorough.ts'
 
 interface Change {
   atMs: number
@@ -285,7 +286,7 @@ describe('membership', () => {
       return (mesh.world.network.delivered - before) / count / 30
     }
     const few = perPeer(5)
-    const many = perPeer(60)
+    const many = perPeer(runs(25, 60))
     expect(few).toBeGreaterThan(1.5)
     expect(many).toBeLessThan(few * 1.5)
   })

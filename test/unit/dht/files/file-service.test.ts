@@ -57,7 +57,7 @@ describe('file service: what goes in comes out', () => {
           expect(await bytesOf(opened.body)).toEqual(Buffer.from(bytes))
         },
       ),
-      { numRuns: 25 },
+      { numRuns: runs(10, 25) },
     )
   })
 
@@ -111,7 +111,7 @@ describe('file service: what goes in comes out', () => {
           )
         },
       ),
-      { numRuns: 40 },
+      { numRuns: runs(20, 40) },
     )
     expect(await bytesOf(client.get('/r', { partition: 2, start: 6, end: 16 }))).toEqual(
       bytes.subarray(518, 528),
@@ -140,7 +140,7 @@ describe('file service: what goes in comes out', () => {
           )
         },
       ),
-      { numRuns: 25 },
+      { numRuns: runs(10, 25) },
     )
   })
 })

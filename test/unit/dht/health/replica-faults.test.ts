@@ -363,7 +363,8 @@ describe('the collector, at random', () => {
 describe('reads', () => {
   it('ask a second holder when the first stalls, and cancel it', async () => {
     // Longer than a busy machine lets a healthy holder wait.
-    const { holders } = await start(FIVE, { hedgeFloorMs: 400 })
+    const options = { hedgeFloorMs: 400, readIdleMs: 2_500 }
+    const { holders } = await start(FIVE, options)
     const reader = FIVE.find(name => !holders.some(holder => holder === name))!
     const stalled = mesh.peer(holders[0]!)
     stalled.store.stalled = true
@@ -375,8 +376,8 @@ describe('reads', () => {
     }
     const { reads } = await mesh.peer(reader).service.health.status()
     expect(stalled.store.reads).toBeGreaterThan(0)
-    // None waited for the idle limit of five seconds, and only the first had to be overtaken.
-    expect(Math.max(...waitsMs)).toBeLessThan(FILE_DEFAULTS.readIdleMs / 2)
+    // None waited for the idle limit, and only the first had to be overtaken.
+    expect(Math.max(...waitsMs)).toBeLessThan(options.readIdleMs)
     expect(reads).toMatchObject({ reads: 30, hedged: 1, won: 1 })
     await eventually('the slow read was given up', () => stalled.store.cancelled === stalled.store.reads)
   })

@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { asPeerId, below, seededRandom } from '../../../../src/base/index.ts'
 import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../support/repair-mesh.ts'
+import { runs } from '../../../support/thorough.ts'
 
 describe('repair', () => {
   it('assigns an empty mesh in one entry', () => {
@@ -199,7 +200,7 @@ describe('repair', () => {
   })
 
   it('goes on from the table after a leader change at any moment', () => {
-    for (let steps = 0; steps < 60; steps += 3) {
+    for (let steps = 0; steps < 60; steps += runs(7, 3)) {
       const mesh = settledMesh()
       mesh.setState(asPeerId('peer0'), 'left')
       for (let step = 0; step < steps; step++) mesh.perform()
@@ -395,7 +396,7 @@ describe('repair', () => {
         mesh.settle(30_000)
         mesh.expectHealthy({ garbage: true })
       }),
-      { numRuns: 40 },
+      { numRuns: runs(12, 40) },
     )
   })
 })

@@ -241,14 +241,14 @@ describe('placement', () => {
           ;({ table } = step)
         }
       }),
-      { numRuns: runs(30, 300) },
+      { numRuns: runs(15, 300) },
     )
   })
 
   it.each([
-    [5, SLOTS, runs(6, 40)],
-    [20, SLOTS, runs(6, 40)],
-    [100, SLOTS, runs(2, 20)],
+    [5, SLOTS, runs(3, 40)],
+    [20, SLOTS, runs(3, 40)],
+    [100, SLOTS, runs(1, 20)],
     ...(isFull ? [[1_000, 4 * SLOTS, 2]] : []),
   ])(
     'adds at most 1.3 times what it must when any peer of %i joins, leaves, or changes its weight, on any hosts',

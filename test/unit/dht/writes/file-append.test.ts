@@ -196,7 +196,7 @@ describe('puts with a token', () => {
   })
 
   it('refuse to leave out what is not stored', async () => {
-    const kept = await cut(3_000)
+    const kept = await cut(6_000)
     const client = mesh.client('bob')
     const gap = client.put('/up', chunked(bytes), { ...options, from: kept + 1 })
     await expect(gap).rejects.toMatchObject({ code: 'LEASE_LOST' })
