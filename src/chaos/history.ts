@@ -44,8 +44,8 @@ export class HistoryRecorder implements Disposable {
     const operation: Operation = { process, op, key, input, output: null, call: this.#nowNs(), return: null }
     this.#open.add(operation)
     return {
-      end: output => this.#keep(operation, { output, return: this.#nowNs() }),
-      unknown: () => this.#keep(operation, {}),
+      end: output => this.#record(operation, { output, return: this.#nowNs() }),
+      unknown: () => this.#record(operation, {}),
     }
   }
 
@@ -56,12 +56,12 @@ export class HistoryRecorder implements Disposable {
 
   /** Records the operations in flight as unknown, and ignores their later results. */
   [Symbol.dispose](): void {
-    for (const operation of this.#open) this.#keep(operation, {})
+    for (const operation of this.#open) this.#record(operation, {})
     if (this.#file !== undefined) closeSync(this.#file)
     this.#file = undefined
   }
 
-  #keep(operation: Operation, ended: Partial<Operation>): void {
+  #record(operation: Operation, ended: Partial<Operation>): void {
     if (!this.#open.delete(operation)) return
     const whole = { ...operation, ...ended }
     this.#operations.push(whole)

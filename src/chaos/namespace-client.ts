@@ -83,7 +83,7 @@ const MIX: readonly NamespaceOperation[] = [
 ]
 
 /** Errors that are answers. The checker takes what they say about the namespace into account. */
-const ANSWERS: Record<NamespaceOperation, readonly ErrorCode[]> = {
+const DEFINITE_ERRORS: Record<NamespaceOperation, readonly ErrorCode[]> = {
   create: ['ALREADY_EXISTS'],
   overwrite: [],
   append: ['WRITE_CONFLICT'],
@@ -98,7 +98,7 @@ const ANSWERS: Record<NamespaceOperation, readonly ErrorCode[]> = {
 }
 /** The peer is starting, stopping or too old, and did not process the request. */
 const NOT_TAKEN: readonly ErrorCode[] = ['UNKNOWN_MESSAGE', 'TOO_OLD']
-const QUESTIONS: ReadonlySet<string> = new Set<NamespaceOperation>(['read', 'stat', 'list'])
+const READ_ONLY: ReadonlySet<string> = new Set<NamespaceOperation>(['read', 'stat', 'list'])
 /** Errors after which the client attaches to another peer. */
 const PEER_GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'UNREACHABLE', 'TIMEOUT', 'CANCELLED'])
 /** About two writes. */
@@ -108,7 +108,7 @@ const SHORT_PARTITION_BYTES = 4
 const OPERATION_TIMEOUT_MS = 20_000
 const PAUSE_MS = 20
 const ATTACH_TIMEOUT_MS = 10_000
-const ATTACH_AGAIN_MS = 200
+const ATTACH_RETRY_MS = 200
 
 /**
  * Runs one client: it does one random operation after another, and records the answers for `namespaceModel`. Files
@@ -143,7 +143,7 @@ async function attached({ attach, signal }: NamespaceClientOptions): Promise<Att
     using deadline = withDeadline('attaching to a peer', ATTACH_TIMEOUT_MS, signal)
     return await attach(deadline)
   } catch {
-    await sleep(ATTACH_AGAIN_MS, { signal }).catch(() => {})
+    await sleep(ATTACH_RETRY_MS, { signal }).catch(() => {})
     return undefined
   }
 }
@@ -189,11 +189,11 @@ function mayBeReplaced(op: NamespaceOperation, error: unknown): boolean {
 
 function outcomeOf(op: NamespaceOperation, code: ErrorCode): Outcome {
   // After any other error a change may have happened. Only a read can simply fail.
-  return [...ANSWERS[op], ...NOT_TAKEN].includes(code) || isQuestion(op) ? { error: code } : null
+  return [...DEFINITE_ERRORS[op], ...NOT_TAKEN].includes(code) || isReadOnly(op) ? { error: code } : null
 }
 
-export function isQuestion(op: string): boolean {
-  return QUESTIONS.has(op)
+export function isReadOnly(op: string): boolean {
+  return READ_ONLY.has(op)
 }
 
 async function perform(

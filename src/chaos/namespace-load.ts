@@ -1,6 +1,6 @@
 import { seededRandom, type Random } from '../base/index.ts'
 import {
-  isQuestion,
+  isReadOnly,
   runNamespaceClient,
   type Attachment,
   type NamespaceClientOptions,
@@ -54,7 +54,7 @@ export class NamespaceLoad {
 
   /** Changes that were acknowledged so far. */
   acknowledged(): number {
-    return this.#mine().filter(({ op, output }) => !isQuestion(op) && isDone(output)).length
+    return this.#mine().filter(({ op, output }) => !isReadOnly(op) && isDone(output)).length
   }
 
   /** Stops all clients after their last operation. @returns the number of operations */

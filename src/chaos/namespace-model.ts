@@ -170,7 +170,7 @@ function split(history: readonly Operation[]): Map<string, Operation[]> {
       const about = members.filter(path => parentOf(path) === operation.key)
       if (about.length > 0 && operation.output !== null) operations.push(projected(operation, about))
     }
-    parts.set(members.join(' '), plain(operations).flatMap(moments))
+    parts.set(members.join(' '), maskUnreadWrites(operations).flatMap(moments))
   }
   return parts
 }
@@ -186,7 +186,7 @@ function moments(operation: Operation): Operation[] {
  * Zeroes the never-read bytes of writes with unknown outcome. That makes such writes equal, so the checker need not try
  * their permutations. After a truncate, a read may show only a prefix of a write.
  */
-function plain(part: readonly Operation[]): Operation[] {
+function maskUnreadWrites(part: readonly Operation[]): Operation[] {
   const seen = part
     .flatMap(({ op, output }) =>
       op === 'read' && output !== null && 'ok' in output ? [textOf(output.ok)] : [],
@@ -196,9 +196,9 @@ function plain(part: readonly Operation[]): Operation[] {
   return part.map(operation => {
     const text = textOf(operation.input)
     if (operation.output !== null || !isWrite(operation.op) || seen.includes(text)) return operation
-    let kept = isCut ? text : ''
-    while (!seen.includes(kept)) kept = kept.slice(0, -1)
-    return { ...operation, input: kept + '\0'.repeat(Buffer.byteLength(text) - Buffer.byteLength(kept)) }
+    let prefix = isCut ? text : ''
+    while (!seen.includes(prefix)) prefix = prefix.slice(0, -1)
+    return { ...operation, input: prefix + '\0'.repeat(Buffer.byteLength(text) - Buffer.byteLength(prefix)) }
   })
 }
 

@@ -81,8 +81,8 @@ function callersFrames(): string[] {
 export function tellAtCaller(methods: object): void {
   for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(methods))) {
     const method: unknown = property.value
-    const told = isStream(method) ? streamed(method) : isAsync(method) ? awaited(method) : undefined
-    if (told !== undefined) Object.defineProperty(methods, name, { ...property, value: told })
+    const wrapped = isStream(method) ? streamed(method) : isAsync(method) ? awaited(method) : undefined
+    if (wrapped !== undefined) Object.defineProperty(methods, name, { ...property, value: wrapped })
   }
 }
 

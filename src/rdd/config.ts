@@ -34,15 +34,15 @@ export const SCHEDULER = {
    * A job without locality preferences starts on the leader's executor, which costs no messages. It is spread to all
    * executors when no task ends within this interval, which bounds the time lost.
    */
-  nearMs: 10,
+  leaderLocalCheckMs: 10,
   /** A leader-local job is also spread when its estimated remaining time exceeds this. */
-  nearLeftMs: 50,
+  leaderLocalLeftMs: 50,
   /** The longest that a job stays leader-local. */
-  nearMaxMs: 100,
+  leaderLocalMaxMs: 100,
   /** How long a worker may idle, or a job starve, before tasks queued at executors are recalled and reassigned. */
   idleMs: 20,
   /** The maximum of the exponential backoff between recalls that return no task. */
-  recallAgainMs: 500,
+  recallBackoffMaxMs: 500,
   /** Tombstones of ended jobs, which stop a late resubmission from restarting them. The oldest are evicted. */
   endedMax: 1_000,
   /** Reports buffered for a peer whose inventory is pending. Later ones are dropped, and their tasks run again. */
@@ -56,7 +56,7 @@ export const SCHEDULER = {
   /** The work that may be queued per worker if it is at most a quarter of the worker's share of the pending tasks. */
   manyQueueMs: 100,
   /** The work that may be queued per worker whose peer caches the tasks' input. */
-  keptQueueMs: 100,
+  cachedQueueMs: 100,
   /** In a stage of many tasks, executors prefetch buckets if the mean input of a task is at most this. */
   smallInputBytes: 256 * 1024,
   /** Shorter round trips occur within one busy host, and are ignored. */
@@ -97,9 +97,9 @@ export const ASYNC_CALLS = {
 /** Many small files, or other small parts of files, share partitions. */
 export const SMALL_PARTS = {
   /** Up to this number of partitions, each file has its own. */
-  alone: 64,
+  ungroupedMax: 64,
   /** Beyond it, adjacent small files are grouped up to this size: a quarter of a second of parsing. */
-  togetherBytes: 4 * 1024 * 1024,
+  groupBytes: 4 * 1024 * 1024,
   /** The cost of opening a file (`spark.sql.files.openCostInBytes`). */
   openBytes: 16 * 1024,
 } as const

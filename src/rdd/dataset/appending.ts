@@ -7,7 +7,7 @@ import { sizeOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 
 /** Part files that are searched for one that is not empty. */
-const PARTS_LOOKED_AT = 64
+const PARTS_CHECKED_MAX = 64
 
 /** Text and object files are named alike, so only their first bytes show which of them a directory holds. @throws PLAN_INVALID */
 export async function checkPlainAppend(
@@ -16,7 +16,7 @@ export async function checkPlainAppend(
   isObjects: boolean,
   options: AbortOptions,
 ): Promise<void> {
-  const names = (await files.namesIn?.(path, PARTS_LOOKED_AT, options)) ?? []
+  const names = (await files.namesIn?.(path, PARTS_CHECKED_MAX, options)) ?? []
   for (const name of names.filter(each => each.startsWith('part-'))) {
     const [file] = await files.resolveFiles(
       [`${path.replace(/\/$/, '')}/${name}`.replaceAll(/[\\*?[\]{}]/g, '\\$&')],

@@ -16,7 +16,7 @@ import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.t
 import { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
 import type { Broadcast } from '../shared/broadcast.ts'
-import { isParam, noAccumulator, SharedVariables } from '../shared/shared-variables.ts'
+import { isParam, invalidAccumulator, SharedVariables } from '../shared/shared-variables.ts'
 import type { Elements, Pair, Row, Rows } from './dataset.ts'
 import { runJob } from './actions/element-actions.ts'
 import type { ActionOptions } from './run.ts'
@@ -93,7 +93,7 @@ export class DatasetContext {
       onWarning = emitWarning,
     } = options
     this.#variables = new SharedVariables({
-      onNotice: onWarning,
+      onWarning: onWarning,
       globals,
       drop: (ref, generation, isDestroyed) => runner.dropBroadcast?.(ref, generation, isDestroyed),
     })
@@ -239,7 +239,7 @@ export class DatasetContext {
   accumulator(given: unknown): unknown {
     if (typeof given === 'number' || typeof given === 'bigint') return this.#variables.makeSum(given)
     if (Array.isArray(given)) return this.#variables.makeList(given)
-    if (!isParam(given)) throw noAccumulator(given)
+    if (!isParam(given)) throw invalidAccumulator(given)
     checkOptions('accumulator', callSite(), given, ACCUMULATOR_PARAM, this.#environment.onWarning)
     return this.#variables.makeCustom(given)
   }

@@ -40,7 +40,7 @@ interface Action {
  * Runs jobs, and accounts for what their sources drop: it enforces `maxErrors`, and gives each action one warning.
  * Ledgers outlive jobs, because cached partitions and map outputs do.
  */
-export class DropWatch {
+export class DropTracker {
   readonly #runner: JobRunner
   readonly #variables: SharedVariables
   readonly #ledgers = new Map<string, DropLedger>()

@@ -7,7 +7,7 @@ import type { QueryTrace } from '../plan/query-trace.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
-import { DropWatch } from './drop-watch.ts'
+import { DropTracker } from './drop-watch.ts'
 
 /** A plan with its job's labels, which never leave the requester. */
 export type LabelledPlan = Plan & { labels: JobLabels }
@@ -21,7 +21,7 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
  * group and tags apply to subsequent actions, but here per context instead of per thread.
  */
 export class JobGroups implements JobRunner {
-  readonly drops: DropWatch
+  readonly drops: DropTracker
   readonly #runner: JobRunner
   readonly #variables: SharedVariables
   readonly #running = new Map<AbortController, JobLabels>()
@@ -36,7 +36,7 @@ export class JobGroups implements JobRunner {
     this.#speculation = speculation
     this.#runner = runner
     this.#variables = variables
-    this.drops = new DropWatch(runner, variables)
+    this.drops = new DropTracker(runner, variables)
   }
 
   set(id: string | undefined, description: string | undefined): void {
@@ -107,10 +107,10 @@ export class JobGroups implements JobRunner {
   }
 
   /** Returns the number of cancelled jobs. */
-  cancel(why: string, isMeant: (labels: JobLabels) => boolean = () => true): number {
+  cancel(why: string, matches: (labels: JobLabels) => boolean = () => true): number {
     let cancelled = 0
     for (const [stop, labels] of this.#running) {
-      if (!isMeant(labels)) continue
+      if (!matches(labels)) continue
       const what = `a job of ${why}`
       stop.abort(new ShoalError('CANCELLED', { what }, `${what} was cancelled`))
       cancelled++

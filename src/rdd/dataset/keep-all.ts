@@ -12,7 +12,7 @@ const TRIES_MAX = 3
  * Computes and caches all partitions of a plan's last node. They get their own fingerprint, so that copies with a
  * weaker storage level are not mistaken for them.
  */
-export async function keepAll(
+export async function cacheAll(
   { labels, ...plan }: LabelledPlan,
   level: KeptLevel,
   runner: JobRunner,
@@ -32,9 +32,9 @@ export async function keepAll(
     label,
     ...(partitioner !== undefined && { partitioner }),
   }
-  const keeping = { ...plan, nodes: [...plan.nodes, node] }
+  const caching = { ...plan, nodes: [...plan.nodes, node] }
   for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    for await (const _ of partials(runner, keeping, { ...options, labels, ordered: false })) {
+    for await (const _ of partials(runner, caching, { ...options, labels, ordered: false })) {
       // The job runs only to fill the cache.
     }
     // A peer may have died with what it had finished.

@@ -7,13 +7,13 @@ import { objectSink } from '../lineage/saved-lineage.ts'
 import { releaseSnapshot } from '../lineage/snapshots.ts'
 import {
   keptLevel,
-  onDiskToo,
+  withDisk,
   StorageLevel,
   type KeptLevel,
   type StorageLevelName,
 } from '../plan/storage-level.ts'
 import type { Dataset } from './dataset.ts'
-import { keepAll } from './keep-all.ts'
+import { cacheAll } from './keep-all.ts'
 import { frozen, type ActionOptions } from './run.ts'
 import { save } from './saving.ts'
 
@@ -76,13 +76,13 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   const level: KeptLevel = { ...keptLevel(wanted), disk: true, pinned: true }
   const plan = await frozen(dataset, { kind: 'count' }, options)
   const { signal, name = 'localCheckpoint' } = options
-  const kept = await keepAll(plan, level, dataset.environment.runner, { name, signal })
-  const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...kept }
+  const cached = await cacheAll(plan, level, dataset.environment.runner, { name, signal })
+  const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...cached }
   if (marks.snapshot !== undefined)
     await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
   unpersist(dataset)
-  marks.keptAs.add(kept.fingerprint)
-  marks.level = onDiskToo(wanted)
-  lineage.marks.keptAs.add(kept.fingerprint)
+  marks.keptAs.add(cached.fingerprint)
+  marks.level = withDisk(wanted)
+  lineage.marks.keptAs.add(cached.fingerprint)
   marks.checkpoint = { lineage }
 }

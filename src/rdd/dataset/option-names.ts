@@ -20,7 +20,7 @@ const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as 
 export const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
-const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
+const COMPRESSED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
 export const CSV_TEXT = {
   header: true,
   columns: true,
@@ -28,7 +28,7 @@ export const CSV_TEXT = {
   quote: true,
   escapeFormulas: true,
 } satisfies OptionNames<CsvSaveOptions>
-const JSON_SAVE = { ...PACKED, partitionBy: true } as const
+const JSON_SAVE = { ...COMPRESSED, partitionBy: true } as const
 const CSV_SAVE = { ...JSON_SAVE, ...CSV_TEXT } as const
 const PARQUET_SAVE = {
   ...OUTPUT,
@@ -130,8 +130,8 @@ export const RDD_OPTIONS = {
   takeAsync: [1, ACTION],
   forEachAsync: [1, { ...ACTION, ...ASYNC }],
   forEachPartitionAsync: [1, ACTION],
-  saveAsTextFile: [1, { ...ACTION, ...PACKED }],
-  saveAsObjectFile: [1, { ...ACTION, ...PACKED }],
+  saveAsTextFile: [1, { ...ACTION, ...COMPRESSED }],
+  saveAsObjectFile: [1, { ...ACTION, ...COMPRESSED }],
   saveAsBinaryFiles: [1, { ...ACTION, ...OUTPUT }],
   saveAsJsonLines: [1, { ...ACTION, ...JSON_SAVE }],
   saveAsCsv: [1, { ...ACTION, ...CSV_SAVE }],
@@ -149,8 +149,8 @@ export const RDD_OPTIONS = {
 
 /** Those without names have their options in `detached()`. */
 export const DETACHED_OPTIONS = {
-  saveAsTextFile: [1, PACKED],
-  saveAsObjectFile: [1, PACKED],
+  saveAsTextFile: [1, COMPRESSED],
+  saveAsObjectFile: [1, COMPRESSED],
   saveAsBinaryFiles: [1, OUTPUT],
   saveAsJsonLines: [1, JSON_SAVE],
   saveAsCsv: [1, CSV_SAVE],

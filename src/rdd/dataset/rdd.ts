@@ -39,7 +39,7 @@ import * as actions from './actions/element-actions.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { future, type FutureAction } from './actions/future-action.ts'
 import * as inspection from './actions/inspection.ts'
-import * as keeping from './keeping.ts'
+import * as persistence from './keeping.ts'
 import * as numbers from './actions/numeric-actions.ts'
 import { RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './actions/pair-actions.ts'
@@ -974,13 +974,13 @@ export class RDD<T> implements AsyncIterable<T> {
    * @throws PLAN_INVALID if it already has another level: unpersist it first.
    */
   persist(level: StorageLevel | StorageLevelName = StorageLevel.MEMORY_ONLY): this {
-    keeping.persist(this.#dataset, level)
+    persistence.persist(this.#dataset, level)
     return this.#listed()
   }
 
   /** Drops its cached partitions on all peers. This destroys a local checkpoint. */
   unpersist(): this {
-    keeping.unpersist(this.#dataset)
+    persistence.unpersist(this.#dataset)
     return this.#listed()
   }
 
@@ -1009,7 +1009,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * this program ends
    */
   async checkpoint(path?: string, options?: ActionOptions): Promise<this> {
-    await keeping.checkpoint(this.#dataset, path, options)
+    await persistence.checkpoint(this.#dataset, path, options)
     return this
   }
 
@@ -1020,7 +1020,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * @throws the job's error; nothing has changed then.
    */
   async localCheckpoint(options?: ActionOptions): Promise<this> {
-    await keeping.localCheckpoint(this.#dataset, options)
+    await persistence.localCheckpoint(this.#dataset, options)
     return this.#listed()
   }
 
@@ -1085,7 +1085,7 @@ export class RDD<T> implements AsyncIterable<T> {
 
   /** `RDD "people" reduceByKey at job.ts:12`: what a REPL shows. */
   toString(): string {
-    return keeping.describe(this.#dataset.lineage)
+    return persistence.describe(this.#dataset.lineage)
   }
 
   [inspect.custom](): string {

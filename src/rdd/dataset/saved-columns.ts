@@ -11,7 +11,7 @@ import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
 import { TemporaryCache } from './temporary-cache.ts'
 
 /** Rows sampled per partition to infer the columns of a save. PySpark samples a hundred in total. */
-const ROWS_LOOKED_AT = 1_000
+const SAMPLE_ROWS = 1_000
 
 /** The options of the action that needs the columns. */
 type JobOptions = Probe['options']
@@ -63,13 +63,13 @@ export async function inferColumns(
   const cache = stack.use(
     new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format, partitionBy)), name),
   )
-  const look = new RowsLook()
-  await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, look, options, false)
+  const summary = new RowsLook()
+  await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
   await cache.registered(options)
   const rows = steps(cache.dataset.lineage, name, [{ op: 'flatMap', fn: builtin('unpackRows') }])
   const held = stack.move()
   return {
-    seen: look.seen(),
+    seen: summary.seen(),
     dataset: derived(dataset, rows),
     isCached: true,
     [Symbol.dispose]: () => held.dispose(),
@@ -83,15 +83,15 @@ export async function sampleColumns(
   format: RowFormat,
   options: JobOptions,
 ): Promise<RowsSeen> {
-  const look = new RowsLook()
+  const summary = new RowsLook()
   const sample = (open: readonly string[]): Promise<void> => {
-    const fn = builtin('lookAtRows', [], [ROWS_LOOKED_AT, open])
-    return gather(dataset, name, { op: 'stream', fn }, look, options, true)
+    const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open])
+    return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
   }
   await sample([])
-  const open = look.seen().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
+  const open = summary.seen().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
   if (format === 'parquet' && open.length > 0) await sample(open)
-  return look.seen()
+  return summary.seen()
 }
 
 /** Runs a job whose last step summarizes the columns of each partition. */
@@ -99,15 +99,15 @@ async function gather(
   { lineage, environment }: Dataset,
   name: string,
   step: LineageStep,
-  look: RowsLook,
+  summary: RowsLook,
   { signal, labels, taskTimeoutMs }: JobOptions,
   isHelper: boolean,
 ): Promise<void> {
   const shared = { signal, ...(labels && { labels }) }
-  const looking = steps(lineage, name, [step])
-  const plan = await freeze(looking, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
+  const sampling = steps(lineage, name, [step])
+  const plan = await freeze(sampling, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
   const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
   await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
-    for (const row of rows) look.merge(row as RowsSeen)
+    for (const row of rows) summary.merge(row as RowsSeen)
   })
 }

@@ -9,8 +9,8 @@ type EndFields = Pick<JobEventOf<'task-ended'>, 'outcome' | 'figures' | 'code' |
 /** By the leader's wall clock. */
 interface AttemptTimes {
   /** Undefined when an earlier leader launched the attempt. */
-  handedMs: number | undefined
-  heardMs: number
+  launchedMs: number | undefined
+  reportedMs: number
 }
 
 /** Turns an executor's report into the fields of `task-ended`. */
@@ -48,9 +48,11 @@ export function attemptEnd(
 }
 
 /** Executors report durations only, because their clocks may differ from the leader's. */
-function startOf({ waitedMs, durationMs }: TaskMetrics, { handedMs, heardMs }: AttemptTimes): number {
-  const latestMs = heardMs - durationMs
-  return handedMs === undefined || waitedMs === undefined ? latestMs : Math.min(latestMs, handedMs + waitedMs)
+function startOf({ waitedMs, durationMs }: TaskMetrics, { launchedMs, reportedMs }: AttemptTimes): number {
+  const latestMs = reportedMs - durationMs
+  return launchedMs === undefined || waitedMs === undefined
+    ? latestMs
+    : Math.min(latestMs, launchedMs + waitedMs)
 }
 
 function errorFields({
@@ -60,13 +62,13 @@ function errorFields({
 }: WireError): Omit<EndFields, 'outcome'> {
   return {
     code,
-    message: short(message),
-    ...(typeof stack === 'string' && { stack: short(stack, JOB_EVENTS.stackMax) }),
+    message: truncate(message),
+    ...(typeof stack === 'string' && { stack: truncate(stack, JOB_EVENTS.stackMax) }),
     ...(typeof path === 'string' && { at: { path, ...(typeof line === 'string' && { line }) } }),
   }
 }
 
-export function short(text: string, charsMax: number = JOB_EVENTS.messageMax): string {
+export function truncate(text: string, charsMax: number = JOB_EVENTS.messageMax): string {
   return text.length <= charsMax ? text : `${text.slice(0, charsMax)}…`
 }
 

@@ -6,20 +6,20 @@ type Report = Extract<SchedulerEvent, { type: 'task-ended' }>
 /** Buffers task reports that reach a new leader before their job's plan. Beyond the bound their metrics are lost. */
 export class EarlyReports {
   /** Oldest first. */
-  #kept: { report: Report; untilMs: number }[] = []
+  #reports: { report: Report; untilMs: number }[] = []
 
-  keep(report: Report, nowMs: number): void {
-    if (this.#kept.length < SCHEDULER.earlyReportsMax)
-      this.#kept.push({ report, untilMs: nowMs + SCHEDULER.orphanMs })
+  add(report: Report, nowMs: number): void {
+    if (this.#reports.length < SCHEDULER.earlyReportsMax)
+      this.#reports.push({ report, untilMs: nowMs + SCHEDULER.orphanMs })
   }
 
   take(jobId: string): Report[] {
-    const taken = this.#kept.filter(({ report }) => report.jobId === jobId)
-    this.#kept = this.#kept.filter(({ report }) => report.jobId !== jobId)
+    const taken = this.#reports.filter(({ report }) => report.jobId === jobId)
+    this.#reports = this.#reports.filter(({ report }) => report.jobId !== jobId)
     return taken.map(({ report }) => report)
   }
 
   expire(nowMs: number): void {
-    this.#kept = this.#kept.filter(({ untilMs }) => untilMs > nowMs)
+    this.#reports = this.#reports.filter(({ untilMs }) => untilMs > nowMs)
   }
 }

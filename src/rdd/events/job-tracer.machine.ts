@@ -9,12 +9,12 @@ import {
   type FormerLeader,
 } from './job-event.ts'
 import { isOrdinary } from './task-outcome.ts'
-import { attemptEnd, short } from './attempt-end.ts'
+import { attemptEnd, truncate } from './attempt-end.ts'
 import { EarlyReports } from './early-reports.ts'
 import { OutputBudget } from './output-budget.ts'
 import type { PrintedBatch } from '../output/task-output.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
-import { StageFigures } from './stage-figures.ts'
+import { StageMetrics } from './stage-figures.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
 /** Job metadata that events need and the scheduler does not. */
@@ -45,7 +45,7 @@ interface Attempt {
   peer: string
   startedMs: number
   /** Wall-clock time of its `task-started`. Absent if an earlier leader launched it. */
-  handedMs?: number
+  launchedMs?: number
   isRetry: boolean
 }
 
@@ -55,7 +55,7 @@ interface TracedStage {
   startedMs: number
   /** The number of running attempts. */
   running: number
-  figures: StageFigures
+  figures: StageMetrics
   /** Tasks that were done when this leader took the job over. */
   inherited: number
 }
@@ -70,7 +70,7 @@ interface TracedJob {
   /** Executors that were assigned tasks. */
   readonly peers: Set<string>
   /** Deduplicates `task-ended` for attempts of earlier leaders. */
-  readonly told: Set<string>
+  readonly reportedEnds: Set<string>
   /** Tasks that have had an attempt under this leader. */
   readonly begun: Set<number>
   /** When the job finished. Its last task reports may arrive slightly later. */
@@ -169,9 +169,9 @@ export class JobTracer {
     for (const { id, lines } of printed) {
       const stored = id.stage < job.stages.length ? job.output.admit(lines, nowMs) : []
       if (stored.length > 0)
-        this.#say(job, {
+        this.#emit(job, {
           type: 'task-output',
-          ...this.#named(id, peer),
+          ...this.#attemptFields(id, peer),
           lines: 0,
           suppressed: 0,
           printed: stored,
@@ -231,13 +231,13 @@ export class JobTracer {
       case 'executor-joined': {
         const { peer, workers } = event
         for (const job of this.#jobs.values())
-          if (!job.ended) this.#say(job, { type: 'executor-joined', peer, workers })
+          if (!job.ended) this.#emit(job, { type: 'executor-joined', peer, workers })
         break
       }
       case 'result-lost': {
         const job = this.#jobs.get(event.jobId)
         const { partition, peer } = event
-        if (job !== undefined) this.#say(job, { type: 'result-lost', partition, peer })
+        if (job !== undefined) this.#emit(job, { type: 'result-lost', partition, peer })
         break
       }
       case 'tick':
@@ -259,7 +259,7 @@ export class JobTracer {
       state: 'waiting' as const,
       startedMs: 0,
       running: 0,
-      figures: new StageFigures(),
+      figures: new StageMetrics(),
       inherited: 0,
     }))
     const job: TracedJob = {
@@ -269,7 +269,7 @@ export class JobTracer {
       stages,
       running: new Map(),
       peers: new Set(),
-      told: new Set(),
+      reportedEnds: new Set(),
       begun: new Set(),
       doneMs: undefined,
       isClosed: false,
@@ -282,9 +282,9 @@ export class JobTracer {
       dropped: 0,
     }
     this.#jobs.set(jobId, job)
-    const { jobId: _, inherited, ...said } = announced
-    if (inherited === undefined) this.#say(job, { type: 'job-started', ...said })
-    else this.#takeOver(job, { type: 'job-started', ...said }, inherited())
+    const { jobId: _, inherited, ...metadata } = announced
+    if (inherited === undefined) this.#emit(job, { type: 'job-started', ...metadata })
+    else this.#takeOver(job, { type: 'job-started', ...metadata }, inherited())
   }
 
   /** Emits the work recovered from earlier leaders, and the attempts that ended during the failover. */
@@ -292,18 +292,18 @@ export class JobTracer {
     const reports = this.#early.take(job.jobId).filter(({ id }) => id.stage < job.stages.length)
     const byKey = new Map([...work.running, ...reports].map(each => [attemptKey(each.id), each]))
     const attempts = [...byKey.values()].sort((a, b) => a.id.stage - b.id.stage)
-    const running = attempts.map(({ id, peer }) => this.#named(id, peer))
-    this.#say(job, { ...started, found: { done: work.done.map(asRanges), running } })
+    const running = attempts.map(({ id, peer }) => this.#attemptFields(id, peer))
+    this.#emit(job, { ...started, found: { done: work.done.map(asRanges), running } })
     if (started.former?.isDead === true)
-      this.#say(job, { type: 'executor-lost', peer: started.former.peer, attempts: 0 })
+      this.#emit(job, { type: 'executor-lost', peer: started.former.peer, attempts: 0 })
     for (const [id, done] of work.done.entries()) job.stages[id]!.inherited = done.length
     for (const { id, peer } of attempts) {
       const stage = job.stages[id.stage]!
       if (stage.state !== 'running') this.#beginStage(job, stage)
       stage.running += 1
       job.peers.add(peer)
-      const beside = job.running.get(taskKey(id)) ?? []
-      job.running.set(taskKey(id), [...beside, { id, peer, startedMs: this.#nowMs, isRetry: false }])
+      const siblings = job.running.get(taskKey(id)) ?? []
+      job.running.set(taskKey(id), [...siblings, { id, peer, startedMs: this.#nowMs, isRetry: false }])
     }
     for (const report of reports) this.#onTaskEnded(report)
   }
@@ -316,8 +316,8 @@ export class JobTracer {
     const job = this.#jobs.get(jobId)
     const stage = job?.stages[id]
     if (job === undefined || stage === undefined || stage.state === 'waiting') return
-    this.#say(job, { type: 'nondeterministic', stage: id, shuffle })
-    stage.figures = new StageFigures()
+    this.#emit(job, { type: 'nondeterministic', stage: id, shuffle })
+    stage.figures = new StageMetrics()
   }
 
   #onRunTasks({ jobId, peer, tasks }: Extract<SchedulerEffect, { type: 'run-tasks' }>): void {
@@ -328,22 +328,22 @@ export class JobTracer {
       const stage = job.stages[id.stage]!
       if (stage.state !== 'running') this.#beginStage(job, stage)
       const key = taskKey(id)
-      const beside = job.running.get(key)
+      const siblings = job.running.get(key)
       const isRetry = job.begun.has(key)
       job.started += 1
       if (isRetry) job.retried += 1
       job.begun.add(key)
-      const attempt = { id, peer, startedMs: this.#nowMs, handedMs: this.#epochMs, isRetry }
-      const first = beside?.[0]
+      const attempt = { id, peer, startedMs: this.#nowMs, launchedMs: this.#epochMs, isRetry }
+      const first = siblings?.[0]
       if (first !== undefined) {
         const ranMs = this.#nowMs - first.startedMs
-        this.#say(job, { type: 'speculated', ...this.#named(id, peer), besides: first.peer, ranMs })
+        this.#emit(job, { type: 'speculated', ...this.#attemptFields(id, peer), besides: first.peer, ranMs })
       }
-      if (beside === undefined) job.running.set(key, [attempt])
-      else beside.push(attempt)
+      if (siblings === undefined) job.running.set(key, [attempt])
+      else siblings.push(attempt)
       stage.running += 1
       const speculative = first !== undefined
-      this.#sayOfTask(job, { type: 'task-started', ...this.#named(id, peer), speculative })
+      this.#emitDroppable(job, { type: 'task-started', ...this.#attemptFields(id, peer), speculative })
     }
   }
 
@@ -357,46 +357,46 @@ export class JobTracer {
     stage.state = 'running'
     stage.startedMs = this.#nowMs
     const { id, tasks } = stage.plan
-    this.#say(job, { type: 'stage-started', stage: id, tasks, again })
+    this.#emit(job, { type: 'stage-started', stage: id, tasks, again })
   }
 
   #onTaskEnded(report: Extract<SchedulerEvent, { type: 'task-ended' }>): void {
     const { peer, jobId, id, outcome } = report
     const job = this.#jobs.get(jobId)
-    if (job === undefined && id.term < this.#term) this.#early.keep(report, this.#nowMs)
+    if (job === undefined && id.term < this.#term) this.#early.add(report, this.#nowMs)
     if (job === undefined || job.ended || job.stages[id.stage] === undefined) return
     const attempt = this.#take(job, id)
     if (attempt === undefined) {
       // In this term it is a duplicate, or was cancelled. For earlier terms only duplicates can be detected.
       const key = attemptKey(id)
-      if (id.term === this.#term || job.told.has(key)) return
-      job.told.add(key)
+      if (id.term === this.#term || job.reportedEnds.has(key)) return
+      job.reportedEnds.add(key)
     }
     job.peers.add(peer)
-    const named = this.#named(id, peer)
+    const named = this.#attemptFields(id, peer)
     const isOwn = attempt !== undefined && id.term === this.#term
     const leaderMs = isOwn ? this.#nowMs - attempt.startedMs : 0
     if (outcome.type === 'returned') {
-      if (isOwn) this.#neverBegan(job, attempt)
-      this.#sayEnd(job, { type: 'task-ended', ...named, leaderMs, outcome: 'returned' })
+      if (isOwn) this.#uncountAttempt(job, attempt)
+      this.#emitTaskEnd(job, { type: 'task-ended', ...named, leaderMs, outcome: 'returned' })
       return
     }
-    const fields = attemptEnd(outcome, { handedMs: attempt?.handedMs, heardMs: this.#epochMs })
+    const fields = attemptEnd(outcome, { launchedMs: attempt?.launchedMs, reportedMs: this.#epochMs })
     const { figures } = fields
     if (outcome.type === 'failed' && outcome.fetch !== undefined) {
       const { node, map, peer: from } = outcome.fetch
-      this.#say(job, { type: 'fetch-failed', ...named, node, map, from, code: outcome.error.code })
+      this.#emit(job, { type: 'fetch-failed', ...named, node, map, from, code: outcome.error.code })
     }
-    this.#sayEnd(job, { type: 'task-ended', ...named, leaderMs, ...fields })
+    this.#emitTaskEnd(job, { type: 'task-ended', ...named, leaderMs, ...fields })
     if (figures === undefined || !('metrics' in outcome)) return
     const { outputLines: lines = 0, outputSuppressed: suppressed = 0 } = outcome.metrics
-    if (lines + suppressed > 0) this.#sayOfTask(job, { type: 'task-output', ...named, lines, suppressed })
+    if (lines + suppressed > 0) this.#emitDroppable(job, { type: 'task-output', ...named, lines, suppressed })
     const stage = job.stages[id.stage]!
     stage.figures.add(id.partition, figures)
     if (stage.figures.finished === stage.plan.tasks) this.#maybeFinished.push({ job, stage })
   }
 
-  #neverBegan(job: TracedJob, { id, isRetry }: Attempt): void {
+  #uncountAttempt(job: TracedJob, { id, isRetry }: Attempt): void {
     job.started -= 1
     if (isRetry) job.retried -= 1
     else job.begun.delete(taskKey(id))
@@ -415,7 +415,7 @@ export class JobTracer {
     for (const job of this.#jobs.values()) {
       if (job.ended || !job.peers.delete(peer)) continue
       const lost = [...job.running.values()].flat().filter(attempt => attempt.peer === peer)
-      this.#say(job, { type: 'executor-lost', peer, attempts: lost.length })
+      this.#emit(job, { type: 'executor-lost', peer, attempts: lost.length })
       for (const { id } of lost) this.#endAttempt(job, id, 'lost')
     }
   }
@@ -434,7 +434,12 @@ export class JobTracer {
     const attempt = this.#take(job, id)
     if (attempt === undefined) return
     const leaderMs = id.term === this.#term ? this.#nowMs - attempt.startedMs : 0
-    this.#sayEnd(job, { type: 'task-ended', ...this.#named(id, attempt.peer), leaderMs, outcome })
+    this.#emitTaskEnd(job, {
+      type: 'task-ended',
+      ...this.#attemptFields(id, attempt.peer),
+      leaderMs,
+      outcome,
+    })
   }
 
   /** Removes and returns a running attempt. Returns undefined if it is unknown or has already ended. */
@@ -447,7 +452,7 @@ export class JobTracer {
     const [attempt] = attempts.splice(index, 1)
     if (attempts.length === 0) job.running.delete(key)
     job.stages[id.stage]!.running -= 1
-    if (id.term !== this.#term) job.told.add(attemptKey(id))
+    if (id.term !== this.#term) job.reportedEnds.add(attemptKey(id))
     return attempt
   }
 
@@ -480,7 +485,7 @@ export class JobTracer {
     const job = this.#jobs.get(jobId)
     if (job === undefined || job.ended) return
     for (const stage of job.stages) if (stage.state === 'running') this.#endStage(job, stage, 'stopped')
-    this.#end(job, code === 'JOB_CANCELLED' ? 'cancelled' : 'failed', { code, message: short(message) })
+    this.#end(job, code === 'JOB_CANCELLED' ? 'cancelled' : 'failed', { code, message: truncate(message) })
   }
 
   #onForgotten(jobId: string): void {
@@ -498,15 +503,15 @@ export class JobTracer {
     error?: { code: string; message: string },
   ): void {
     job.ended = true
-    this.#sayDropped(job)
+    this.#emitDropCount(job)
     const { started, retried } = job
     const durationMs = (job.doneMs ?? this.#nowMs) - job.startedMs
     const cause = error === undefined ? {} : { error }
-    this.#say(job, { type: 'job-ended', status, durationMs, started, retried, ...cause })
+    this.#emit(job, { type: 'job-ended', status, durationMs, started, retried, ...cause })
   }
 
   #endStage(job: TracedJob, stage: TracedStage, outcome: JobEventOf<'stage-ended'>['outcome']): void {
-    this.#sayDropped(job)
+    this.#emitDropCount(job)
     const durationMs = outcome === 'skipped' ? 0 : this.#nowMs - stage.startedMs
     const { figures } = stage
     stage.state = 'ended'
@@ -520,31 +525,31 @@ export class JobTracer {
     if (figures.finished > 0) ended.totals = figures.totals()
     const skew = figures.skew()
     if (skew.length > 0) ended.skew = skew
-    this.#say(job, ended)
+    this.#emit(job, ended)
   }
 
-  #sayEnd(job: TracedJob, ended: Omit<Ended, 'v' | 'jobId' | 'term' | 'seq' | 'timeMs'>): void {
+  #emitTaskEnd(job: TracedJob, ended: Omit<Ended, 'v' | 'jobId' | 'term' | 'seq' | 'timeMs'>): void {
     // Failures are never dropped: users look for them, and a job fails before there are many.
-    if (isOrdinary(ended.outcome)) this.#sayOfTask(job, ended)
-    else this.#say(job, ended)
+    if (isOrdinary(ended.outcome)) this.#emitDroppable(job, ended)
+    else this.#emit(job, ended)
   }
 
-  #sayOfTask(job: TracedJob, event: Unstamped): void {
+  #emitDroppable(job: TracedJob, event: Unstamped): void {
     if (job.taskEvents >= JOB_EVENTS.taskEventsMax) {
       job.dropped += 1
       return
     }
     job.taskEvents += 1
-    this.#say(job, event)
+    this.#emit(job, event)
   }
 
-  #sayDropped(job: TracedJob): void {
+  #emitDropCount(job: TracedJob): void {
     if (job.dropped === 0) return
-    this.#say(job, { type: 'events-dropped', events: job.dropped })
+    this.#emit(job, { type: 'events-dropped', events: job.dropped })
     job.dropped = 0
   }
 
-  #say(job: TracedJob, event: Unstamped): void {
+  #emit(job: TracedJob, event: Unstamped): void {
     const stamp = {
       v: JOB_EVENT_VERSION,
       jobId: job.jobId,
@@ -555,7 +560,10 @@ export class JobTracer {
     this.#events.push({ ...stamp, ...event })
   }
 
-  #named(id: TaskId, peer: string): Pick<Ended, 'stage' | 'partition' | 'attempt' | 'attemptTerm' | 'peer'> {
+  #attemptFields(
+    id: TaskId,
+    peer: string,
+  ): Pick<Ended, 'stage' | 'partition' | 'attempt' | 'attemptTerm' | 'peer'> {
     const { stage, partition, attempt, term } = id
     return term === this.#term
       ? { stage, partition, attempt, peer }

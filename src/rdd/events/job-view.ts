@@ -219,7 +219,7 @@ export class JobViewer {
       ...this.#view,
       stages: this.#view.stages.map(stage => ({
         ...stage,
-        ...this.#figuresOf(stage),
+        ...this.#metricsOf(stage),
         // Events of single tasks may be missing.
         done: stage.state === 'done' ? Math.max(stage.done, stage.tasks) : stage.done,
       })),
@@ -252,30 +252,30 @@ export class JobViewer {
   /** Ends the attempts that will get no `task-ended`, because they or their reports died with a leader. */
   #onFound({ found, former, term, timeMs }: JobEventOf<'job-started'>): void {
     if (found === undefined) return
-    const there = new Set<string>()
+    const finished = new Set<string>()
     for (const [stage, ranges] of found.done.entries()) {
       for (const [first, last] of ranges) {
         for (let partition = first; partition <= last; partition++) {
-          there.add(`${stage}.${partition}`)
+          finished.add(`${stage}.${partition}`)
           this.#countDone(stage, partition)
         }
       }
     }
-    const goingOn = new Map(found.running.map(attempt => [keyOf({ ...attempt, term }), attempt]))
+    const adopted = new Map(found.running.map(attempt => [keyOf({ ...attempt, term }), attempt]))
     for (const [key, span] of this.#running) {
-      if (goingOn.delete(key)) continue
-      const isDone = there.has(`${span.stage}.${span.partition}`)
-      this.#endUntold(key, span, isDone ? 'done' : 'lost', former?.heardMs ?? timeMs)
+      if (adopted.delete(key)) continue
+      const isDone = finished.has(`${span.stage}.${span.partition}`)
+      this.#endUnreported(key, span, isDone ? 'done' : 'lost', former?.heardMs ?? timeMs)
     }
     // Their `task-started` events are on the former leader's disk, or were never written.
-    for (const attempt of goingOn.values())
+    for (const attempt of adopted.values())
       this.#onTaskStarted({ ...attempt, term, timeMs: former?.heardMs ?? timeMs, speculative: false })
   }
 
   #onJobEnded({ status, timeMs }: JobEventOf<'job-ended'>): void {
     for (const [key, span] of this.#running) {
       const wasNeeded = status === 'done' && !this.#doneTasks.has(`${span.stage}.${span.partition}`)
-      this.#endUntold(key, span, wasNeeded ? 'done' : 'cancelled', timeMs)
+      this.#endUnreported(key, span, wasNeeded ? 'done' : 'cancelled', timeMs)
     }
     for (const stage of this.#view.stages) {
       if (status !== 'done' && stage.state === 'running') stage.state = 'stopped'
@@ -283,7 +283,7 @@ export class JobViewer {
     }
   }
 
-  #endUntold(key: string, span: Span, outcome: 'done' | 'lost' | 'cancelled', timeMs: number): void {
+  #endUnreported(key: string, span: Span, outcome: 'done' | 'lost' | 'cancelled', timeMs: number): void {
     this.#running.delete(key)
     this.#stage(span.stage).running -= 1
     const counts = this.#peer(span.peer)
@@ -391,7 +391,7 @@ export class JobViewer {
     slowest.length = Math.min(slowest.length, SLOWEST_MAX)
   }
 
-  #figuresOf({ id }: StageView): Pick<StageView, 'sums' | 'taskMsMedian' | 'taskMsMax'> {
+  #metricsOf({ id }: StageView): Pick<StageView, 'sums' | 'taskMsMedian' | 'taskMsMax'> {
     const sums = noSums()
     for (const [key, each] of this.#sums) {
       if (!key.startsWith(`${id} `)) continue

@@ -14,7 +14,7 @@ interface Finished {
 const MEASURES = ['records', 'bytes', 'time'] as const
 
 /** Aggregates the metrics of a stage's finished tasks, and detects skew. */
-export class StageFigures {
+export class StageMetrics {
   /** The latest attempt of each partition. */
   readonly #finished = new Map<number, Finished>()
   readonly #sums = noSums()
@@ -60,7 +60,7 @@ export class StageFigures {
       const median = medianOf(all.map(task => task[of]).sort((a, b) => a - b))
       for (const { partition, largestGroup, largestKey, [of]: value } of all) {
         const times = value / Math.max(1, median)
-        if (times < JOB_EVENTS.skewTimes || value < LEAST[of]) continue
+        if (times < JOB_EVENTS.skewTimes || value < SKEW_MIN[of]) continue
         const known = worst.get(partition)
         // Time follows from records and bytes, so it is reported only if neither is skewed.
         if (known !== undefined && (of === 'time' || known.times >= times)) continue
@@ -73,7 +73,7 @@ export class StageFigures {
   }
 }
 
-const LEAST = {
+const SKEW_MIN = {
   records: JOB_EVENTS.skewRecordsMin,
   bytes: JOB_EVENTS.skewBytesMin,
   time: JOB_EVENTS.skewTimeMinMs,

@@ -4,7 +4,7 @@ import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf, undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
-import { smallTogether } from '../plan/inputs/neighbours.ts'
+import { groupSmallParts } from '../plan/inputs/neighbours.ts'
 import { joinedSplits } from '../plan/inputs/text-splits.ts'
 import type {
   Action,
@@ -129,12 +129,12 @@ class Freezer {
     ])
     for (const lineage of lineages) {
       this.#options.signal?.throwIfAborted()
-      if (!this.#nodes.has(lineage)) this.#keep(lineage, await this.#freeze(lineage))
+      if (!this.#nodes.has(lineage)) this.#register(lineage, await this.#freeze(lineage))
     }
     return this.#nodeOf(target)
   }
 
-  #keep(lineage: Lineage, node: FrozenNode): void {
+  #register(lineage: Lineage, node: FrozenNode): void {
     const { marks } = lineage
     node.owners.add(marks)
     if (marks.level !== undefined && marks.snapshot === undefined && this.#options.sample !== false) {
@@ -179,7 +179,7 @@ class Freezer {
         // If two actions resolve concurrently, the first result wins.
         if (marks.splits === undefined) {
           const found = await this.#environment.files.resolveText(paths, minPartitions, { signal, isWhole })
-          marks.splits ??= smallTogether(found, splitBytes, minPartitions).map(joinedSplits)
+          marks.splits ??= groupSmallParts(found, splitBytes, minPartitions).map(joinedSplits)
         }
         const splits = marks.splits
         return frozenNode(
@@ -293,12 +293,12 @@ class Freezer {
         // The last job of a detached action is listed by itself.
         if (lineage.sql !== undefined)
           beginQuery(this.#options, lineage.sql, this.#options.withValues !== true)
-        return await this.add(await this.#made(lineage))
+        return await this.add(await this.#expand(lineage))
     }
   }
 
   /** Expands a deferred operator. If two actions do so concurrently, the first result wins. */
-  async #made(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
+  async #expand(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
     const { marks, make } = lineage
     // The expansion is valid only while the parents' functions capture the same values.
     const parents = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint).join()

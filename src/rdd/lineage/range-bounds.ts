@@ -21,7 +21,7 @@ const SAMPLE_MAX = 1_000_000
 /**
  * Text windows read per output partition. For sorted text, each bound is then off by at most a tenth of a partition.
  */
-const PLACES_PER_PARTITION = 10
+const WINDOWS_PER_PARTITION = 10
 
 /**
  * @param seal Makes a plan of the parent with an action.
@@ -37,8 +37,8 @@ export async function sampleBounds(
   const wanted = Math.min(SAMPLE_PER_PARTITION * partitions, SAMPLE_MAX)
   const size = Math.ceil((OVERSAMPLING * wanted) / inputs)
   const whole = seal({ kind: 'partition', fn: { kind: 'builtin', name: 'sampleKeys', args: [size] } })
-  for (let places = PLACES_PER_PARTITION * partitions; ;) {
-    const plan = sampledText(whole, places) ?? whole
+  for (let windows = WINDOWS_PER_PARTITION * partitions; ;) {
+    const plan = sampledText(whole, windows) ?? whole
     const samples: KeySample[] = []
     for await (const { partition, rows } of partials(runner, plan, { ...options, ordered: false })) {
       samples[partition] = rows[0] as KeySample
@@ -46,7 +46,7 @@ export async function sampleBounds(
     const found = samples.reduce((sum, { count }) => sum + count, 0)
     if (plan === whole || found >= wanted) return encodeRows(bounds(samples, partitions))
     // Filters are selective or lines are long. Scale up in proportion, with a margin.
-    places *= (2 * wanted) / found
+    windows *= (2 * wanted) / found
   }
 }
 

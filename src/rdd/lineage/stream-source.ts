@@ -67,7 +67,7 @@ class StreamReader<T> {
       if (count < BATCH_ROWS && this.#openBytes < BATCH_BYTES) continue
       this.#encode()
       if (this.#chunkBytes >= FILE_BYTES) await this.#store()
-      else await breath()
+      else await yieldToEventLoop()
     }
     this.#signal?.throwIfAborted()
     if (this.#batches.length === 0) return { rows: this.#open }
@@ -102,7 +102,7 @@ class StreamReader<T> {
 }
 
 /** A synchronous source must not starve the event loop, which may serve a peer's heartbeats. */
-function breath(): Promise<void> {
+function yieldToEventLoop(): Promise<void> {
   return new Promise(resolve => {
     setImmediate(resolve)
   })

@@ -31,7 +31,7 @@ export class LocalFiles implements FileResolver {
   readonly #contents = new TimedContents()
   readonly store = new LocalStore(this.#contents)
   readonly #blocks = new Map<string, Uint8Array>()
-  #kept = 0
+  #nextId = 0
   /** Part files written by running jobs, by directory and name. */
   readonly #uncommitted = new Map<string, Uint8Array>()
 
@@ -100,14 +100,14 @@ export class LocalFiles implements FileResolver {
   }
 
   async keep(content: Uint8Array): Promise<FoundFile> {
-    const path = `/.sessions/${this.#kept++}`
+    const path = `/.sessions/${this.#nextId++}`
     this.write(path, content)
     const [found] = await this.resolveFiles([path])
     return found!
   }
 
   newResultPath(): string {
-    return `/.sessions/local/result-${this.#kept++}`
+    return `/.sessions/local/result-${this.#nextId++}`
   }
 
   discard(path: string): void {

@@ -45,7 +45,7 @@ export class LocalRunner implements JobRunner {
   readonly #memoryLimitBytes: number
   readonly #envVars: Readonly<Record<string, string>>
   readonly #spill = new MemorySpill()
-  readonly #kept = new MemoryKept()
+  readonly #cache = new MemoryKept()
   /** Decoded once, as a worker does. */
   readonly #broadcasts = new Map<string, { is: unknown }>()
   /** Finished shuffles by fingerprint. Later jobs reuse them, as they do on a mesh. */
@@ -56,7 +56,7 @@ export class LocalRunner implements JobRunner {
 
   /** The cache's capacity. Tests may lower it. */
   get keptMax(): { memory: number; disk: number } {
-    return this.#kept.bytesMax
+    return this.#cache.bytesMax
   }
 
   constructor(options: LocalRunnerOptions = {}, fragmentSource?: FragmentSource) {
@@ -119,12 +119,12 @@ export class LocalRunner implements JobRunner {
   }
 
   forget(fingerprints: readonly string[]): void {
-    this.#kept.forget(fingerprints)
+    this.#cache.forget(fingerprints)
   }
 
   /** Drops all shuffles, cached partitions, decoded broadcasts and results of setups. */
   release(): void {
-    this.forget(this.#kept.fingerprints())
+    this.forget(this.#cache.fingerprints())
     this.#shuffles.clear()
     this.#shuffleBytes = 0
     this.#broadcasts.clear()
@@ -132,7 +132,7 @@ export class LocalRunner implements JobRunner {
   }
 
   async kept(fingerprints: readonly string[]): Promise<KeptReport[]> {
-    return fingerprints.flatMap(fingerprint => this.#kept.report(fingerprint) ?? [])
+    return fingerprints.flatMap(fingerprint => this.#cache.report(fingerprint) ?? [])
   }
 
   async #task(
@@ -201,7 +201,7 @@ export class LocalRunner implements JobRunner {
           if (start < end) yield new Uint8Array(bytes.subarray(start, end))
         }
       },
-      kept: this.#kept,
+      kept: this.#cache,
       broadcast: id => this.#broadcast(id),
       writeOutput: async chunk => void written.push(chunk.slice()),
       cancelled: () => options.signal?.aborted === true,

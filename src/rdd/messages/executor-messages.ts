@@ -5,7 +5,7 @@ import { JOBS } from '../config.ts'
 import { bytes, count, SUFFIX_MAX } from '../plan/schema/fields.ts'
 import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/plan-schema.ts'
 import { endedOutcome, packedLocations, requester, stage, taskId } from '../plan/schema/task-schema.ts'
-import { keptChange, nothing } from './message-fields.ts'
+import { cacheChange, nothing } from './message-fields.ts'
 
 /** Messages between the leader and executors. */
 
@@ -109,7 +109,7 @@ export const tasksEnded = message({
     /** In the order in which they ended. */
     tasks: z.array(z.object({ jobId: z.string(), id: taskId, outcome: endedOutcome })),
     /** Changes to this peer's cached partitions. */
-    kept: z.array(keptChange),
+    kept: z.array(cacheChange),
     /** Rates to other peers that it has observed since its last report. */
     links: z.array(z.object({ peer: z.string(), bytesPerSecond: z.number().min(1) })).exactOptional(),
   }),
@@ -120,7 +120,7 @@ export const tasksEnded = message({
 export const partitionsKept = message({
   name: 'rdd.cache.kept',
   from: 'peers',
-  request: z.object({ term: count, kept: z.array(keptChange) }),
+  request: z.object({ term: count, kept: z.array(cacheChange) }),
   reply: nothing,
 })
 
@@ -181,7 +181,7 @@ export const inventory = message({
 
 export const inventoryBody = z.object({
   sessions: z.array(z.string()),
-  kept: z.array(keptChange),
+  kept: z.array(cacheChange),
   running: z.array(z.object({ jobId: z.string(), id: taskId })),
   outputs: z.array(
     z.object({

@@ -26,7 +26,7 @@ export type ResultOffer = z.infer<typeof resultOffer>
 export const nothing: z.ZodType<object> = z.object({})
 
 /** The current state of one cached partition at an executor. Only a hint: stale entries are detected on read. */
-export const keptChange = z.object({
+export const cacheChange = z.object({
   fingerprint: z.string(),
   partition: count,
   session: z.string(),
@@ -35,4 +35,4 @@ export const keptChange = z.object({
   /** The executor no longer caches it. */
   isGone: z.boolean(),
 })
-export type KeptChange = z.infer<typeof keptChange>
+export type KeptChange = z.infer<typeof cacheChange>

@@ -20,16 +20,16 @@ export class JobOutput {
       this.#suppressed += output.type === 'line' ? 1 : output.lines
       return
     }
-    this.#tell()
+    this.#flushSuppressed()
     this.#show(output)
   }
 
   /** Call when the job ends. */
   end(): void {
-    this.#tell()
+    this.#flushSuppressed()
   }
 
-  #tell(): void {
+  #flushSuppressed(): void {
     if (this.#suppressed === 0) return
     const lines = this.#suppressed
     this.#suppressed = 0

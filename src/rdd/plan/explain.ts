@@ -11,10 +11,10 @@ import type { Stage } from './task.ts'
 import { sliceBytes } from './slices.ts'
 
 /** By fingerprint. */
-type Kept = ReadonlyMap<string, KeptReport>
-const NOTHING_KEPT: Kept = new Map()
-type Told = ReadonlyMap<NodeId, string>
-const NOTHING_TOLD: Told = new Map()
+type CacheReports = ReadonlyMap<string, KeptReport>
+const NO_REPORTS: CacheReports = new Map()
+type Annotations = ReadonlyMap<NodeId, string>
+const NO_ANNOTATIONS: Annotations = new Map()
 /** The shortest run of equal steps, as from a loop, that is folded into one line. */
 const FOLDED_MIN = 3
 
@@ -23,7 +23,11 @@ const FOLDED_MIN = 3
  * skipped. Equal plans give equal text.
  * @param annotations Extra text for some nodes.
  */
-export function explain(plan: Plan, kept: Kept = NOTHING_KEPT, told: Told = NOTHING_TOLD): string {
+export function explain(
+  plan: Plan,
+  reports: CacheReports = NO_REPORTS,
+  annotations: Annotations = NO_ANNOTATIONS,
+): string {
   const stages = planStages(plan)
   const result = plan.nodes.at(-1)!
   const lines = [
@@ -31,16 +35,16 @@ export function explain(plan: Plan, kept: Kept = NOTHING_KEPT, told: Told = NOTH
       (result.name === undefined ? '' : `: ${result.name}`),
   ]
   const members = stages.map(stage => stageNodes(plan, stage))
-  for (const stage of stages) lines.push(...explainStage(plan, stages, members, stage, kept, told))
+  for (const stage of stages) lines.push(...explainStage(plan, stages, members, stage, reports, annotations))
   return [...lines, ...explainEnvironment(plan)].join('\n')
 }
 
 /** Lists the packages, modules and files that workers receive. */
 function explainEnvironment({ packages = [], modules }: Plan): string[] {
   const { modules: own = [], steps = [] } = modules === undefined ? {} : decodeModules(modules.bytes)
-  const labels = (travels: boolean): string[] =>
+  const labels = (isBundled: boolean): string[] =>
     packages
-      .filter(({ root }) => (root !== undefined) === travels)
+      .filter(({ root }) => (root !== undefined) === isBundled)
       .map(({ name, version = '' }) => `${name} ${version}`.trim())
   const lists = {
     'packages that travel': labels(true),
@@ -60,8 +64,8 @@ function explainEnvironment({ packages = [], modules }: Plan): string[] {
 }
 
 /** Draws the lineage like Spark's RDD.toDebugString: one line per node, indented at each shuffle. */
-export function toDebugString(plan: Plan, kept: Kept = NOTHING_KEPT): string {
-  const drawing = new LineageDrawing(plan, kept)
+export function toDebugString(plan: Plan, reports: CacheReports = NO_REPORTS): string {
+  const drawing = new LineageDrawing(plan, reports)
   drawing.draw(plan.nodes.length - 1)
   return drawing.lines.join('\n')
 }
@@ -71,8 +75,8 @@ function explainStage(
   stages: readonly Stage[],
   members: readonly NodeId[][],
   stage: Stage,
-  kept: Kept,
-  told: Told,
+  reports: CacheReports,
+  annotations: Annotations,
 ): string[] {
   const { sink } = stage
   const after = stage.parents.length === 0 ? '' : `, after stage ${stage.parents.join(', ')}`
@@ -81,11 +85,11 @@ function explainStage(
   const ids = members[stage.id]!
   const shared = ids.findLast(id => isShared(plan, members, id))
   const rows = ids.map((id): Row => {
-    const notes = [describe(plan, id), told.get(id) ?? '']
+    const notes = [describe(plan, id), annotations.get(id) ?? '']
     const node = plan.nodes[id]!
     if (node.op === 'shuffle')
       notes.push(`read from stage ${stages.find(({ sink }) => writes(sink, id))!.id}`)
-    if (node.cached) notes.push(describeKept(node, kept.get(node.fingerprint)))
+    if (node.cached) notes.push(describeCache(node, reports.get(node.fingerprint)))
     else if (id === shared) {
       const others = stages.filter(other => other !== stage && members[other.id]!.includes(id))
       notes.push(`computed in stage ${others.map(({ id }) => id).join(', ')} too; cache() would avoid that`)
@@ -169,7 +173,7 @@ export function stageNodes(plan: Plan, stage: Stage): NodeId[] {
 }
 
 /** `cached in memory and on disk, 2 replicas: 3 of 8 partitions are (1.5 MiB in memory)`. */
-function describeKept(
+function describeCache(
   { level = MEMORY_LEVEL, partitions }: PlanNode,
   report: KeptReport | undefined,
 ): string {
@@ -229,8 +233,8 @@ function describe(plan: Plan, id: NodeId): string {
     case 'cogroup': {
       const ready = [...new Set(node.parents)].filter(parent => !isOwnShuffle(node, plan.nodes[parent]!))
       const by = node.partitioner === undefined ? '' : named(node.partitioner)
-      const kept = ready.length === 0 ? '' : `; no shuffle of ${ids(ready)}: partitioned by ${by} already`
-      return `of ${ids(node.parents)} by key${kept}`
+      const skipped = ready.length === 0 ? '' : `; no shuffle of ${ids(ready)}: partitioned by ${by} already`
+      return `of ${ids(node.parents)} by key${skipped}`
     }
   }
 }
@@ -292,12 +296,12 @@ function counted(count: number, thing: string): string {
 class LineageDrawing {
   readonly lines: string[] = []
   readonly #plan: Plan
-  readonly #kept: Kept
+  readonly #reports: CacheReports
   readonly #drawn = new Set<NodeId>()
 
-  constructor(plan: Plan, kept: Kept) {
+  constructor(plan: Plan, reports: CacheReports) {
     this.#plan = plan
-    this.#kept = kept
+    this.#reports = reports
   }
 
   draw(root: NodeId): void {
@@ -315,7 +319,7 @@ class LineageDrawing {
       const again = this.#drawn.has(at) && parentIds(node).length > 0
       this.lines.push(head + this.#self(at) + (again ? ' (drawn above)' : ''))
       if (again) return
-      const report = this.#kept.get(node.fingerprint)
+      const report = this.#reports.get(node.fingerprint)
       if (report !== undefined) this.lines.push(`${rest}${storageText(report)}`)
       this.#drawn.add(at)
       head = rest

@@ -74,7 +74,7 @@ export function keptLevel({ useMemory, useDisk, replication }: StorageLevel): Ke
 }
 
 /** Adds disk to a memory-only level, so that memory pressure drops no partition. */
-export function onDiskToo(level: StorageLevel): StorageLevel {
+export function withDisk(level: StorageLevel): StorageLevel {
   if (level === StorageLevel.MEMORY_ONLY) return StorageLevel.MEMORY_AND_DISK
   return level === StorageLevel.MEMORY_ONLY_2 ? StorageLevel.MEMORY_AND_DISK_2 : level
 }

@@ -173,8 +173,8 @@ export interface KeptKey {
 }
 
 /** Whether the cached partition was computed from the wanted inputs. */
-export function isOfVersion(kept: Pick<KeptKey, 'version'>, wanted: Pick<KeptKey, 'version'>): boolean {
-  return wanted.version === undefined || wanted.version === kept.version
+export function isOfVersion(cached: Pick<KeptKey, 'version'>, wanted: Pick<KeptKey, 'version'>): boolean {
+  return wanted.version === undefined || wanted.version === cached.version
 }
 
 /** A cached partition, as chunks of whole batches: in shared memory, or in a file with a checksum per chunk. */

@@ -1,6 +1,6 @@
 import type { WireError } from '../../base/errors.ts'
-import type { JobEndings } from './job-endings.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { JobTerminator } from './job-endings.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /**
@@ -9,12 +9,12 @@ import type { TaskId } from '../plan/task.ts'
  * both.
  */
 export class ChangedOutputs {
-  readonly #books: SchedulerBooks
-  readonly #endings: JobEndings
+  readonly #state: SchedulerState
+  readonly #terminator: JobTerminator
 
-  constructor(books: SchedulerBooks, endings: JobEndings) {
-    this.#books = books
-    this.#endings = endings
+  constructor(state: SchedulerState, terminator: JobTerminator) {
+    this.#state = state
+    this.#terminator = terminator
   }
 
   /**
@@ -22,28 +22,29 @@ export class ChangedOutputs {
    * report or in the inventory of a returning peer.
    */
   isStale(jobId: string, id: TaskId): boolean {
-    const staleBelow = this.#books.jobs.get(jobId)?.task(id)?.staleBelow
-    return staleBelow !== undefined && (id.term !== this.#books.term || id.attempt < staleBelow)
+    const staleBelow = this.#state.jobs.get(jobId)?.task(id)?.staleBelow
+    return staleBelow !== undefined && (id.term !== this.#state.term || id.attempt < staleBelow)
   }
 
   /** Restarts the stages that read the shuffle, transitively. */
   restartReaders(shuffle: string, seen = new Set<string>()): void {
     if (seen.has(shuffle)) return
     seen.add(shuffle)
-    const { jobs, outputs, want, cancelAttempts } = this.#books
+    const { jobs, outputs, emit, cancelAttempts } = this.#state
     for (const job of jobs.values()) {
       const { jobId, shuffles } = job.spec
       for (const { stage, tasks } of job.readersOf(shuffle)) {
-        if (!job.finished) want({ type: 'nondeterministic', jobId, stage: stage.id, shuffle })
+        if (!job.finished) emit({ type: 'nondeterministic', jobId, stage: stage.id, shuffle })
         if (stage.sink.kind === 'result') {
-          if (job.hasBegunResults && !job.finished) this.#endings.fail(job, nondeterministic(jobId, shuffle))
+          if (job.hasBegunResults && !job.finished)
+            this.#terminator.fail(job, nondeterministic(jobId, shuffle))
           continue
         }
         for (const task of tasks.values()) {
           task.staleBelow = task.started
           if (!task.isRunning) continue
           cancelAttempts(job, job.endAll(task))
-          job.again(task)
+          job.requeue(task)
         }
         const { key } = shuffles[stage.sink.node]!
         outputs.dropShuffle(key)

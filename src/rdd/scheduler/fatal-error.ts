@@ -9,7 +9,7 @@ import type { TaskId } from '../plan/task.ts'
  * Errors caused by failovers and dying peers, for example while storing a part file. Neither task nor executor is
  * blamed.
  */
-const MESH_TROUBLE: ReadonlySet<ErrorCode> = new Set([
+const TRANSIENT_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'NO_QUORUM',
   'NOT_LEADER',
   'STALE_LEADER',
@@ -38,7 +38,7 @@ export function fatalError(task: Task, failure: TaskFailure, executors: number):
   const { error } = outcome
   if (outcome.type === 'worker-died') return afterWorkerDeath(task, id, peer, error)
   // A map output that could not be read is lost, which is not the reader's fault.
-  if (outcome.fetch !== undefined || MESH_TROUBLE.has(error.code)) {
+  if (outcome.fetch !== undefined || TRANSIENT_ERRORS.has(error.code)) {
     task.fetchFailures += 1
     return task.fetchFailures > SCHEDULER.fetchFailuresMax ? error : undefined
   }

@@ -2,16 +2,16 @@ import type { WireError } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import { EndedJobs } from './ended-jobs.ts'
 import type { JobState } from './state/job-state.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
 
 /** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
-export class JobEndings {
-  readonly #books: SchedulerBooks
+export class JobTerminator {
+  readonly #state: SchedulerState
   readonly #ended = new EndedJobs()
 
-  constructor(books: SchedulerBooks) {
-    this.#books = books
+  constructor(state: SchedulerState) {
+    this.#state = state
   }
 
   has(jobId: string): boolean {
@@ -22,8 +22,8 @@ export class JobEndings {
   refuse(jobId: string): boolean {
     const ended = this.#ended.get(jobId)
     if (ended === undefined) return false
-    if (ended.error !== undefined) this.#books.want({ type: 'job-failed', jobId, error: ended.error })
-    this.#books.want({ type: 'forget-job', jobId, peers: [] })
+    if (ended.error !== undefined) this.#state.emit({ type: 'job-failed', jobId, error: ended.error })
+    this.#state.emit({ type: 'forget-job', jobId, peers: [] })
     return true
   }
 
@@ -33,16 +33,16 @@ export class JobEndings {
 
   #finish(job: JobState): void {
     job.finished = true
-    const progress = job.progress(this.#books.executors.size)
-    this.#books.want({ type: 'job-done', jobId: job.spec.jobId, progress })
+    const progress = job.progress(this.#state.executors.size)
+    this.#state.emit({ type: 'job-done', jobId: job.spec.jobId, progress })
     this.#cancelAll(job)
   }
 
   /** The requester needs no more results, even if this leader has not seen all of them accepted. */
   close(jobId: string): void {
-    const job = this.#books.jobs.get(jobId)
+    const job = this.#state.jobs.get(jobId)
     if (job !== undefined && !job.finished) this.#finish(job)
-    this.#remember(jobId, undefined)
+    this.#addTombstone(jobId, undefined)
     this.#forget(jobId)
   }
 
@@ -51,20 +51,20 @@ export class JobEndings {
   }
 
   abort(jobId: string, error: WireError): void {
-    const job = this.#books.jobs.get(jobId)
-    if (job === undefined) this.#remember(jobId, error)
+    const job = this.#state.jobs.get(jobId)
+    if (job === undefined) this.#addTombstone(jobId, error)
     else this.fail(job, error)
   }
 
   fail(job: JobState, error: WireError): void {
-    this.#remember(job.spec.jobId, error)
+    this.#addTombstone(job.spec.jobId, error)
     this.#stop(job, error)
   }
 
   /** Stops jobs that the requester started and no longer lists. Their end was sent to a deposed leader. */
   renewed({ session, jobs, begun }: Extract<SchedulerEvent, { type: 'lease-renewed' }>): void {
     const listed = new Set(jobs)
-    for (const job of this.#books.jobs.values()) {
+    for (const job of this.#state.jobs.values()) {
       const { jobId } = job.spec
       // A delayed renewal cannot list the jobs that were submitted after it.
       if (job.spec.session !== session || listed.has(jobId) || !(jobNumber(jobId) <= begun)) continue
@@ -73,7 +73,7 @@ export class JobEndings {
   }
 
   endSession(session: string): void {
-    const { sessions, jobs, outputs, executors, want } = this.#books
+    const { sessions, jobs, outputs, executors, emit } = this.#state
     sessions.end(session)
     for (const job of jobs.values()) {
       if (job.spec.session !== session) continue
@@ -83,32 +83,32 @@ export class JobEndings {
     }
     this.#ended.dropSession(session)
     outputs.dropSession(session)
-    want({ type: 'forget-session', session, peers: executors.peers })
+    emit({ type: 'forget-session', session, peers: executors.peers })
   }
 
   /** Prevents the job from restarting under this leader. */
-  #remember(jobId: string, error: WireError | undefined): void {
-    const session = this.#books.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
+  #addTombstone(jobId: string, error: WireError | undefined): void {
+    const session = this.#state.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
     this.#ended.add(jobId, { session, error })
   }
 
   #stop(job: JobState, error: WireError): void {
     const { jobId } = job.spec
-    if (!job.finished) this.#books.want({ type: 'job-failed', jobId, error })
+    if (!job.finished) this.#state.emit({ type: 'job-failed', jobId, error })
     this.#forget(jobId)
   }
 
   #forget(jobId: string): void {
-    const { jobs, executors, want } = this.#books
+    const { jobs, executors, emit } = this.#state
     const job = jobs.get(jobId)
     if (job === undefined) return
     this.#cancelAll(job)
     jobs.delete(jobId)
-    want({ type: 'forget-job', jobId, peers: executors.peers })
+    emit({ type: 'forget-job', jobId, peers: executors.peers })
   }
 
   #cancelAll(job: JobState): void {
-    for (const task of job.tasks()) this.#books.cancelAttempts(job, job.endAll(task))
+    for (const task of job.tasks()) this.#state.cancelAttempts(job, job.endAll(task))
   }
 }
 

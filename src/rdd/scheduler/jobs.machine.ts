@@ -139,7 +139,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     if (command.term !== term)
       return refusal(new ShoalError('STALE_LEADER', { term: command.term, seen: term }))
     const verdict = judgeReads(job.shuffles, command, term)
-    if (verdict.type === 'refuse') return refusal(misfit(jobId, verdict.node))
+    if (verdict.type === 'refuse') return refusal(shuffleChanged(jobId, verdict.node))
     if (verdict.type === 'admit') job.shuffles = verdict.record
     else {
       job.run = run + 1
@@ -170,8 +170,8 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         if (isCancellation && isResumable(job)) this.#release(job)
         if (job.status !== 'running' || (!isCancellation && run !== (job.run ?? 0))) break
         Object.assign(job, fields, { endedMs: Math.max(job.startedMs, context.timeMs - agoMs) })
-        const keptMs = keptFor(job)
-        if (keptMs !== undefined) job.keptUntilMs = context.timeMs + keptMs
+        const retentionMs = retentionMsOf(job)
+        if (retentionMs !== undefined) job.keptUntilMs = context.timeMs + retentionMs
         if (!isResumable(job)) delete job.shuffles
         this.#forgetOldest()
         break
@@ -231,7 +231,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         `${job.jobId} has ended without an end`,
       )
       invariant(
-        job.keptUntilMs === undefined || keptFor(job) !== undefined,
+        job.keptUntilMs === undefined || retentionMsOf(job) !== undefined,
         `${job.jobId} keeps a result or parts that it cannot have`,
       )
       invariant(
@@ -270,7 +270,7 @@ function isHeld({ status, keptUntilMs }: JobRecord): boolean {
 }
 
 /** How long an ended job retains its directory. */
-function keptFor({ status, detached }: JobRecord): number | undefined {
+function retentionMsOf({ status, detached }: JobRecord): number | undefined {
   return status === (detached?.output.kind === 'result' ? 'done' : 'failed')
     ? detached?.output.ttlMs
     : undefined
@@ -312,7 +312,7 @@ function unknownJob(jobId: string): ShoalError {
   return new ShoalError('JOB_UNKNOWN', { job: jobId }, `${jobId} is not a known detached job`)
 }
 
-function misfit(jobId: string, node: number): ShoalError {
+function shuffleChanged(jobId: string, node: number): ShoalError {
   const text =
     `a shuffle of job ${jobId} came out different when it was computed again, so it no longer fits the finished parts: ` +
     'a closure before it uses time, chance or outside state; make it depend on its input alone, or checkpoint before the ' +

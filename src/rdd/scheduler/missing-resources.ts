@@ -1,9 +1,9 @@
 import { ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { hasLabels, resourcesText, type Resources } from '../../base/resources.ts'
 import { SCHEDULER } from '../config.ts'
-import type { JobEndings } from './job-endings.ts'
+import type { JobTerminator } from './job-endings.ts'
 import type { JobState } from './state/job-state.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 
 /** Peers that an error lists. */
 const LISTED_MAX = 10
@@ -15,25 +15,25 @@ const LISTED_MAX = 10
 export class MissingResources {
   /** Names of the members whose resources are unknown. */
   awaited: readonly string[] = []
-  readonly #books: SchedulerBooks
-  readonly #endings: JobEndings
+  readonly #state: SchedulerState
+  readonly #terminator: JobTerminator
 
-  constructor(books: SchedulerBooks, endings: JobEndings) {
-    this.#books = books
-    this.#endings = endings
+  constructor(state: SchedulerState, terminator: JobTerminator) {
+    this.#state = state
+    this.#terminator = terminator
   }
 
   /** Call before assigning tasks. */
   check(nowMs: number): void {
-    for (const job of this.#books.jobs.values())
+    for (const job of this.#state.jobs.values())
       if (job.needsResources && !job.finished) this.#checkJob(job, nowMs)
   }
 
   #checkJob(job: JobState, nowMs: number): void {
-    const { executors, outputs } = this.#books
+    const { executors, outputs } = this.#state
     const stage = job
       .unfinishedStages(outputs)
-      .find(({ resources }) => resources !== undefined && executors.having(resources) === 0)
+      .find(({ resources }) => resources !== undefined && executors.countWith(resources) === 0)
     if (stage?.resources === undefined) {
       job.isHeld = false
       job.lackingSinceMs = undefined
@@ -42,12 +42,12 @@ export class MissingResources {
     job.lackingSinceMs ??= nowMs
     const hasWaited = nowMs - job.lackingSinceMs >= SCHEDULER.resourceWaitMs
     if (hasWaited || (job.isHeld && this.awaited.length === 0))
-      this.#endings.fail(job, this.#error(stage.id, stage.resources, hasWaited))
+      this.#terminator.fail(job, this.#error(stage.id, stage.resources, hasWaited))
   }
 
   #error(stage: number, needed: Resources, hasWaited: boolean): WireError {
-    const labelled = Array.from(this.#books.executors, ([, room]) => room).filter(room =>
-      hasLabels(room.resources),
+    const labelled = Array.from(this.#state.executors, ([, executor]) => executor).filter(executor =>
+      hasLabels(executor.resources),
     )
     const have = labelled.map(({ name, resources }) => `${name} has ${resourcesText(resources)}`)
     const facts = [have.length === 0 ? 'no running peer has any label' : listed(have, '; ')]

@@ -30,16 +30,16 @@ export class Orphans {
   /** A report may overtake the inventory that lists its attempt as running, so it is applied afterwards. */
   readonly #early = new Map<string, { reports: TaskEnded[]; untilMs: number }>()
 
-  keepRunning(jobId: string, id: TaskId, peer: string, nowMs: number): void {
+  addRunning(jobId: string, id: TaskId, peer: string, nowMs: number): void {
     this.#running.set(`${jobId} ${attemptKey(id)}`, { jobId, id, peer, untilMs: nowMs + SCHEDULER.orphanMs })
   }
 
-  keepSealed(jobId: string, { partition }: TaskId, peer: string, nowMs: number): void {
+  addSealed(jobId: string, { partition }: TaskId, peer: string, nowMs: number): void {
     const untilMs = nowMs + SCHEDULER.orphanMs
     this.#sealed.set(`${jobId} ${partition}`, { jobId, partition, peer, untilMs })
   }
 
-  keepEarly(event: TaskEnded, nowMs: number): void {
+  addEarly(event: TaskEnded, nowMs: number): void {
     const early = this.#early.get(event.peer)
     if (early === undefined) {
       this.#early.set(event.peer, { reports: [event], untilMs: nowMs + SCHEDULER.orphanMs })
@@ -83,10 +83,10 @@ export class Orphans {
   }
 }
 
-function take<Value>(from: Map<string, Value>, isMeant: (value: Value) => boolean): Value[] {
+function take<Value>(from: Map<string, Value>, matches: (value: Value) => boolean): Value[] {
   const taken: Value[] = []
   for (const [key, value] of from) {
-    if (!isMeant(value)) continue
+    if (!matches(value)) continue
     from.delete(key)
     taken.push(value)
   }

@@ -1,22 +1,22 @@
 import { invariant } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import { ChangedOutputs } from './changed-outputs.ts'
-import { ExecutorRooms } from './state/executor-rooms.ts'
+import { ExecutorCapacity } from './state/executor-rooms.ts'
 import { fatalError, type TaskFailure } from './fatal-error.ts'
-import { HandOut } from './hand-out.ts'
-import { JobEndings } from './job-endings.ts'
-import { JobState, type Waiting } from './state/job-state.ts'
+import { TaskAssigner } from './hand-out.ts'
+import { JobTerminator } from './job-endings.ts'
+import { JobState, type PendingTask } from './state/job-state.ts'
 import { LinkRates } from './state/link-rates.ts'
 import { MissingResources } from './missing-resources.ts'
-import { NearJobs } from './near-jobs.ts'
+import { LeaderLocalJobs } from './near-jobs.ts'
 import { Orphans, type TaskEnded } from './orphans.ts'
-import { OutputRegistry, type MapOutput } from './state/output-registry.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import { MapOutputTracker, type MapOutput } from './state/output-registry.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
 import { SessionLeases } from './state/session-leases.ts'
 import { speculate } from './speculate.ts'
 import type { Attempt, Task } from './state/task-state.ts'
-import { WaitingElsewhere } from './waiting-elsewhere.ts'
+import { WorkStealer } from './waiting-elsewhere.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
 /**
@@ -38,36 +38,36 @@ import { attemptKey, type TaskId } from '../plan/task.ts'
  * - `#terminator` (tombstones of jobs): removed by lease expiry, oldest first beyond `endedMax`.
  */
 export class Scheduler {
-  readonly #books: SchedulerBooks
+  readonly #state: SchedulerState
   readonly #orphans = new Orphans()
-  readonly #endings: JobEndings
+  readonly #terminator: JobTerminator
   readonly #changed: ChangedOutputs
   readonly #missing: MissingResources
-  readonly #near: NearJobs
-  readonly #handOut: HandOut
-  readonly #elsewhere: WaitingElsewhere
+  readonly #leaderLocal: LeaderLocalJobs
+  readonly #assigner: TaskAssigner
+  readonly #stealer: WorkStealer
   #effects: SchedulerEffect[] = []
 
   constructor({ term, self }: { term: number; self?: string }) {
-    this.#books = {
+    this.#state = {
       term,
       self,
       jobs: new Map(),
-      executors: new ExecutorRooms(),
-      outputs: new OutputRegistry(),
+      executors: new ExecutorCapacity(),
+      outputs: new MapOutputTracker(),
       rates: new LinkRates(),
       sessions: new SessionLeases(),
-      want: effect => this.#effects.push(effect),
+      emit: effect => this.#effects.push(effect),
       cancelAttempts: (job, attempts) => this.cancelAttempts(job, attempts),
     }
-    this.#endings = new JobEndings(this.#books)
-    this.#changed = new ChangedOutputs(this.#books, this.#endings)
-    this.#missing = new MissingResources(this.#books, this.#endings)
-    this.#near = new NearJobs(this.#books)
-    this.#elsewhere = new WaitingElsewhere(this.#books)
-    this.#handOut = new HandOut({
-      ...this.#books,
-      waitsForKept: (job, waiting, nowMs) => this.waitsForKept(job, waiting, nowMs),
+    this.#terminator = new JobTerminator(this.#state)
+    this.#changed = new ChangedOutputs(this.#state, this.#terminator)
+    this.#missing = new MissingResources(this.#state, this.#terminator)
+    this.#leaderLocal = new LeaderLocalJobs(this.#state)
+    this.#stealer = new WorkStealer(this.#state)
+    this.#assigner = new TaskAssigner({
+      ...this.#state,
+      waitsForCache: (job, waiting, nowMs) => this.waitsForCache(job, waiting, nowMs),
     })
   }
 
@@ -80,17 +80,18 @@ export class Scheduler {
     this.#effects = []
     for (const event of events) this.#on(event, nowMs)
     if (events.some(({ type }) => type !== 'task-ended')) this.#missing.check(nowMs)
-    if (events.some(({ type }) => type === 'woken')) this.#effects.push(...this.#near.look(nowMs))
-    this.#effects.push(...this.#handOut.handOut(nowMs))
-    this.#effects.push(...this.#elsewhere.recall(nowMs))
+    if (events.some(({ type }) => type === 'woken'))
+      this.#effects.push(...this.#leaderLocal.checkProgress(nowMs))
+    this.#effects.push(...this.#assigner.assign(nowMs))
+    this.#effects.push(...this.#stealer.recall(nowMs))
     this.#reportProgress(nowMs)
     // Speculation comes last, so that it uses only workers that are still idle.
-    if (events.some(({ type }) => type === 'tick')) this.#effects.push(...speculate(this.#books, nowMs))
+    if (events.some(({ type }) => type === 'tick')) this.#effects.push(...speculate(this.#state, nowMs))
     return this.#effects
   }
 
   #on(event: SchedulerEvent, nowMs: number): void {
-    const { executors, sessions } = this.#books
+    const { executors, sessions } = this.#state
     switch (event.type) {
       case 'executor-joined': {
         const { peer, name = peer, workers, resources = {} } = event
@@ -114,7 +115,7 @@ export class Scheduler {
         break
       case 'rates-observed': {
         const rates = event.rates.filter(({ peer }) => executors.has(peer))
-        if (executors.has(event.peer)) this.#books.rates.observe(event.peer, rates, nowMs)
+        if (executors.has(event.peer)) this.#state.rates.observe(event.peer, rates, nowMs)
         break
       }
       case 'round-trip-observed':
@@ -124,26 +125,26 @@ export class Scheduler {
         this.#onAccepted(event.jobId, event.partitions)
         break
       case 'result-lost':
-        this.#books.jobs.get(event.jobId)?.loseResult(event.partition)
+        this.#state.jobs.get(event.jobId)?.loseResult(event.partition)
         break
       case 'shuffles-dropped':
-        for (const shuffle of event.shuffles) this.#books.outputs.dropShuffle(shuffle)
+        for (const shuffle of event.shuffles) this.#state.outputs.dropShuffle(shuffle)
         break
       case 'job-closed':
-        this.#endings.close(event.jobId)
+        this.#terminator.close(event.jobId)
         break
       case 'job-cancelled':
-        this.#endings.cancel(event.jobId, event.reason)
+        this.#terminator.cancel(event.jobId, event.reason)
         break
       case 'job-aborted':
-        this.#endings.abort(event.jobId, event.error)
+        this.#terminator.abort(event.jobId, event.error)
         break
       case 'lease-renewed':
         sessions.renew(event.session, nowMs)
-        this.#endings.renewed(event)
+        this.#terminator.renewed(event)
         break
       case 'session-found':
-        sessions.found(event.session, nowMs)
+        sessions.ensure(event.session, nowMs)
         break
       case 'tick':
         this.#onTick(nowMs)
@@ -156,7 +157,7 @@ export class Scheduler {
 
   /** The jobs that are not closed, for `shoal jobs`. */
   jobs(): { jobId: string; name: string; progress: ReturnType<JobState['progress']> }[] {
-    const { jobs, executors } = this.#books
+    const { jobs, executors } = this.#state
     return Array.from(jobs.values(), job => ({
       jobId: job.spec.jobId,
       name: job.spec.name,
@@ -166,7 +167,7 @@ export class Scheduler {
 
   /** Call right after the step that submitted the job. */
   inherited(jobId: string): InheritedWork {
-    const { jobs, outputs, term } = this.#books
+    const { jobs, outputs, term } = this.#state
     const job = jobs.get(jobId)
     if (job === undefined) return { done: [], running: [] }
     const work: InheritedWork = { done: job.spec.stages.map(() => []), running: [] }
@@ -179,19 +180,19 @@ export class Scheduler {
 
   /** Whether the session holds a lease. */
   hasSession(session: string): boolean {
-    return this.#books.sessions.has(session)
+    return this.#state.sessions.has(session)
   }
 
   hasJob(jobId: string): boolean {
-    return this.#books.jobs.has(jobId)
+    return this.#state.jobs.has(jobId)
   }
 
   isNear(jobId: string): boolean {
-    return this.#books.jobs.get(jobId)?.near !== undefined
+    return this.#state.jobs.get(jobId)?.leaderLocal !== undefined
   }
 
   #onExecutorGone(peer: string): void {
-    const { executors, outputs, jobs, rates } = this.#books
+    const { executors, outputs, jobs, rates } = this.#state
     if (!executors.leave(peer)) return
     rates.drop(peer)
     this.dropOutputs(outputs, peer)
@@ -200,12 +201,12 @@ export class Scheduler {
   }
 
   /** The protected methods exist for the simulator's mutants to override. */
-  protected dropOutputs(outputs: OutputRegistry, peer: string): void {
+  protected dropOutputs(outputs: MapOutputTracker, peer: string): void {
     outputs.dropPeer(peer)
   }
 
   #onInventory(event: Extract<SchedulerEvent, { type: 'inventory-received' }>, nowMs: number): void {
-    const { executors, jobs, outputs } = this.#books
+    const { executors, jobs, outputs } = this.#state
     if (!executors.has(event.peer)) return
     const over = new Set<string>()
     for (const output of event.outputs) {
@@ -216,35 +217,35 @@ export class Scheduler {
         continue
       }
       const job = jobs.get(output.jobId)
-      if (this.#endings.has(output.jobId)) over.add(output.jobId)
-      else if (job === undefined) this.#orphans.keepSealed(output.jobId, output.id, event.peer, nowMs)
+      if (this.#terminator.has(output.jobId)) over.add(output.jobId)
+      else if (job === undefined) this.#orphans.addSealed(output.jobId, output.id, event.peer, nowMs)
       else job.sealResult(output.id.partition, event.peer)
     }
     for (const { jobId, id } of event.running) {
       const job = jobs.get(jobId)
-      if (this.#endings.has(jobId)) over.add(jobId)
-      else if (job === undefined) this.#orphans.keepRunning(jobId, id, event.peer, nowMs)
+      if (this.#terminator.has(jobId)) over.add(jobId)
+      else if (job === undefined) this.#orphans.addRunning(jobId, id, event.peer, nowMs)
       else this.#adopt(job, id, event.peer, nowMs)
     }
     for (const job of jobs.values()) {
       job.dropDone(outputs)
-      this.#cancelNeedless(job)
+      this.#cancelRedundant(job)
     }
     // The executor was disconnected when these jobs ended.
-    for (const jobId of over) this.#books.want({ type: 'forget-job', jobId, peers: [event.peer] })
+    for (const jobId of over) this.#state.emit({ type: 'forget-job', jobId, peers: [event.peer] })
     for (const report of this.#orphans.takeEarly(event.peer)) this.#onTaskEnded(report, nowMs)
   }
 
   /** Takes over an attempt that an earlier leader launched. */
   #adopt(job: JobState, id: TaskId, peer: string, nowMs: number): void {
-    const { executors, outputs } = this.#books
+    const { executors, outputs } = this.#state
     const task = job.task(id)
     if (!executors.has(peer) || task === undefined) return
     const attempt = { id, peer, startedMs: nowMs }
     if (job.finished || job.isDone(task, outputs)) this.cancelAttempts(job, [attempt])
     else {
       job.begin(task, attempt)
-      executors.give(peer, { jobId: job.spec.jobId, id, resources: task.resources, isAdopted: true })
+      executors.assign(peer, { jobId: job.spec.jobId, id, resources: task.resources, isAdopted: true })
     }
   }
 
@@ -252,74 +253,74 @@ export class Scheduler {
     { job: spec, isResumed = false }: Extract<SchedulerEvent, { type: 'job-submitted' }>,
     nowMs: number,
   ): void {
-    const { sessions, jobs } = this.#books
+    const { sessions, jobs } = this.#state
     const { jobId } = spec
     sessions.renew(spec.session, nowMs)
     const known = jobs.get(jobId)
     if (known !== undefined) {
       known.resubmit(spec)
-      this.#cancelNeedless(known)
-      this.#endings.finishIfDone(known)
+      this.#cancelRedundant(known)
+      this.#terminator.finishIfDone(known)
       return
     }
-    if (this.#endings.refuse(jobId)) return
+    if (this.#terminator.refuse(jobId)) return
     const job = new JobState(spec)
     job.isHeld = job.needsResources && !isResumed
-    job.nearMs = nowMs
+    job.lastLocalLaunchMs = nowMs
     job.reportedMs = nowMs
     jobs.set(jobId, job)
-    this.#effects.push(...this.#near.begin(job, nowMs))
+    this.#effects.push(...this.#leaderLocal.begin(job, nowMs))
     for (const { id, peer } of this.#orphans.takeRunning(jobId)) this.#adopt(job, id, peer, nowMs)
     for (const { partition, peer } of this.#orphans.takeSealed(jobId)) job.sealResult(partition, peer)
-    this.#cancelNeedless(job)
-    this.#endings.finishIfDone(job)
+    this.#cancelRedundant(job)
+    this.#terminator.finishIfDone(job)
   }
 
   #onTaskEnded(event: TaskEnded, nowMs: number): void {
-    const { executors, sessions, jobs, term } = this.#books
+    const { executors, sessions, jobs, term } = this.#state
     const { peer, jobId, id, outcome } = event
     const executor = executors.get(peer)
     if (executor === undefined) {
-      this.#orphans.keepEarly(event, nowMs)
+      this.#orphans.addEarly(event, nowMs)
       // An acceptance holds even if an unregistered executor reports it.
       if (outcome.type === 'result' && outcome.accepted) this.#onAccepted(jobId, [id.partition])
       return
     }
     this.#orphans.end(jobId, id)
-    executors.take(peer, { jobId, id })
-    if (outcome.type !== 'returned') executor.movedMs = nowMs
+    executors.release(peer, { jobId, id })
+    if (outcome.type !== 'returned') executor.progressMs = nowMs
     // A map output is worth keeping even when its job is over: it belongs to the session.
     if (outcome.type === 'map-output') {
       const { shuffle, checksum, sizeBytes } = outcome
-      sessions.found(shuffle.slice(0, shuffle.lastIndexOf('/')), nowMs)
+      sessions.ensure(shuffle.slice(0, shuffle.lastIndexOf('/')), nowMs)
       if (this.#changed.isStale(jobId, id)) this.#onStaleOutput(shuffle, id.partition, peer)
       else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes })
     }
     const job = jobs.get(jobId)
     if (job === undefined) {
       // An earlier leader launched it, and the job is not resubmitted yet.
-      if (outcome.type === 'result' && !this.#endings.has(jobId))
-        this.#orphans.keepSealed(jobId, id, peer, nowMs)
+      if (outcome.type === 'result' && !this.#terminator.has(jobId))
+        this.#orphans.addSealed(jobId, id, peer, nowMs)
       return
     }
     const task = job.task(id)
     if (task === undefined) return
     const attempt = job.end(task, attemptKey(id))
-    if (job.near !== undefined) job.near.ended += 1
+    if (job.leaderLocal !== undefined) job.leaderLocal.ended += 1
     if (attempt !== undefined && (outcome.type === 'map-output' || outcome.type === 'result')) {
-      job.took(id.stage, nowMs - attempt.startedMs)
-      sessions.took(job.spec.session, outcome.metrics.durationMs)
+      job.recordDuration(id.stage, nowMs - attempt.startedMs)
+      sessions.recordDuration(job.spec.session, outcome.metrics.durationMs)
     }
     switch (outcome.type) {
       case 'map-output':
-        if (job.isDone(task, this.#books.outputs)) this.cancelAttempts(job, job.endAll(task))
-        else if (attempt !== undefined) job.again(task)
+        if (job.isDone(task, this.#state.outputs)) this.cancelAttempts(job, job.endAll(task))
+        else if (attempt !== undefined) job.requeue(task)
         break
       case 'result':
         job.sealResult(id.partition, peer)
         if (outcome.accepted) job.accept([id.partition])
-        this.#cancelNeedless(job)
-        this.#endings.finishIfDone(job)
+        this.#cancelRedundant(job)
+        this.#terminator.finishIfDone(job)
         break
       // Only failures of running attempts count. Reports are resent when their reply is lost, and cancelled attempts
       // may fail.
@@ -329,22 +330,22 @@ export class Scheduler {
         break
       case 'returned':
         if (attempt === undefined) break
-        executor.pauseMs = 0
+        executor.recallBackoffMs = 0
         // This leader's counters exclude attempts of earlier terms.
         if (id.term === term) job.countReturn(task, peer)
-        job.again(task)
+        job.requeue(task)
         break
     }
   }
 
   /** Registers a map output. If it differs from an earlier version, its readers restart. */
   #addOutput(shuffle: string, map: number, output: MapOutput): void {
-    if (this.#books.outputs.add(shuffle, map, output)) this.restartReaders(shuffle)
+    if (this.#state.outputs.add(shuffle, map, output)) this.restartReaders(shuffle)
   }
 
   /** The stale output may have overwritten that of a later attempt on the same peer. */
   #onStaleOutput(shuffle: string, map: number, peer: string): void {
-    const { outputs } = this.#books
+    const { outputs } = this.#state
     if (!outputs.isAt(shuffle, map, peer)) return
     outputs.drop(shuffle, map, peer)
     this.restartReaders(shuffle)
@@ -355,35 +356,35 @@ export class Scheduler {
   }
 
   #onFailed(job: JobState, task: Task, failure: TaskFailure): void {
-    const { outputs, executors } = this.#books
+    const { outputs, executors } = this.#state
     const { outcome } = failure
-    if (job.near !== undefined) this.#effects.push(...this.#near.spread(job))
-    job.again(task)
+    if (job.leaderLocal !== undefined) this.#effects.push(...this.#leaderLocal.spread(job))
+    job.requeue(task)
     if (outcome.type === 'failed' && outcome.fetch !== undefined) {
       const { node, map, peer } = outcome.fetch
       const shuffle = job.spec.shuffles[node]
       if (shuffle !== undefined) outputs.drop(shuffle.key, map, peer)
     }
     const fatal = fatalError(task, failure, executors.size)
-    if (fatal !== undefined) this.#endings.fail(job, fatal)
+    if (fatal !== undefined) this.#terminator.fail(job, fatal)
   }
 
   #onAccepted(jobId: string, partitions: number[]): void {
-    const job = this.#books.jobs.get(jobId)
+    const job = this.#state.jobs.get(jobId)
     if (job === undefined) return
     job.accept(partitions)
-    this.#cancelNeedless(job)
-    this.#endings.finishIfDone(job)
+    this.#cancelRedundant(job)
+    this.#terminator.finishIfDone(job)
   }
 
-  #cancelNeedless(job: JobState): void {
-    this.cancelAttempts(job, job.takeNeedless())
+  #cancelRedundant(job: JobState): void {
+    this.cancelAttempts(job, job.takeRedundant())
   }
 
   protected cancelAttempts(job: JobState, attempts: readonly Attempt[]): void {
     const { jobId } = job.spec
     for (const { id, peer } of attempts) {
-      this.#books.executors.take(peer, { jobId, id })
+      this.#state.executors.release(peer, { jobId, id })
       const last = this.#effects.at(-1)
       if (last?.type === 'cancel-tasks' && last.peer === peer && last.jobId === jobId) last.ids.push(id)
       else this.#effects.push({ type: 'cancel-tasks', peer, jobId, ids: [id] })
@@ -391,25 +392,25 @@ export class Scheduler {
   }
 
   #onTick(nowMs: number): void {
-    for (const session of this.#books.sessions.expired(nowMs)) this.#endings.endSession(session)
+    for (const session of this.#state.sessions.expired(nowMs)) this.#terminator.endSession(session)
     for (const { jobId, peer } of this.#orphans.takeExpired(nowMs))
-      this.#books.want({ type: 'forget-job', jobId, peers: [peer] })
+      this.#state.emit({ type: 'forget-job', jobId, peers: [peer] })
   }
 
   /**
    * Delay scheduling: a short wait is cheaper than recomputing a cached partition, as long as its holders make
    * progress.
    */
-  protected waitsForKept(job: JobState, { task }: Waiting, nowMs: number): boolean {
+  protected waitsForCache(job: JobState, { task }: PendingTask, nowMs: number): boolean {
     // A recalled task has already waited there.
-    if (task.returned > 0 || nowMs - job.nearMs >= SCHEDULER.localityWaitMs) return false
-    const { executors } = this.#books
+    if (task.returned > 0 || nowMs - job.lastLocalLaunchMs >= SCHEDULER.localityWaitMs) return false
+    const { executors } = this.#state
     const failedOn = executors.failedOn(task)
-    return job.keptAt(task).some(peer => executors.suits(peer, task.resources) && !failedOn.has(peer))
+    return job.cachedAt(task).some(peer => executors.suits(peer, task.resources) && !failedOn.has(peer))
   }
 
   #reportProgress(nowMs: number): void {
-    const { jobs, executors } = this.#books
+    const { jobs, executors } = this.#state
     for (const job of jobs.values()) {
       if (!job.changed || job.finished || nowMs - job.reportedMs < SCHEDULER.progressEveryMs) continue
       job.changed = false
@@ -420,7 +421,7 @@ export class Scheduler {
   }
 
   assertInvariants(): void {
-    const { executors, jobs, outputs } = this.#books
+    const { executors, jobs, outputs } = this.#state
     for (const [peer, { running }] of executors) {
       for (const [key, { jobId, id }] of running) {
         const held = jobs.get(jobId)?.task(id)?.attempts.has(attemptKey(id))
@@ -442,12 +443,12 @@ export class Scheduler {
     }
     executors.assertInvariants()
     outputs.assertInvariants(new Set(executors.peers))
-    this.#books.rates.assertInvariants(new Set(executors.peers))
+    this.#state.rates.assertInvariants(new Set(executors.peers))
   }
 
   /** Checks for leaks after all jobs and sessions have ended. */
   assertEmpty(): void {
-    const { executors, jobs } = this.#books
+    const { executors, jobs } = this.#state
     invariant(jobs.size === 0, 'jobs are left')
     this.#orphans.assertEmpty()
     for (const [peer, { running }] of executors) invariant(running.size === 0, `${peer} still runs tasks`)

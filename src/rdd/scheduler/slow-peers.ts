@@ -1,9 +1,9 @@
 import { SCHEDULER } from '../config.ts'
 import type { Stage } from '../plan/task.ts'
 import type { JobState } from './state/job-state.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 
-type Books = Pick<SchedulerBooks, 'executors' | 'outputs' | 'rates'>
+type State = Pick<SchedulerState, 'executors' | 'outputs' | 'rates'>
 
 /**
  * Filters out slow peers that have had their share of the stage. Shuffle data crosses the executor's link, and the job
@@ -11,17 +11,17 @@ type Books = Pick<SchedulerBooks, 'executors' | 'outputs' | 'rates'>
  * with time, so that CPU-bound stages use the peer like any other.
  */
 export function withoutSlowPeers(
-  books: Books,
+  state: State,
   peers: readonly string[],
   { job, stage, nowMs }: { job: JobState; stage: Stage; nowMs: number },
 ): readonly string[] {
-  const { executors, rates } = books
+  const { executors, rates } = state
   if (rates.slowCount === 0 || (stage.sink.kind === 'result' && stage.reads.length === 0)) return peers
   const isFast = (peer: string): boolean => rates.ofSlow(peer, nowMs) === undefined
   if (!executors.peers.some(peer => isFast(peer) && executors.suits(peer, stage.resources))) return peers
   const tasks = job.tasksOf(stage)
   const runsMs = nowMs - (tasks.dueMs ??= nowMs)
-  const { readBytes, writtenBytes } = shuffleBytesPerTask(books, job, stage)
+  const { readBytes, writtenBytes } = shuffleBytesPerTask(state, job, stage)
   const taskBytes = readBytes + (writtenBytes ?? 0)
   const fastRate = rates.typical * (executors.size - rates.slowCount)
   const spareMs = Math.max(SCHEDULER.slowLinkMinMs, SCHEDULER.slowLinkShare * runsMs)
@@ -29,20 +29,20 @@ export function withoutSlowPeers(
   return peers.filter(peer => {
     const rate = rates.ofSlow(peer, nowMs)
     if (rate === undefined) return true
-    const given = tasks.given.get(peer) ?? 0
+    const assigned = tasks.assigned.get(peer) ?? 0
     // The output size is unknown until the first task ends. If that takes long, the peer gets one task per worker.
     if (
       writtenBytes === undefined &&
-      (runsMs < SCHEDULER.firstOutputWaitMs || given >= executors.get(peer)!.workers)
+      (runsMs < SCHEDULER.firstOutputWaitMs || assigned >= executors.get(peer)!.workers)
     )
       return false
-    return (given + 1) * taskBytes <= rate * seconds
+    return (assigned + 1) * taskBytes <= rate * seconds
   })
 }
 
 /** Averages. `writtenBytes` is undefined until the stage has a map output. */
 function shuffleBytesPerTask(
-  { outputs }: Books,
+  { outputs }: State,
   { spec }: JobState,
   { reads, sink, partitions }: Stage,
 ): { readBytes: number; writtenBytes: number | undefined } {

@@ -1,19 +1,23 @@
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import { withoutSlowPeers } from './slow-peers.ts'
 import { TaskBatches } from './task-batches.ts'
 
 /** Speculative execution: launches a second attempt of each straggler on an idle worker of another executor. */
-export function speculate(books: SchedulerBooks, nowMs: number): SchedulerEffect[] {
-  const { executors, jobs, outputs } = books
-  const batches = new TaskBatches(books)
+export function speculate(state: SchedulerState, nowMs: number): SchedulerEffect[] {
+  const { executors, jobs, outputs } = state
+  const batches = new TaskBatches(state)
   for (const job of jobs.values()) {
     if (job.finished) continue
     for (const slow of job.stragglers(outputs, nowMs)) {
       const [running] = slow.task.attempts.values()
       const others = executors.peers.filter(peer => peer !== running!.peer)
-      const suited = withoutSlowPeers(books, others, { job, stage: slow.stage, nowMs })
-      const peer = executors.roomiest(suited, slow.task, ({ workers, running: busy }) => workers - busy.size)
+      const suited = withoutSlowPeers(state, others, { job, stage: slow.stage, nowMs })
+      const peer = executors.leastLoaded(
+        suited,
+        slow.task,
+        ({ workers, running: busy }) => workers - busy.size,
+      )
       if (peer !== undefined) batches.begin(job, slow, peer, nowMs)
     }
   }

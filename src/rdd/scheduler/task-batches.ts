@@ -1,6 +1,6 @@
 import { SCHEDULER } from '../config.ts'
-import type { JobState, Waiting } from './state/job-state.ts'
-import type { SchedulerBooks } from './state/scheduler-books.ts'
+import type { JobState, PendingTask } from './state/job-state.ts'
+import type { SchedulerState } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
 
@@ -8,20 +8,20 @@ type Batch = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
 /** Launches attempts, batched into one `run-tasks` effect per executor and stage. */
 export class TaskBatches {
-  readonly #books: SchedulerBooks
+  readonly #state: SchedulerState
   readonly #batches = new Map<string, Batch>()
 
-  constructor(books: SchedulerBooks) {
-    this.#books = books
+  constructor(state: SchedulerState) {
+    this.#state = state
   }
 
-  begin(job: JobState, { stage, task }: Waiting, peer: string, nowMs: number): void {
-    const { term, executors } = this.#books
+  begin(job: JobState, { stage, task }: PendingTask, peer: string, nowMs: number): void {
+    const { term, executors } = this.#state
     const { jobId, holders } = job.spec
     const id: TaskId = { stage: stage.id, partition: task.partition, attempt: task.started, term }
     job.countStart(task, peer)
     job.begin(task, { id, peer, startedMs: nowMs })
-    executors.give(peer, { jobId, id, resources: task.resources })
+    executors.assign(peer, { jobId, id, resources: task.resources })
     const key = `${peer} ${jobId} ${stage.id}`
     let batch = this.#batches.get(key)
     if (batch === undefined) this.#batches.set(key, (batch = this.#newBatch(job, stage, peer)))
@@ -33,14 +33,14 @@ export class TaskBatches {
     })
   }
 
-  #newBatch({ spec }: JobState, stage: Waiting['stage'], peer: string): Batch {
+  #newBatch({ spec }: JobState, stage: PendingTask['stage'], peer: string): Batch {
     const shuffles = stage.reads.map(node => {
       const { key, maps } = spec.shuffles[node]!
-      return { node, shuffle: key, ...this.#books.outputs.locationsOf(key, maps) }
+      return { node, shuffle: key, ...this.#state.outputs.locationsOf(key, maps) }
     })
     const batch: Batch = { type: 'run-tasks', peer, jobId: spec.jobId, stage, shuffles, tasks: [] }
-    const { executors, sessions, outputs } = this.#books
-    const isFar = executors.areFarFor(sessions.paceMs(spec.session))
+    const { executors, sessions, outputs } = this.#state
+    const hasHighLatency = executors.hasHighLatencyFor(sessions.taskMs(spec.session))
     const tasks = stage.partitions.length
     // Requests that are made together share their writes, and so do the replies.
     const hasSmallInputs =
@@ -49,7 +49,7 @@ export class TaskBatches {
         ({ shuffle, peers }) =>
           (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
       )
-    if (shuffles.length > 0 && (isFar || hasSmallInputs)) batch.prefetches = true
+    if (shuffles.length > 0 && (hasHighLatency || hasSmallInputs)) batch.prefetches = true
     return batch
   }
 

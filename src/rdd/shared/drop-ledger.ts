@@ -146,15 +146,15 @@ const SHOWN_MAX = 5
 export function describeDrops(name: string, ledger: DropLedger): string | undefined {
   const { count, examples, corruptFiles } = ledger.summary()
   const least = ledger.unread().length > 0 ? 'at least ' : ''
-  const deeds = [
+  const clauses = [
     ...(count > 0 ? [`dropped ${least}${counted(count, 'malformed record')}`] : []),
     ...(corruptFiles.length > 0
       ? [`skipped all or part of ${least}${counted(corruptFiles.length, 'corrupt file')}`]
       : []),
   ]
-  if (deeds.length === 0) return undefined
+  if (clauses.length === 0) return undefined
   return [
-    `${name} ${deeds.join(' and ')}; badRecords() returns this as data:`,
+    `${name} ${clauses.join(' and ')}; badRecords() returns this as data:`,
     ...examples.slice(0, SHOWN_MAX).map(shown),
     ...corruptFiles.slice(0, SHOWN_MAX).map(({ path, reason }) => `  ${path}: ${reason}`),
   ].join('\n')

@@ -8,7 +8,7 @@ export const UNDECLARED_ID = 'undeclared'
 export const WARNINGS_ID = 'warnings'
 
 /** How many lines of each file were not in the encoding that they were read in. */
-export type Notices = Record<string, number>
+export type UndecodableLines = Record<string, number>
 
 /** The number of files that the warning names. The rest are counted. */
 const FILES_NAMED = 3
@@ -32,10 +32,10 @@ export class NoticeBook {
   }
 
   /** Returns the counts and resets them. */
-  take(): Notices {
-    const notices = Object.fromEntries(this.#lines)
+  take(): UndecodableLines {
+    const counts = Object.fromEntries(this.#lines)
     this.#lines.clear()
-    return notices
+    return counts
   }
 }
 
@@ -64,8 +64,8 @@ export class TaskWarnings {
   }
 }
 
-export function describeNotices(notices: Notices): string {
-  const files = Object.entries(notices).sort(([, a], [, b]) => b - a)
+export function describeNotices(counts: UndecodableLines): string {
+  const files = Object.entries(counts).sort(([, a], [, b]) => b - a)
   const named = files.slice(0, FILES_NAMED).map(([path, lines]) => `${path} (${count(lines, 'line')})`)
   const others = files.length - named.length
   const where = others === 0 ? named.join(', ') : `${named.join(', ')} and ${count(others, 'other file')}`

@@ -42,11 +42,11 @@ export class SharedVariables implements SharedAtRequester {
   /** By shuffle; the oldest first. */
   readonly #maps = new Map<string, AccumulatorMerge>()
   /** Reported by the tasks of running jobs. */
-  readonly #notices = new NoticeBook()
+  readonly #encodingWarnings = new NoticeBook()
   readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
   readonly #mapWatchers = new Set<(updates: Uint8Array) => void>()
-  readonly #onNotice: (text: string) => void
+  readonly #onWarning: (text: string) => void
   /** An error from a user's `merge`, which the next `settle` throws. */
   #failure: { error: unknown } | undefined
   #seq = 0
@@ -55,11 +55,11 @@ export class SharedVariables implements SharedAtRequester {
   constructor(options: {
     globals?: object | undefined
     drop: DropBroadcast
-    onNotice?: (text: string) => void
+    onWarning?: (text: string) => void
   }) {
     this.#globals = options.globals
     this.#drop = options.drop
-    this.#onNotice = options.onNotice ?? (() => {})
+    this.#onWarning = options.onWarning ?? (() => {})
   }
 
   /** @param classes Those that were declared, with their ids. */
@@ -80,7 +80,7 @@ export class SharedVariables implements SharedAtRequester {
     const kind = typeof initial === 'bigint' ? 'bigint' : 'number'
     const id = this.#id()
     const add = (total: V, term: V): V => sum(id, kind, total, term) as V
-    return this.#keep(new Accumulator<V>({ id, kind, initial, add, merge: add }))
+    return this.#register(new Accumulator<V>({ id, kind, initial, add, merge: add }))
   }
 
   makeList<T>(initial: readonly T[]): Accumulator<T[], T> {
@@ -92,7 +92,7 @@ export class SharedVariables implements SharedAtRequester {
       for (const term of more) list.push(term)
       return list
     }
-    return this.#keep(
+    return this.#register(
       new Accumulator<T[], T>({ id: this.#id(), kind: 'list', initial: [...initial], add, merge }),
     )
   }
@@ -108,7 +108,7 @@ export class SharedVariables implements SharedAtRequester {
         })
     const kind: AccumulatorKind = { zero: bytes, add: add as (total: unknown, term: unknown) => unknown }
     const initial = typeof bytes === 'function' ? bytes() : (decodeValue(bytes) as V)
-    return this.#keep(new Accumulator<V, T>({ id: this.#id(), kind, initial, add, merge }))
+    return this.#register(new Accumulator<V, T>({ id: this.#id(), kind, initial, add, merge }))
   }
 
   broadcast(id: string): BroadcastSource | 'destroyed' | undefined {
@@ -145,14 +145,14 @@ export class SharedVariables implements SharedAtRequester {
   }
 
   warn(text: string): void {
-    this.#onNotice(text)
+    this.#onWarning(text)
   }
 
   /** Call when a job ends. Merges buffered updates and emits warnings. @throws what a user's `merge` threw */
   settle(): void {
     for (const merge of this.#maps.values()) merge.flush()
-    if (!this.#notices.isEmpty) this.#onNotice(describeNotices(this.#notices.take()))
-    for (const [, text] of this.#warnings.take()) this.#onNotice(text)
+    if (!this.#encodingWarnings.isEmpty) this.#onWarning(describeNotices(this.#encodingWarnings.take()))
+    for (const [, text] of this.#warnings.take()) this.#onWarning(text)
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure.error
@@ -161,21 +161,21 @@ export class SharedVariables implements SharedAtRequester {
   /** Warns once of each class whose instances became plain objects. */
   warnOfUndeclared(names: readonly string[]): void {
     for (const name of names) {
-      if (!this.#undeclared.has(name)) this.#onNotice(describeUndeclared(name))
+      if (!this.#undeclared.has(name)) this.#onWarning(describeUndeclared(name))
       this.#undeclared.add(name)
     }
   }
 
   #merge(updates: Uint8Array): void {
     for (const [id, share] of decodeUpdates(updates)) {
-      if (id === NOTICES_ID) this.#notices.merge(share)
+      if (id === NOTICES_ID) this.#encodingWarnings.merge(share)
       else if (id === WARNINGS_ID) this.#warnings.merge(share)
       else if (id === UNDECLARED_ID && Array.isArray(share)) this.warnOfUndeclared(share.map(String))
       else this.#accumulators.get(id)?.merge(share)
     }
   }
 
-  #keep<V, T>(accumulator: Accumulator<V, T>): Accumulator<V, T> {
+  #register<V, T>(accumulator: Accumulator<V, T>): Accumulator<V, T> {
     this.#accumulators.set(accumulator.id, { merge: share => accumulator.merge(share as V) })
     return accumulator
   }
@@ -197,7 +197,7 @@ function isMaker<V>(zero: V | (() => V)): zero is () => V {
 }
 
 /** The error for an invalid argument of `context.accumulator(…)`. */
-export function noAccumulator(given: unknown): ShoalError<'CONFIG_INVALID'> {
+export function invalidAccumulator(given: unknown): ShoalError<'CONFIG_INVALID'> {
   const reason = `a number, a bigint, an array, or { zero, add, merge }, not ${given === null ? 'null' : typeof given}`
   return new ShoalError('CONFIG_INVALID', { option: 'accumulator', reason }, `accumulator() takes ${reason}`)
 }

@@ -1,18 +1,18 @@
-import type { JobState, Waiting } from '../../../src/rdd/scheduler/state/job-state.ts'
-import type { OutputRegistry } from '../../../src/rdd/scheduler/state/output-registry.ts'
+import type { JobState, PendingTask } from '../../../src/rdd/scheduler/state/job-state.ts'
+import type { MapOutputTracker } from '../../../src/rdd/scheduler/state/output-registry.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import type { JobMutant } from './job-world.ts'
 
 /** Bugs planted one at a time, each the breach of one rule, and the harm by which they must show; `from`: rare ones are looked for from there. */
-export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp; from?: number }> = {
+export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: RegExp; from?: number }> = {
   'believes in the outputs of an executor that is gone': {
     mutant: () => ({
       scheduler: class extends Scheduler {
-        protected override dropOutputs(_outputs: OutputRegistry, _peer: string): void {}
+        protected override dropOutputs(_outputs: MapOutputTracker, _peer: string): void {}
       },
     }),
-    harm: /at the absent peer|which is gone/,
+    symptom: /at the absent peer|which is gone/,
   },
   'lets attempts run on whose task is done': {
     mutant: () => ({
@@ -20,7 +20,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
         protected override cancelAttempts(): void {}
       },
     }),
-    harm: /still runs|no task says so/,
+    symptom: /still runs|no task says so/,
   },
   'goes on with what was computed from a map output that has changed since': {
     mutant: () => ({
@@ -28,22 +28,22 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
         protected override restartReaders(): void {}
       },
     }),
-    harm: /different computations/,
+    symptom: /different computations/,
     from: 1_250,
   },
-  'accepts a result twice': { mutant: () => ({ acceptsTwice: true }), harm: /accepted twice/ },
+  'accepts a result twice': { mutant: () => ({ acceptsTwice: true }), symptom: /accepted twice/ },
   'takes a sealed result for an accepted one': {
     mutant: () => ({
-      told: event =>
+      rewriteEvent: event =>
         event.type === 'task-ended' && event.outcome.type === 'result'
           ? [{ ...event, outcome: { ...event.outcome, accepted: true } }]
           : [event],
     }),
-    harm: /did not end|has not all/,
+    symptom: /did not end|has not all/,
   },
   'counts the loss of an executor as the user’s failure': {
     mutant: () => ({
-      told: (event, leader) => {
+      rewriteEvent: (event, leader) => {
         if (event.type !== 'executor-gone') return [event]
         const error = { code: 'TASK_FAILED', message: 'lost', details: { message: 'lost' } } as const
         const failures = leader.handedTo(event.peer).map(({ jobId, id }): SchedulerEvent => ({
@@ -57,93 +57,93 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
       },
     }),
     // Told before the executor counts as gone, so a reader may be sent there once more.
-    harm: /TASK_FAILED|which is gone|is failed/,
+    symptom: /TASK_FAILED|which is gone|is failed/,
   },
   'takes results that went with an answer for heard': {
     mutant: () => ({ trustsAnswers: true }),
-    harm: /did not end/,
+    symptom: /did not end/,
   },
   'takes a task for guilty when the first worker dies under it': {
     mutant: () => ({ condemnsSuspects: true }),
-    harm: /failed with TASK_POISON/,
+    symptom: /failed with TASK_POISON/,
   },
   'loses the tasks that its leader calls back': {
     mutant: () => ({ losesRecalled: true }),
-    harm: /did not end/,
+    symptom: /did not end/,
   },
   'trusts a leader of an earlier term with its reports': {
     mutant: () => ({ reportsToAnybody: true }),
-    harm: /did not end/,
+    symptom: /did not end/,
     from: 140,
   },
   'does not hear that a sealed result is lost': {
-    mutant: () => ({ told: event => (event.type === 'result-lost' ? [] : [event]) }),
-    harm: /did not end/,
+    mutant: () => ({ rewriteEvent: event => (event.type === 'result-lost' ? [] : [event]) }),
+    symptom: /did not end/,
   },
   'does not hear that an executor is gone': {
-    mutant: () => ({ told: event => (event.type === 'executor-gone' ? [] : [event]) }),
-    harm: /did not end|which is gone/,
+    mutant: () => ({ rewriteEvent: event => (event.type === 'executor-gone' ? [] : [event]) }),
+    symptom: /did not end|which is gone/,
   },
   'does not hear of cancellations': {
-    mutant: () => ({ told: event => (event.type === 'job-cancelled' ? [] : [event]) }),
-    harm: /after it ended/,
+    mutant: () => ({ rewriteEvent: event => (event.type === 'job-cancelled' ? [] : [event]) }),
+    symptom: /after it ended/,
   },
   'does not hear of slow links': {
-    mutant: () => ({ told: event => (event.type === 'rates-observed' ? [] : [event]) }),
-    harm: /through a slow link/,
+    mutant: () => ({ rewriteEvent: event => (event.type === 'rates-observed' ? [] : [event]) }),
+    symptom: /through a slow link/,
   },
   'takes a bucket that it could not prefetch for empty': {
     mutant: () => ({ trustsFailedPrefetches: true }),
-    harm: /\d+, not \d+|different computations/,
+    symptom: /\d+, not \d+|different computations/,
     from: 780,
   },
   'forgets the leases': {
-    mutant: () => ({ told: event => (event.type === 'lease-renewed' ? [] : [event]) }),
+    mutant: () => ({ rewriteEvent: event => (event.type === 'lease-renewed' ? [] : [event]) }),
     // Of detached jobs the leader renews them.
-    harm: /JOB_CANCELLED|is failed/,
+    symptom: /JOB_CANCELLED|is failed/,
   },
   'keeps from the executors that a requester is behind another peer now': {
     mutant: () => ({ tellsNobodyOfMoves: true }),
-    harm: /did not end|something is left/,
+    symptom: /did not end|something is left/,
   },
   'does not tell the leader that it is behind another peer now': {
     mutant: () => ({ movesInSilence: true }),
-    harm: /did not end/,
+    symptom: /did not end/,
   },
-  'obeys a leader of an earlier term': { mutant: () => ({ obeysAnybody: true }), harm: /obeys term/ },
+  'obeys a leader of an earlier term': { mutant: () => ({ obeysAnybody: true }), symptom: /obeys term/ },
   'begins what acts on the world outside a second time, beside an attempt that runs': {
     mutant: () => ({
-      told: event =>
+      rewriteEvent: event =>
         event.type === 'job-submitted' ? [{ ...event, job: { ...event.job, runsOnce: [] } }] : [event],
     }),
-    harm: /acts twice/,
+    symptom: /acts twice/,
   },
   'waits for ever for a peer that kept a partition': {
     mutant: () => ({
       scheduler: class extends Scheduler {
-        protected override waitsForKept(job: JobState, { task }: Waiting): boolean {
-          return job.keptAt(task).length > 0
+        protected override waitsForCache(job: JobState, { task }: PendingTask): boolean {
+          return job.cachedAt(task).length > 0
         }
       },
     }),
-    harm: /did not end/,
+    symptom: /did not end/,
     from: 1_650,
   },
   'takes a kept partition for there that is lost': {
     mutant: () => ({ trustsWhatWasKept: true }),
-    harm: /is \d+, not \d+/,
+    symptom: /is \d+, not \d+/,
   },
   'takes a kept partition that was computed from a map output that has changed since': {
     mutant: () => ({ takesAnyVersion: true }),
-    harm: /different computations/,
+    symptom: /different computations/,
     from: 27_380,
   },
   'commits an output anew each time that it has no answer': {
     mutant: () => ({ winnerOf: (jobId, tries) => `${jobId}, try ${tries}` }),
-    harm: /is not committed: ALREADY_COMMITTED/,
+    symptom: /is not committed: ALREADY_COMMITTED/,
   },
   'begins detached jobs from their beginning when it leads anew': {
     mutant: () => ({ forgetsWhatIsKept: true }),
-    harm: /begins \d+ again, which is kept/,
+    symptom: /begins \d+ again, which is kept/,
   },
 }

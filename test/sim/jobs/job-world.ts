@@ -17,7 +17,7 @@ import { SimRequester } from './sim-requester.ts'
 export interface JobMutant {
   scheduler?: typeof Scheduler
   /** What the scheduler is told instead. */
-  told?: (event: SchedulerEvent, leader: SimLeader) => SchedulerEvent[]
+  rewriteEvent?: (event: SchedulerEvent, leader: SimLeader) => SchedulerEvent[]
   obeysAnybody?: boolean
   reportsToAnybody?: boolean
   acceptsTwice?: boolean

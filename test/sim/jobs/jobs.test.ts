@@ -47,13 +47,13 @@ describe('simulated jobs on 1 to 5 peers', () => {
     expect(sum(({ speculated }) => speculated)).toBeGreaterThan(SEEDS / 8)
   })
 
-  for (const [name, { mutant, harm, from = 1 }] of Object.entries(JOB_MUTANTS)) {
+  for (const [name, { mutant, symptom, from = 1 }] of Object.entries(JOB_MUTANTS)) {
     it.runIf(isFull)(`find a mesh that ${name}, within ${MUTANT_SEEDS}`, () => {
       for (let seed = from; seed < from + MUTANT_SEEDS; seed++) {
         const { failure } = runJobSeed(seed, { mutant: mutant() })
         // A seed that fails without the bug says nothing of it.
         if (failure === undefined || runJobSeed(seed).failure !== undefined) continue
-        expect(failure.message).toMatch(harm)
+        expect(failure.message).toMatch(symptom)
         return
       }
       expect.unreachable('no seed failed')

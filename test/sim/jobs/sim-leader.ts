@@ -28,7 +28,7 @@ export class SimLeader {
   readonly #peer: SimPeer
   readonly #plans = new Map<string, Plan>()
   readonly #places = new Map<string, Place>()
-  readonly #keptAt = new CacheTracker()
+  readonly #cacheTracker = new CacheTracker()
   /** Partitions of detached jobs that were there when this leader took them on. */
   readonly #keptBefore = new Map<string, number[]>()
   /** Of the runs whose shuffles are logged. */
@@ -114,7 +114,7 @@ export class SimLeader {
       const here: Record<number, string[]> = (keptAt[id] = {})
       for (const partition of partitions) {
         const { cached } = partitionInputs(plan, root, partition)
-        const peers = cached.flatMap(each => this.#keptAt.peers(each.fingerprint, each.partition))
+        const peers = cached.flatMap(each => this.#cacheTracker.peers(each.fingerprint, each.partition))
         if (peers.length === 0) continue
         here[partition] = peers
         this.#readingKept.add(jobId)
@@ -130,7 +130,7 @@ export class SimLeader {
     if (this.#executors.has(peer))
       for (const { fingerprint, partition } of kept) {
         const copy = { session: 's', memoryBytes: 8, diskBytes: 0, isGone: false }
-        this.#keptAt.change(peer.name, { fingerprint, partition, ...copy })
+        this.#cacheTracker.change(peer.name, { fingerprint, partition, ...copy })
       }
     return true
   }
@@ -188,7 +188,7 @@ export class SimLeader {
 
   step(event: SchedulerEvent): void {
     if (this.#stopped) return
-    for (const told of this.#world.mutant.told?.(event, this) ?? [event]) {
+    for (const told of this.#world.mutant.rewriteEvent?.(event, this) ?? [event]) {
       this.#world.note(`${this.#peer.name}/${this.term}`, shown(told))
       if (told.type === 'task-ended') {
         this.#handed.delete(`${told.jobId} ${attemptKey(told.id)}`)
@@ -233,7 +233,7 @@ export class SimLeader {
   #forget(peer: SimPeer): void {
     this.#executors.delete(peer)
     this.#knowsSlowPeer = false
-    this.#keptAt.dropPeer(peer.name)
+    this.#cacheTracker.dropPeer(peer.name)
     for (const jobId of this.#gates.keys()) this.#stepGate(jobId, { type: 'executor-gone', peer: peer.name })
     this.step({ type: 'executor-gone', peer: peer.name })
     for (const [key, handed] of this.#handed) if (handed.peer === peer.name) this.#handed.delete(key)

@@ -27,8 +27,8 @@ test('a small job is over before any peer but its leader hears of it', () => {
 test('one whose tasks take long loses a moment: what has not begun is called back and spread', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [3] }))
-  expect(scene.wokenAt(SCHEDULER.nearMs - 1)).toEqual([{ type: 'wake', afterMs: 1 }])
-  const effects = scene.wokenAt(SCHEDULER.nearMs)
+  expect(scene.wokenAt(SCHEDULER.leaderLocalCheckMs - 1)).toEqual([{ type: 'wake', afterMs: 1 }])
+  const effects = scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
   expect(recalled(effects)).toEqual([0, 1, 2].map(partition => `here: ${attemptKey(taskId(0, partition))}`))
   // The first one runs by now, and is not given back.
   const spread = [1, 2].flatMap(partition => scene.ended('here', taskId(0, partition), { type: 'returned' }))
@@ -45,10 +45,10 @@ test('one whose tasks take long loses a moment: what has not begun is called bac
 test('one that found its leader alone is shared with those who come later', () => {
   const scene = new Scene(1, { here: 1 }, 'here')
   scene.submit(jobOf({ stages: [3] }))
-  scene.wokenAt(SCHEDULER.nearMs)
+  scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
   // That message was lost.
   scene.step({ type: 'executor-joined', peer: 'b', workers: 1 })
-  const effects = scene.wokenAt(SCHEDULER.nearMs + SCHEDULER.idleMs)
+  const effects = scene.wokenAt(SCHEDULER.leaderLocalCheckMs + SCHEDULER.idleMs)
   expect(recalled(effects)).toHaveLength(3)
   expect(begun(scene.ended('here', taskId(0, 2), { type: 'returned' }))).toEqual(['b: 0.2'])
 })
@@ -79,24 +79,24 @@ test('it stays as long as it is nearly over, by the pace of its tasks', () => {
     expect(recalled(scene.wokenAt((nowMs += 1)))).toEqual([])
   }
   // The last one takes longer than the others have.
-  const later = [1, 2, 3].flatMap(looks => scene.wokenAt(nowMs + looks * SCHEDULER.nearMs))
+  const later = [1, 2, 3].flatMap(looks => scene.wokenAt(nowMs + looks * SCHEDULER.leaderLocalCheckMs))
   expect(recalled(later)).toEqual([`here: ${attemptKey(taskId(0, 9))}`])
 })
 
 test('on a machine that has no time for the leader, a moment counts when it had it', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [2] }))
-  const lateMs = 4 * SCHEDULER.nearMs
+  const lateMs = 4 * SCHEDULER.leaderLocalCheckMs
   expect(recalled(scene.wokenAt(lateMs))).toEqual([])
-  expect(recalled(scene.wokenAt(lateMs + SCHEDULER.nearMs))).toHaveLength(2)
+  expect(recalled(scene.wokenAt(lateMs + SCHEDULER.leaderLocalCheckMs))).toHaveLength(2)
 })
 
 test('many quick tasks are spread all the same', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [1_000] }))
-  scene.nowMs = SCHEDULER.nearMs
+  scene.nowMs = SCHEDULER.leaderLocalCheckMs
   for (let partition = 0; partition < 10; partition++) scene.ended('here', taskId(0, partition), resultOf())
-  expect(peersOf(scene.wokenAt(SCHEDULER.nearMs))).toEqual(['b', 'c'])
+  expect(peersOf(scene.wokenAt(SCHEDULER.leaderLocalCheckMs))).toEqual(['b', 'c'])
 })
 
 test('what fails is tried elsewhere at once', () => {
@@ -109,7 +109,7 @@ test('what fails is tried elsewhere at once', () => {
 test('a leader whose own worker is busy with something long keeps no job to itself', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ jobId: 's/1', stages: [1] }))
-  scene.wokenAt(SCHEDULER.nearMs)
+  scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
   expect(peersOf(scene.submit(jobOf({ jobId: 's/2', stages: [2] })))).toEqual(['b', 'c'])
 })
 

@@ -66,7 +66,7 @@ describe('tasks that need a label', () => {
     scene.submit(needing(jobOf({ jobId: 's/2', stages: [5_000] }), GPU))
     const plain = starts(scene.submit(jobOf({ jobId: 's/3', stages: [100], fillsCache: true })))
     expect(plain.filter(({ peer }) => peer === 'g').length).toBeGreaterThanOrEqual(3)
-    expect(typesOf(scene.wokenAt(SCHEDULER.recallAgainMs))).toEqual([])
+    expect(typesOf(scene.wokenAt(SCHEDULER.recallBackoffMaxMs))).toEqual([])
   })
 
   test('hold up no other stage of their job', () => {
@@ -114,7 +114,7 @@ describe('tasks that need a label', () => {
     expect(starts(scene.submit(job))).toHaveLength(4)
     expect(typesOf(scene.wokenAt(SCHEDULER.idleMs))).not.toContain('recall-tasks')
     scene.finishAll(join(scene, 'h', 1), job)
-    expect(typesOf(scene.wokenAt(2 * SCHEDULER.recallAgainMs))).toContain('recall-tasks')
+    expect(typesOf(scene.wokenAt(2 * SCHEDULER.recallBackoffMaxMs))).toContain('recall-tasks')
   })
 })
 

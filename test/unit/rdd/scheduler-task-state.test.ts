@@ -1,12 +1,12 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Task, type Attempt } from '../../../src/rdd/scheduler/state/task-state.ts'
-import { TaskStory } from '../../../src/rdd/scheduler/state/task-story.ts'
+import { TaskHistory } from '../../../src/rdd/scheduler/state/task-history.ts'
 import { attemptKey } from '../../../src/rdd/plan/task.ts'
 import { taskId } from './scheduler-support.ts'
 
-function newTask(story = new TaskStory(), partition = 3): Task {
-  return new Task({ stage: 0, partition, story })
+function newTask(history = new TaskHistory(), partition = 3): Task {
+  return new Task({ stage: 0, partition, history })
 }
 
 function attempt(number: number, partition = 3): Attempt {
@@ -41,7 +41,7 @@ test('a task goes the ways that are drawn, and no other', () => {
       for (const act of all) {
         const before = task.state.is
         const expected = ARROWS[before]![act]
-        if (expected === undefined) expect(perform[act]).toThrow(/task 0\.3 .*Its story: /)
+        if (expected === undefined) expect(perform[act]).toThrow(/task 0\.3 .*Its history: /)
         else perform[act]()
         expect(expected ?? before).toContain(task.state.is)
         task.assertInvariants()
@@ -62,8 +62,8 @@ test('what is under way when the result is there is handed back, to be stopped',
 })
 
 test('an error tells the last transitions of its task, and not those of others', () => {
-  const story = new TaskStory()
-  const [task, other] = [newTask(story), newTask(story, 4)]
+  const history = new TaskHistory()
+  const [task, other] = [newTask(history), newTask(history, 4)]
   for (let number = 0; number < 400; number++) {
     for (const [each, partition] of [
       [task, 3],
@@ -74,15 +74,15 @@ test('an error tells the last transitions of its task, and not those of others',
     }
   }
   task.seal('p7')
-  const [, told] = messageOf(() => task.seal('p8')).split('Its story: ')
-  const lines = told!.split('; ')
+  const [, shown] = messageOf(() => task.seal('p8')).split('Its history: ')
+  const lines = shown!.split('; ')
   expect(lines).toHaveLength(10)
   expect(lines.slice(-3)).toEqual([
     `idle → running (${attemptKey(attempt(399).id)} at p399)`,
     `running → idle (${attemptKey(attempt(399).id)} ended)`,
     'idle → sealed (at p7)',
   ])
-  expect(told).not.toContain('0.4.')
+  expect(shown).not.toContain('0.4.')
 })
 
 function messageOf(act: () => unknown): string {

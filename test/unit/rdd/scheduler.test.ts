@@ -90,7 +90,7 @@ describe('placement', () => {
     expect(others, 'another session').toHaveLength(2)
   })
 
-  test('tasks whose input an executor keeps are queued there, as many as it does in keptQueueMs', () => {
+  test('tasks whose input an executor keeps are queued there, as many as it does in cachedQueueMs', () => {
     const scene = new Scene(1, PEERS)
     const keptAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'], 3: ['a'], 4: ['b'] } }
     const iterate = (jobId: string, durationMs: number): string[] => {
@@ -100,8 +100,8 @@ describe('placement', () => {
         queue.push(...starts(scene.ended(start.peer, start.id, took(durationMs), jobId)))
       return begun(first)
     }
-    expect(iterate('s/1', SCHEDULER.keptQueueMs / 3), 'nothing is known yet').toEqual(['a: 0.0', 'b: 0.4'])
-    expect(iterate('s/2', SCHEDULER.keptQueueMs)).toEqual(['a: 0.0', 'a: 0.1', 'a: 0.2', 'b: 0.4'])
+    expect(iterate('s/1', SCHEDULER.cachedQueueMs / 3), 'nothing is known yet').toEqual(['a: 0.0', 'b: 0.4'])
+    expect(iterate('s/2', SCHEDULER.cachedQueueMs)).toEqual(['a: 0.0', 'a: 0.1', 'a: 0.2', 'b: 0.4'])
     expect(iterate('s/3', 1), 'after long ones').toEqual(['a: 0.0', 'b: 0.4'])
   })
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { SMALL_PARTS } from '../../../src/rdd/config.ts'
-import { smallTogether } from '../../../src/rdd/plan/inputs/neighbours.ts'
+import { groupSmallParts } from '../../../src/rdd/plan/inputs/neighbours.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 describe('many small files', () => {
@@ -14,7 +14,7 @@ describe('many small files', () => {
     const text = mesh.textFile('/many')
     expect(await text.collect()).toEqual(lines)
     const partitions = await text.getNumPartitions()
-    expect(partitions).toBeGreaterThanOrEqual(SMALL_PARTS.alone)
+    expect(partitions).toBeGreaterThanOrEqual(SMALL_PARTS.ungroupedMax)
     expect(partitions).toBeLessThan(150)
     const rows = mesh.csv('/many', { header: true })
     expect(await rows.map(({ id, file }) => `${id},${file}`).collect()).toEqual(
@@ -42,11 +42,13 @@ test('neighbours stay in order, in enough groups, none of which is large', () =>
   const sizes = fc.array(fc.oneof(fc.nat(2_000), fc.nat(10_000_000)), { maxLength: 400 })
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 200 }), (parts, least) => {
-      const groups = smallTogether(parts, bytes => bytes, least)
+      const groups = groupSmallParts(parts, bytes => bytes, least)
       expect(groups.flat()).toEqual(parts)
-      expect(groups.length).toBeGreaterThanOrEqual(Math.min(parts.length, Math.max(least, SMALL_PARTS.alone)))
+      expect(groups.length).toBeGreaterThanOrEqual(
+        Math.min(parts.length, Math.max(least, SMALL_PARTS.ungroupedMax)),
+      )
       for (const group of groups.filter(({ length }) => length > 1))
-        expect(group.reduce((sum, bytes) => sum + bytes, 0)).toBeLessThanOrEqual(SMALL_PARTS.togetherBytes)
+        expect(group.reduce((sum, bytes) => sum + bytes, 0)).toBeLessThanOrEqual(SMALL_PARTS.groupBytes)
     }),
   )
 })

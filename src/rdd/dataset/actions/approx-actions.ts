@@ -15,7 +15,7 @@ import {
   boundedSum,
   checkApproximation,
   type BoundedNumber,
-  type Seen,
+  type Coverage,
 } from './approximate.ts'
 import type { Dataset } from '../dataset.ts'
 import { frozen, partialRows, run, type ActionOptions, type ResultAction } from '../run.ts'
@@ -101,7 +101,7 @@ interface Request {
   options: ActionOptions
 }
 
-async function statsWithin(dataset: Dataset, request: Request): Promise<{ stats: Stats; seen: Seen }> {
+async function statsWithin(dataset: Dataset, request: Request): Promise<{ stats: Stats; seen: Coverage }> {
   const action: LineageAction = { kind: 'partition', fn: builtin('statSummary', [], [request.name]) }
   const { rows, seen } = await within<StatSummary>(dataset, action, request)
   const counter = new StatCounter()
@@ -129,7 +129,7 @@ async function within<Part>(
   dataset: Dataset,
   action: LineageAction,
   { name, timeoutMs, confidence, options }: Request,
-): Promise<{ rows: Part[]; seen: Seen }> {
+): Promise<{ rows: Part[]; seen: Coverage }> {
   checkApproximation(name, timeoutMs, confidence)
   const { signal } = options
   const timeUp = AbortSignal.timeout(Math.min(timeoutMs, TIMEOUT_MAX_MS))

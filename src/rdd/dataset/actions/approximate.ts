@@ -13,13 +13,13 @@ export interface BoundedNumber {
 }
 
 /** The number of finished partitions, their total, and the requested confidence. */
-export interface Seen {
+export interface Coverage {
   partitions: number
   of: number
   confidence: number
 }
 
-export interface SeenNumbers {
+export interface SampleStats {
   count: number
   mean: number
   sampleVariance: number
@@ -28,7 +28,7 @@ export interface SeenNumbers {
 /** Above this sample size, the normal distribution approximates Student's well enough. */
 const NORMAL_FROM = 100
 
-export function boundedCount(count: number, seen: Seen): BoundedNumber {
+export function boundedCount(count: number, seen: Coverage): BoundedNumber {
   if (seen.partitions === seen.of) return exactly(count, seen)
   if (seen.partitions === 0) return unknown(seen, 0)
   const share = seen.partitions / seen.of
@@ -37,14 +37,14 @@ export function boundedCount(count: number, seen: Seen): BoundedNumber {
   return around(mean, deviation * normalQuantile((1 + seen.confidence) / 2), seen, count)
 }
 
-export function boundedMean(numbers: SeenNumbers, seen: Seen): BoundedNumber {
+export function boundedMean(numbers: SampleStats, seen: Coverage): BoundedNumber {
   if (seen.partitions === seen.of) return exactly(numbers.mean, seen)
   if (numbers.count <= 1) return unknown(seen, Number.NEGATIVE_INFINITY, numbers.mean)
   const deviation = Math.sqrt(numbers.sampleVariance / numbers.count)
-  return around(numbers.mean, deviation * spread(numbers.count, seen.confidence), seen)
+  return around(numbers.mean, deviation * criticalValue(numbers.count, seen.confidence), seen)
 }
 
-export function boundedSum(numbers: SeenNumbers & { sum: number }, seen: Seen): BoundedNumber {
+export function boundedSum(numbers: SampleStats & { sum: number }, seen: Coverage): BoundedNumber {
   if (seen.partitions === seen.of) return exactly(numbers.sum, seen)
   if (numbers.count <= 1) return unknown(seen, Number.NEGATIVE_INFINITY, numbers.sum)
   const share = seen.partitions / seen.of
@@ -53,7 +53,11 @@ export function boundedSum(numbers: SeenNumbers & { sum: number }, seen: Seen): 
   const countVariance = ((numbers.count + 1) * (1 - share)) / share ** 2
   const variance =
     numbers.mean ** 2 * countVariance + count ** 2 * meanVariance + meanVariance * countVariance
-  return around(numbers.mean * count, Math.sqrt(variance) * spread(numbers.count, seen.confidence), seen)
+  return around(
+    numbers.mean * count,
+    Math.sqrt(variance) * criticalValue(numbers.count, seen.confidence),
+    seen,
+  )
 }
 
 export function checkApproximation(operator: string, timeoutMs: number, confidence: number): void {
@@ -64,18 +68,18 @@ export function checkApproximation(operator: string, timeoutMs: number, confiden
   }
 }
 
-function exactly(value: number, { confidence }: Seen): BoundedNumber {
+function exactly(value: number, { confidence }: Coverage): BoundedNumber {
   return { mean: value, low: value, high: value, confidence, isFinal: true }
 }
 
-function unknown({ confidence }: Seen, low: number, mean = 0): BoundedNumber {
+function unknown({ confidence }: Coverage, low: number, mean = 0): BoundedNumber {
   return { mean, low, high: Number.POSITIVE_INFINITY, confidence, isFinal: false }
 }
 
 function around(
   mean: number,
   distance: number,
-  { confidence }: Seen,
+  { confidence }: Coverage,
   least = Number.NEGATIVE_INFINITY,
 ): BoundedNumber {
   // Certainty needs all partitions, even if the sample has no variance.
@@ -84,7 +88,7 @@ function around(
 }
 
 /** The two-sided critical value for a sample of size `count`. */
-function spread(count: number, confidence: number): number {
+function criticalValue(count: number, confidence: number): number {
   const quantile = normalQuantile((1 + confidence) / 2)
   if (count > NORMAL_FROM) return quantile
   return studentFromNormal(quantile, count - 1)
@@ -124,7 +128,7 @@ function polynomial(factors: readonly number[], x: number): number {
 
 /** Student's quantile from the normal one: exact for 1 and 2 degrees of freedom, else Cornish and Fisher's series. */
 function studentFromNormal(z: number, freedom: number): number {
-  const p = normalShare(z)
+  const p = normalCdf(z)
   if (freedom === 1) return Math.tan(Math.PI * (p - 0.5))
   if (freedom === 2) return (2 * p - 1) / Math.sqrt(2 * p * (1 - p))
   const [z3, z5, z7] = [z ** 3, z ** 5, z ** 7]
@@ -137,7 +141,7 @@ function studentFromNormal(z: number, freedom: number): number {
 }
 
 /** The standard normal CDF (Abramowitz and Stegun 7.1.26: seven digits). */
-function normalShare(z: number): number {
+function normalCdf(z: number): number {
   const x = Math.abs(z) / Math.SQRT2
   const t = 1 / (1 + 0.3275911 * x)
   const tail =

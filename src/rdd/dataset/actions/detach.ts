@@ -45,7 +45,7 @@ export async function detach<R, Part>(
   const partials = derived(dataset, partialsOf(dataset.lineage, action))
   const rows = fold === 'row' ? await mergedOnPeers(partials, options, action) : partials
   const output = { kind: 'result', fold, ttlMs: options.ttlMs } as const
-  return handOver<R>(rows, options, '', { ...objectSink(), name }, output)
+  return submit<R>(rows, options, '', { ...objectSink(), name }, output)
 }
 
 export async function detachSaving(
@@ -60,7 +60,7 @@ export async function detachSaving(
   const { name, inferred, isNamed, layout } = sink
   const withoutFiles = (lineage: Lineage): Promise<DetachedJob<void>> => {
     const none = { kind: 'result', fold: 'none', ttlMs: options.ttlMs } as const
-    return handOver(derived(dataset, lineage), options, '', { ...objectSink(), name }, none)
+    return submit(derived(dataset, lineage), options, '', { ...objectSink(), name }, none)
   }
   // The caller still gets a job to wait for.
   if (!(await checkOutput(dataset, path, sink, { ...saving, signal })))
@@ -74,7 +74,7 @@ export async function detachSaving(
     ...((isNamed || mode === 'ignore') && { merge: { mode, ...layout } }),
   }
   const start = async (rows: Dataset, chosen: Sink): Promise<DetachedJob<void>> => {
-    if (!isRemotePath(path)) return handOver(rows, options, path, chosen, output, replication)
+    if (!isRemotePath(path)) return submit(rows, options, path, chosen, output, replication)
     const { detachedS3Save } = await import('../s3-saving.ts')
     return withoutFiles(await detachedS3Save(rows.lineage, { path, mode, sink: chosen }, { signal }))
   }
@@ -104,7 +104,7 @@ async function mergedOnPeers<R, Part>(
   return derived(partials, mergedToOne(partials.lineage, name, fn, partitions, MERGE_DEPTH))
 }
 
-async function handOver<R>(
+async function submit<R>(
   dataset: Dataset,
   options: Detaching,
   path: string,
@@ -122,7 +122,7 @@ async function handOver<R>(
   const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
   const labels = runner.labels(options)
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
-  needNoClient(plan)
+  checkDetachable(plan)
   await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })
@@ -138,7 +138,7 @@ async function handOver<R>(
 }
 
 /** Refuses a plan that uses anything which ends with the client's session. */
-function needNoClient({ nodes, accumulators = [] }: Plan): void {
+function checkDetachable({ nodes, accumulators = [] }: Plan): void {
   const what =
     accumulators.length > 0
       ? 'an accumulator, whose total is with its client: count with an action'

@@ -97,14 +97,14 @@ export async function take<T>(dataset: Dataset, num: number, options: ActionOpti
   const plan = await frozen(dataset, { kind: 'take', count: num }, options)
   const total = plan.nodes.at(-1)!.partitions
   using _warning = dataset.environment.runner.drops.warnAtEnd(plan.labels)
-  let looked = 0
-  while (taken.length < num && looked < total) {
-    const only = upTo(looked, Math.min(looked + partitionsToTry(num, taken.length, looked), total))
+  let scanned = 0
+  while (taken.length < num && scanned < total) {
+    const only = upTo(scanned, Math.min(scanned + partitionsToTry(num, taken.length, scanned), total))
     const round: LabelledPlan = { ...plan, only, action: { kind: 'take', count: num - taken.length } }
     await foldInOrder(partialRows(dataset, round, 'take', options), only, rows => {
       for (const row of rows) if (taken.length < num) taken.push(row as T)
     })
-    looked += only.length
+    scanned += only.length
   }
   return taken
 }
@@ -276,11 +276,11 @@ function keyFn<T>(dataset: Dataset, key: Key<T>, action: string): LineageFn {
 
 const identity = (element: unknown): unknown => element
 
-function partitionsToTry(num: number, taken: number, looked: number): number {
-  if (looked === 0) return 1
-  if (taken === 0) return looked * TAKE_GROWTH
-  const suggested = Math.floor((TAKE_MARGIN * num * looked) / taken) - looked
-  return Math.min(Math.max(suggested, 1), looked * TAKE_GROWTH)
+function partitionsToTry(num: number, taken: number, scanned: number): number {
+  if (scanned === 0) return 1
+  if (taken === 0) return scanned * TAKE_GROWTH
+  const suggested = Math.floor((TAKE_MARGIN * num * scanned) / taken) - scanned
+  return Math.min(Math.max(suggested, 1), scanned * TAKE_GROWTH)
 }
 
 function upTo(start: number, end: number): number[] {

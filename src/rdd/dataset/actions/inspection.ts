@@ -4,7 +4,7 @@ import type { KeptReport } from '../../plan/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Dataset } from '../dataset.ts'
 import { sketch } from '../run.ts'
-import { toldByFiles } from './told-by-files.ts'
+import { inferredDelimiters } from './told-by-files.ts'
 
 /** Inspects a dataset without running a job. Its files are resolved. */
 
@@ -28,16 +28,16 @@ export async function partitioner(
 
 export async function explain(dataset: Dataset, options: AbortOptions = {}): Promise<string> {
   const plan = await sketch(dataset, options)
-  const told = await toldByFiles(plan, dataset.environment.files, options)
-  return plans.explain(plan, await keptOf(dataset, plan, options), told)
+  const annotations = await inferredDelimiters(plan, dataset.environment.files, options)
+  return plans.explain(plan, await cacheReportsOf(dataset, plan, options), annotations)
 }
 
 export async function toDebugString(dataset: Dataset, options?: AbortOptions): Promise<string> {
   const plan = await sketch(dataset, options)
-  return plans.toDebugString(plan, await keptOf(dataset, plan, options))
+  return plans.toDebugString(plan, await cacheReportsOf(dataset, plan, options))
 }
 
-async function keptOf(
+async function cacheReportsOf(
   { environment }: Dataset,
   { nodes }: Plan,
   options: AbortOptions = {},

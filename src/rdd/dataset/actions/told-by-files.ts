@@ -9,12 +9,12 @@ import type { NodeId, Plan } from '../../plan/plan.ts'
 const FILES_MAX = 16
 
 /** For `explain`: describes the delimiters that are inferred for each CSV source. */
-export async function toldByFiles(
+export async function inferredDelimiters(
   { nodes }: Plan,
   resolver: FileResolver,
   options: AbortOptions,
 ): Promise<Map<NodeId, string>> {
-  const told = new Map<NodeId, string>()
+  const annotations = new Map<NodeId, string>()
   for (const [id, node] of nodes.entries()) {
     if (node.op !== 'files' || node.read.kind !== 'builtin' || node.read.name !== 'readCsv') continue
     const [csv = {}] = (node.read.args ?? []) as [CsvOptions?]
@@ -28,9 +28,9 @@ export async function toldByFiles(
       )
       if (delimiter !== undefined) found.set(delimiter, [...(found.get(delimiter) ?? []), file.path])
     }
-    told.set(id, describe(found, node.files.length))
+    annotations.set(id, describe(found, node.files.length))
   }
-  return told
+  return annotations
 }
 
 function describe(found: ReadonlyMap<string, readonly string[]>, files: number): string {

@@ -1,4 +1,4 @@
-import { smallTogether } from './neighbours.ts'
+import { groupSmallParts } from './neighbours.ts'
 import type { FileRange, StoredBlock, StoredFile } from '../plan.ts'
 
 /** Divides resolved files into partitions, without I/O. */
@@ -37,11 +37,11 @@ export function undividedBlocks({ by }: FileLayout): number {
 export function partsOf(files: readonly FoundFile[], layout: FileLayout): FileRange[][] {
   switch (layout.by) {
     case 'bytes':
-      return together(files, layout.partitions)
+      return groupFiles(files, layout.partitions)
     case 'file':
       return files.map((file, index) => [whole(file, index)])
     case 'block':
-      return smallTogether(
+      return groupSmallParts(
         files.flatMap((file, index) =>
           file.packed || !layout.cuts.includes(file.cut)
             ? [whole(file, index)]
@@ -105,7 +105,7 @@ function cutAt(file: StoredFile, index: number, align: (end: number) => number):
 }
 
 /** Groups adjacent files up to the mean size of a partition. */
-function together(files: readonly FoundFile[], partitions: number): FileRange[][] {
+function groupFiles(files: readonly FoundFile[], partitions: number): FileRange[][] {
   const share = Math.max(
     1,
     Math.ceil(files.reduce((sum, { blocks }) => sum + sizeOf(blocks), 0) / partitions),

@@ -5,22 +5,22 @@ import { SMALL_PARTS } from '../../config.ts'
  * load balancing needs more tasks than workers.
  * @param least The minimum number of groups.
  */
-export function smallTogether<Part>(
+export function groupSmallParts<Part>(
   parts: readonly Part[],
   bytesOf: (part: Part) => number,
   least = 1,
 ): [Part, ...Part[]][] {
-  const groupsMin = Math.max(SMALL_PARTS.alone, least)
+  const groupsMin = Math.max(SMALL_PARTS.ungroupedMax, least)
   if (parts.length <= groupsMin) return parts.map(part => [part])
   const costOf = (part: Part): number => bytesOf(part) + SMALL_PARTS.openBytes
   const share = parts.reduce((sum, part) => sum + costOf(part), 0) / groupsMin
-  const room = Math.min(share, SMALL_PARTS.togetherBytes)
+  const groupBytesMax = Math.min(share, SMALL_PARTS.groupBytes)
   const groups: [Part, ...Part[]][] = []
   let cost = 0
   for (const part of parts) {
     cost += costOf(part)
     const open = groups.at(-1)
-    if (open !== undefined && cost <= room) open.push(part)
+    if (open !== undefined && cost <= groupBytesMax) open.push(part)
     else {
       groups.push([part])
       cost = costOf(part)

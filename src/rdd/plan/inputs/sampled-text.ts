@@ -3,9 +3,9 @@ import type { LineRange, Plan, PlanNode, TextSplit } from '../plan.ts'
 import { piecesOf } from './text-splits.ts'
 
 /** A few hundred typical lines. */
-const PLACE_BYTES = 32 * 1024
+const WINDOW_BYTES = 32 * 1024
 /** Blocks are read and verified in larger chunks, so denser sampling is hardly faster than a full scan. */
-const PLACES_APART_MIN = 8
+const STRIDE_MIN = 8
 
 /**
  * Restricts a plan to a deterministic stratified sample of its text: about `windows` byte ranges, one from each equal
@@ -13,21 +13,21 @@ const PLACES_APART_MIN = 8
  * @returns Undefined if the plan has whole-partition operators, shuffles, cached nodes or sources other than text, or
  * if the text is too short for sampling to pay.
  */
-export function sampledText(plan: Plan, places: number): Plan | undefined {
+export function sampledText(plan: Plan, windows: number): Plan | undefined {
   if (!plan.nodes.every(isPerElement)) return undefined
   const all = plan.nodes.flatMap(node => (node.op === 'textFile' ? node.splits.flatMap(piecesOf) : []))
-  const apart = Math.floor(all.reduce((sum, split) => sum + placesIn(split), 0) / places)
-  if (apart < PLACES_APART_MIN) return undefined
+  const stride = Math.floor(all.reduce((sum, split) => sum + windowsIn(split), 0) / windows)
+  if (stride < STRIDE_MIN) return undefined
   const random = seededRandom(0)
   let first = 0
-  let stretch = 0
-  let next = below(random, apart)
+  let stratum = 0
+  let next = below(random, stride)
   const sampled = ({ more, ...split }: TextSplit): TextSplit => {
     const chosen: LineRange[] = []
-    const behind = first + placesIn(split)
-    for (; next < behind; next = ++stretch * apart + below(random, apart)) {
-      const start = split.start + (next - first) * PLACE_BYTES
-      chosen.push({ start, end: Math.min(start + PLACE_BYTES, split.end) })
+    const behind = first + windowsIn(split)
+    for (; next < behind; next = ++stratum * stride + below(random, stride)) {
+      const start = split.start + (next - first) * WINDOW_BYTES
+      chosen.push({ start, end: Math.min(start + WINDOW_BYTES, split.end) })
     }
     first = behind
     return { ...split, places: chosen, ...(more && { more: more.map(sampled) }) }
@@ -38,8 +38,8 @@ export function sampledText(plan: Plan, places: number): Plan | undefined {
   return { ...plan, nodes }
 }
 
-function placesIn({ start, end }: LineRange): number {
-  return Math.ceil((end - start) / PLACE_BYTES)
+function windowsIn({ start, end }: LineRange): number {
+  return Math.ceil((end - start) / WINDOW_BYTES)
 }
 
 /** Whether the node processes each line independently. */

@@ -1,13 +1,13 @@
 import { invariant } from '../../../base/errors.ts'
 import { SCHEDULER } from '../../config.ts'
-import type { OutputRegistry } from './output-registry.ts'
+import type { MapOutputTracker } from './output-registry.ts'
 import type { JobProgress, JobSpec } from '../scheduler-types.ts'
 import { StageTasks } from './stage-tasks.ts'
 import type { Attempt, Task } from './task-state.ts'
-import { TaskStory } from './task-story.ts'
+import { TaskHistory } from './task-story.ts'
 import type { Stage, TaskId } from '../../plan/task.ts'
 
-export interface Waiting {
+export interface PendingTask {
   stage: Stage
   task: Task
 }
@@ -18,12 +18,12 @@ type IsOpen = (stage: Stage) => boolean
 const ALL_OPEN: IsOpen = () => true
 
 /** The progress of a job that runs only on the leader's executor. */
-export interface Near {
+export interface LeaderLocalProgress {
   sinceMs: number
   /** The time of the next progress check. */
-  lookMs: number
+  checkMs: number
   ended: number
-  seen: number
+  endedAtLastCheck: number
 }
 
 /** The scheduler's state of one job: its stages, tasks and counters. */
@@ -34,11 +34,11 @@ export class JobState {
   /** The progress has changed since it was last reported. */
   changed = true
   /** When a task was last launched on a holder of its cached input. Initially the submission time. */
-  nearMs = 0
+  lastLocalLaunchMs = 0
   /** When progress was last reported. Initially the submission time. */
   reportedMs = 0
   /** Set while the job runs only on the leader's executor. */
-  near: Near | undefined
+  leaderLocal: LeaderLocalProgress | undefined
   /** Some of its stages need resources. */
   readonly needsResources: boolean
   /** It has started no task, and starts none until it is known that all its stages can run. */
@@ -49,7 +49,7 @@ export class JobState {
   resourceTurn = 0
   readonly #stages: StageTasks[]
   readonly #result: StageTasks
-  #places: Places
+  #locality: Locality
   #running = 0
   #started = 0
   #retried = 0
@@ -57,16 +57,16 @@ export class JobState {
   /** Results that are neither accepted nor sealed. */
   #missing: number
   /** Attempts to cancel, because their tasks finished elsewhere. */
-  #needless: Attempt[] = []
+  #redundant: Attempt[] = []
 
   constructor(spec: JobSpec) {
     this.spec = spec
-    this.#places = placesOf(spec)
+    this.#locality = localityOf(spec)
     this.needsResources = spec.stages.some(({ resources }) => resources !== undefined)
-    const story = new TaskStory()
+    const history = new TaskHistory()
     this.#stages = spec.stages.map(stage => {
       const shuffle = stage.sink.kind === 'result' ? undefined : spec.shuffles[stage.sink.node]!
-      return new StageTasks(stage, { shuffle, story })
+      return new StageTasks(stage, { shuffle, history })
     })
     this.#result = this.#stages.find(({ makesResults }) => makesResults)!
     this.#unaccepted = this.#result.tasks.size
@@ -77,31 +77,31 @@ export class JobState {
   /** Called when the requester has reattached or found a new leader. */
   resubmit(spec: JobSpec): void {
     this.spec = { ...spec, stages: this.spec.stages }
-    this.#places = placesOf(spec)
+    this.#locality = localityOf(spec)
     this.accept(spec.accepted)
   }
 
   /** Peers that cache the task's input, or else those that the SQL planner chose. */
-  keptAt({ stage, partition }: Task): readonly string[] {
+  cachedAt({ stage, partition }: Task): readonly string[] {
     return this.spec.keptAt[stage]?.[partition] ?? this.spec.plannedAt?.[stage]?.[partition] ?? []
   }
 
   /** Whether the peer caches the task's input and the locality wait has not expired. Such a task is not stolen. */
   waitsAt(peer: string, task: Task, nowMs: number): boolean {
-    return nowMs - this.nearMs < SCHEDULER.localityWaitMs && this.keptAt(task).includes(peer)
+    return nowMs - this.lastLocalLaunchMs < SCHEDULER.localityWaitMs && this.cachedAt(task).includes(peer)
   }
 
   /** Whether `cachedAt` is non-empty for some task. */
-  get readsKept(): boolean {
-    return this.#places.readsKept
+  get readsCache(): boolean {
+    return this.#locality.readsCache
   }
 
   /** Whether no task of the stage has a preferred location. */
   runsAnywhere(stage: Stage): boolean {
-    return !this.#places.stages.has(stage.id)
+    return !this.#locality.stages.has(stage.id)
   }
 
-  get hasNoPlace(): boolean {
+  get hasNoLocality(): boolean {
     return this.spec.stages.every(stage => this.runsAnywhere(stage))
   }
 
@@ -129,7 +129,7 @@ export class JobState {
 
   /** Counts an attempt that this leader launches. */
   countStart(task: Task, peer: string): void {
-    this.#countGiven(task, peer, 1)
+    this.#countAssigned(task, peer, 1)
     this.#started += 1
     if (task.hasBegun) this.#retried += 1
     task.started += 1
@@ -137,15 +137,15 @@ export class JobState {
 
   /** Undoes `countStart` for an attempt that was recalled before it started. */
   countReturn(task: Task, peer: string): void {
-    this.#countGiven(task, peer, -1)
+    this.#countAssigned(task, peer, -1)
     task.returned += 1
     this.#started -= 1
     if (task.hasBegun) this.#retried -= 1
   }
 
-  #countGiven({ stage }: Task, peer: string, attempts: number): void {
-    const { given } = this.#stages[stage]!
-    given.set(peer, (given.get(peer) ?? 0) + attempts)
+  #countAssigned({ stage }: Task, peer: string, attempts: number): void {
+    const { assigned } = this.#stages[stage]!
+    assigned.set(peer, (assigned.get(peer) ?? 0) + attempts)
   }
 
   /** Ends an attempt with any outcome. Returns it if it was running. */
@@ -163,8 +163,8 @@ export class JobState {
   }
 
   /** For successful attempts only. */
-  took(stage: number, durationMs: number): void {
-    this.#stages[stage]!.took(durationMs)
+  recordDuration(stage: number, durationMs: number): void {
+    this.#stages[stage]!.recordDuration(durationMs)
   }
 
   /** The first complete attempt wins. */
@@ -186,7 +186,7 @@ export class JobState {
   }
 
   #drop(attempts: readonly Attempt[]): void {
-    this.#needless.push(...attempts)
+    this.#redundant.push(...attempts)
     this.#running -= attempts.length
     this.changed = true
   }
@@ -194,10 +194,10 @@ export class JobState {
   /**
    * Removes and returns the attempts whose tasks finished elsewhere. The caller must cancel them at their executors.
    */
-  takeNeedless(): readonly Attempt[] {
-    const needless = this.#needless
-    if (needless.length > 0) this.#needless = []
-    return needless
+  takeRedundant(): readonly Attempt[] {
+    const redundant = this.#redundant
+    if (redundant.length > 0) this.#redundant = []
+    return redundant
   }
 
   /** Requeues a task whose sealed result cannot be fetched. */
@@ -207,7 +207,7 @@ export class JobState {
     this.#missing += 1
     task.lose()
     this.changed = true
-    this.again(task)
+    this.requeue(task)
   }
 
   /** The requester has all results. */
@@ -216,11 +216,11 @@ export class JobState {
   }
 
   /** Marks attempts as redundant if their map outputs were found elsewhere. */
-  dropDone(outputs: OutputRegistry): void {
+  dropDone(outputs: MapOutputTracker): void {
     for (const { makesResults, tasks } of this.#stages) {
       if (makesResults) continue
       for (const task of tasks.values())
-        if (task.isRunning && this.isDone(task, outputs)) this.#needless.push(...this.endAll(task))
+        if (task.isRunning && this.isDone(task, outputs)) this.#redundant.push(...this.endAll(task))
     }
   }
 
@@ -238,7 +238,7 @@ export class JobState {
     )
   }
 
-  isDone(task: Task, outputs: OutputRegistry): boolean {
+  isDone(task: Task, outputs: MapOutputTracker): boolean {
     return this.#stages[task.stage]!.isDone(task, outputs)
   }
 
@@ -248,7 +248,7 @@ export class JobState {
       for (const [key, attempt] of task.attempts) {
         if (attempt.peer !== peer) continue
         this.end(task, key)
-        this.again(task)
+        this.requeue(task)
       }
       if (task.state.is === 'sealed' && task.state.at === peer) this.loseResult(task.partition)
     }
@@ -256,12 +256,12 @@ export class JobState {
   }
 
   /** Stages that have yet to run, now or later. */
-  unfinishedStages(outputs: OutputRegistry): Stage[] {
+  unfinishedStages(outputs: MapOutputTracker): Stage[] {
     return this.#needed(outputs, true).map(({ stage }) => stage)
   }
 
   /** Stages with tasks to start now. */
-  #due(outputs: OutputRegistry): StageTasks[] {
+  #due(outputs: MapOutputTracker): StageTasks[] {
     return this.isHeld ? [] : this.#needed(outputs, false)
   }
 
@@ -269,7 +269,7 @@ export class JobState {
    * Stages that the action needs, transitively. A stage with complete outputs is skipped, with its ancestors.
    * @param withLater Includes stages whose inputs are incomplete.
    */
-  #needed(outputs: OutputRegistry, withLater: boolean): StageTasks[] {
+  #needed(outputs: MapOutputTracker, withLater: boolean): StageTasks[] {
     const due: StageTasks[] = []
     const seen = new Set<number>()
     const need = (index: number): void => {
@@ -286,35 +286,35 @@ export class JobState {
     return due
   }
 
-  #isComplete(index: number, outputs: OutputRegistry): boolean {
+  #isComplete(index: number, outputs: MapOutputTracker): boolean {
     const tasks = this.#stages[index]!
     return tasks.makesResults ? this.#missing === 0 : tasks.hasAllOutputs(outputs)
   }
 
   /** An upper bound on the number of pending tasks. */
-  waitingAbout(outputs: OutputRegistry, isOpen = ALL_OPEN): number {
+  pendingEstimate(outputs: MapOutputTracker, isOpen = ALL_OPEN): number {
     return this.#due(outputs).reduce(
-      (sum, tasks) => sum + (isOpen(tasks.stage) ? tasks.waitingAbout(outputs) : 0),
+      (sum, tasks) => sum + (isOpen(tasks.stage) ? tasks.pendingEstimate(outputs) : 0),
       0,
     )
   }
 
   /** Yields the tasks that can start now, in order. A task stays pending until it is launched. */
-  *waiting(outputs: OutputRegistry, isOpen = ALL_OPEN): Generator<Waiting> {
+  *pending(outputs: MapOutputTracker, isOpen = ALL_OPEN): Generator<PendingTask> {
     for (const tasks of this.#due(outputs)) {
-      for (const task of tasks.waiting(outputs)) {
+      for (const task of tasks.pending(outputs)) {
         if (!isOpen(tasks.stage)) break
         yield { stage: tasks.stage, task }
       }
     }
   }
 
-  again(task: Task): void {
-    this.#stages[task.stage]!.again(task)
+  requeue(task: Task): void {
+    this.#stages[task.stage]!.requeue(task)
   }
 
   /** Candidates for speculation. Skips stages whose tasks must not run twice at once. */
-  *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Waiting> {
+  *stragglers(outputs: MapOutputTracker, nowMs: number): Generator<PendingTask> {
     for (const tasks of this.#due(outputs)) {
       if (this.spec.runsOnce.includes(tasks.stage.id)) continue
       for (const task of tasks.stragglers(outputs, nowMs)) yield { stage: tasks.stage, task }
@@ -322,9 +322,9 @@ export class JobState {
   }
 
   /** Checks that counters and queues agree with the task states. */
-  assertInvariants(outputs: OutputRegistry): void {
+  assertInvariants(outputs: MapOutputTracker): void {
     const { jobId } = this.spec
-    invariant(this.#needless.length === 0, `${jobId} has attempts at tasks that have their results`)
+    invariant(this.#redundant.length === 0, `${jobId} has attempts at tasks that have their results`)
     invariant(!this.isHeld || this.#started === 0, `${jobId} is held after it has started tasks`)
     let running = 0
     for (const { makesResults, tasks } of this.#stages) {
@@ -343,10 +343,10 @@ export class JobState {
     )
     const missing = results.filter(({ hasResult }) => !hasResult).length
     invariant(missing === this.#missing, `${jobId} lacks ${missing} results, not ${this.#missing}`)
-    const waiting = new Set(Array.from(this.waiting(outputs), ({ task }) => task))
+    const pending = new Set(Array.from(this.pending(outputs), ({ task }) => task))
     for (const { tasks } of this.#due(outputs)) {
       for (const task of tasks.values())
-        task.check(task.isRunning || this.isDone(task, outputs) || waiting.has(task), 'is left out')
+        task.check(task.isRunning || this.isDone(task, outputs) || pending.has(task), 'is left out')
     }
   }
 
@@ -369,15 +369,15 @@ export class JobState {
 }
 
 /** Computed once, because testing a record for emptiness lists all its keys. */
-interface Places {
+interface Locality {
   /** Stages in which some task has a preferred location. */
   stages: Set<number>
-  readsKept: boolean
+  readsCache: boolean
 }
 
-function placesOf({ preferred, keptAt, plannedAt = {} }: JobSpec): Places {
+function localityOf({ preferred, keptAt, plannedAt = {} }: JobSpec): Locality {
   const filled = (byStage: Record<number, object>): number[] =>
     Object.entries(byStage).flatMap(([id, tasks]) => (Object.keys(tasks).length > 0 ? Number(id) : []))
-  const kept = [...filled(keptAt), ...filled(plannedAt)]
-  return { stages: new Set([...filled(preferred), ...kept]), readsKept: kept.length > 0 }
+  const cached = [...filled(keptAt), ...filled(plannedAt)]
+  return { stages: new Set([...filled(preferred), ...cached]), readsCache: cached.length > 0 }
 }

@@ -12,7 +12,7 @@ interface Shuffle {
   /** The sum over `outputs`. */
   sizeBytes: number
   /** The last checksum of each map output. It survives a loss, to detect a recomputation that differs. */
-  first: Map<number, number>
+  previous: Map<number, number>
   /** Memoizes `locationsOf` until an output changes, since readers are launched in many batches. */
   locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
 }
@@ -21,7 +21,7 @@ interface Shuffle {
  * Tracks which executor holds each map output. Shuffles are keyed `<session>/<fingerprint>`, so later actions reuse
  * them.
  */
-export class OutputRegistry {
+export class MapOutputTracker {
   readonly #shuffles = new Map<string, Shuffle>()
   #losses = 0
 
@@ -40,17 +40,17 @@ export class OutputRegistry {
     if (known === undefined) {
       this.#shuffles.set(
         shuffle,
-        (known = { outputs: new Map(), sizeBytes: 0, first: new Map(), locations: undefined }),
+        (known = { outputs: new Map(), sizeBytes: 0, previous: new Map(), locations: undefined }),
       )
     }
-    const there = known.outputs.get(map)
-    if (there !== undefined && there.peer !== peer) return false
+    const existing = known.outputs.get(map)
+    if (existing !== undefined && existing.peer !== peer) return false
     known.outputs.set(map, output)
-    known.sizeBytes += sizeBytes - (there?.sizeBytes ?? 0)
+    known.sizeBytes += sizeBytes - (existing?.sizeBytes ?? 0)
     known.locations = undefined
-    const first = known.first.get(map)
-    known.first.set(map, checksum)
-    return first !== undefined && first !== checksum
+    const previous = known.previous.get(map)
+    known.previous.set(map, checksum)
+    return previous !== undefined && previous !== checksum
   }
 
   has(shuffle: string, map: number): boolean {

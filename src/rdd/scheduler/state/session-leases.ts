@@ -1,14 +1,14 @@
 import { SCHEDULER } from '../../config.ts'
 
 /** The weight of a faster task in the moving average of task durations. */
-const PACE_WEIGHT = 0.25
+const DECAY_WEIGHT = 0.25
 /** The cost of dispatching a task, which bounds the estimate from below. */
-const PACE_MIN_MS = 0.15
+const TASK_MIN_MS = 0.15
 
 interface Lease {
   untilMs: number
   /** A moving estimate of the session's task duration. */
-  paceMs: number | undefined
+  taskMs: number | undefined
 }
 
 /** The leases of live sessions, with an estimate of each session's task duration. */
@@ -22,12 +22,12 @@ export class SessionLeases {
   renew(session: string, nowMs: number): void {
     const untilMs = nowMs + SCHEDULER.leaseMs
     const known = this.#leases.get(session)
-    if (known === undefined) this.#leases.set(session, { untilMs, paceMs: undefined })
+    if (known === undefined) this.#leases.set(session, { untilMs, taskMs: undefined })
     else known.untilMs = untilMs
   }
 
   /** Starts a lease if there is none, so that its expiry deletes the outputs. A task may outlive its session. */
-  found(session: string, nowMs: number): void {
+  ensure(session: string, nowMs: number): void {
     if (!this.#leases.has(session)) this.renew(session, nowMs)
   }
 
@@ -40,16 +40,16 @@ export class SessionLeases {
   }
 
   /** The estimate rises at once and decays slowly, so that tasks do not queue behind long ones. */
-  took(session: string, durationMs: number): void {
+  recordDuration(session: string, durationMs: number): void {
     const lease = this.#leases.get(session)
     if (lease === undefined) return
-    const known = lease.paceMs ?? durationMs
-    const paceMs = Math.max(durationMs, known + (durationMs - known) * PACE_WEIGHT)
-    lease.paceMs = Math.max(PACE_MIN_MS, paceMs)
+    const known = lease.taskMs ?? durationMs
+    const taskMs = Math.max(durationMs, known + (durationMs - known) * DECAY_WEIGHT)
+    lease.taskMs = Math.max(TASK_MIN_MS, taskMs)
   }
 
   /** Infinity until the session has finished a task, since the first may be long. */
-  paceMs(session: string): number {
-    return this.#leases.get(session)?.paceMs ?? Infinity
+  taskMs(session: string): number {
+    return this.#leases.get(session)?.taskMs ?? Infinity
   }
 }

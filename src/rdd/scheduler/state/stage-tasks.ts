@@ -1,7 +1,7 @@
 import { SCHEDULER } from '../../config.ts'
-import type { OutputRegistry } from './output-registry.ts'
+import type { MapOutputTracker } from './output-registry.ts'
 import { Task } from './task-state.ts'
-import type { TaskStory } from './task-story.ts'
+import type { TaskHistory } from './task-story.ts'
 import type { Stage } from '../../plan/task.ts'
 
 /** Enough samples for a median. */
@@ -13,7 +13,7 @@ export class StageTasks {
   /** By partition. */
   readonly tasks: ReadonlyMap<number, Task>
   /** Attempts assigned to each peer, less those it returned. */
-  readonly given = new Map<string, number>()
+  readonly assigned = new Map<string, number>()
   /** When assignment first considered this stage while some peer was slow. */
   dueMs: number | undefined
   /** The shuffle that the stage writes. Undefined for the result stage. */
@@ -29,13 +29,13 @@ export class StageTasks {
 
   constructor(
     stage: Stage,
-    options: { shuffle: { key: string; maps: number } | undefined; story: TaskStory },
+    options: { shuffle: { key: string; maps: number } | undefined; history: TaskHistory },
   ) {
     this.stage = stage
     this.#shuffle = options.shuffle
-    const { story } = options
+    const { history } = options
     const { id, resources } = stage
-    this.#queue = stage.partitions.map(partition => new Task({ stage: id, partition, story, resources }))
+    this.#queue = stage.partitions.map(partition => new Task({ stage: id, partition, history, resources }))
     this.tasks = new Map(this.#queue.map(task => [task.partition, task]))
   }
 
@@ -43,25 +43,25 @@ export class StageTasks {
     return this.#shuffle === undefined
   }
 
-  isDone(task: Task, outputs: OutputRegistry): boolean {
+  isDone(task: Task, outputs: MapOutputTracker): boolean {
     if (this.#shuffle === undefined) return task.hasResult
-    const isThere = outputs.has(this.#shuffle.key, task.partition)
-    if (isThere) task.wasDone = true
-    return isThere
+    const exists = outputs.has(this.#shuffle.key, task.partition)
+    if (exists) task.wasDone = true
+    return exists
   }
 
-  hasAllOutputs(outputs: OutputRegistry): boolean {
+  hasAllOutputs(outputs: MapOutputTracker): boolean {
     return this.#shuffle !== undefined && outputs.complete(this.#shuffle.key, this.#shuffle.maps)
   }
 
   /** An upper bound on the number of pending tasks. */
-  waitingAbout(outputs: OutputRegistry): number {
+  pendingEstimate(outputs: MapOutputTracker): number {
     this.#refresh(outputs)
     return this.#queue.length - this.#next
   }
 
   /** Yields the tasks that can start now, in order. The stage's inputs must be complete. */
-  *waiting(outputs: OutputRegistry): Generator<Task> {
+  *pending(outputs: MapOutputTracker): Generator<Task> {
     this.#refresh(outputs)
     const queue = this.#queue
     const isWaiting = (task: Task): boolean => !task.isRunning && !this.isDone(task, outputs)
@@ -74,13 +74,13 @@ export class StageTasks {
   }
 
   /** After a loss, any finished map task may have to rerun. */
-  #refresh(outputs: OutputRegistry): void {
+  #refresh(outputs: MapOutputTracker): void {
     if (this.#losses === outputs.losses) return
     this.#losses = outputs.losses
     if (!this.makesResults) this.#queueAll()
   }
 
-  again(task: Task): void {
+  requeue(task: Task): void {
     if (this.#queue.length > 2 * this.tasks.size) this.#queueAll()
     else this.#queue.push(task)
   }
@@ -91,14 +91,14 @@ export class StageTasks {
   }
 
   /** For successful attempts only. */
-  took(durationMs: number): void {
+  recordDuration(durationMs: number): void {
     // A ring buffer, since recent durations best predict those of running tasks.
     this.#durationsMs[this.#finished % DURATIONS_MAX] = durationMs
     this.#finished += 1
   }
 
   /** Tasks whose only attempt runs far longer than the median. Yields none until the stage is nearly done. */
-  *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Task> {
+  *stragglers(outputs: MapOutputTracker, nowMs: number): Generator<Task> {
     if (this.#durationsMs.length === 0) return
     let done = 0
     for (const task of this.tasks.values()) if (this.isDone(task, outputs)) done += 1

@@ -1,6 +1,6 @@
 import { invariant, type WireError } from '../../../base/errors.ts'
 import type { Resources } from '../../../base/resources.ts'
-import type { TaskStory } from './task-story.ts'
+import type { TaskHistory } from './task-history.ts'
 import { attemptKey, type TaskId } from '../../plan/task.ts'
 
 export interface Attempt {
@@ -36,7 +36,7 @@ export class Task {
   readonly partition: number
   /** What each attempt needs of its peer. */
   readonly resources: Resources | undefined
-  readonly #story: TaskStory
+  readonly #history: TaskHistory
   #state: TaskState = IDLE
   /** Its output has existed at some time. */
   wasDone = false
@@ -55,18 +55,18 @@ export class Task {
   constructor({
     stage,
     partition,
-    story,
+    history,
     resources,
   }: {
     stage: number
     partition: number
-    story: TaskStory
+    history: TaskHistory
     resources?: Resources | undefined
   }) {
     this.resources = resources
     this.stage = stage
     this.partition = partition
-    this.#story = story
+    this.#history = history
   }
 
   get state(): TaskState {
@@ -99,8 +99,9 @@ export class Task {
     if (this.#state.is === 'running') {
       if (this.#state.attempts.has(key)) return false
       this.#state.attempts.set(key, attempt)
-      this.#tell(`${key} began at ${attempt.peer}, beside another one`)
-    } else this.#become({ is: 'running', attempts: new Map([[key, attempt]]) }, `${key} at ${attempt.peer}`)
+      this.#record(`${key} began at ${attempt.peer}, beside another one`)
+    } else
+      this.#transition({ is: 'running', attempts: new Map([[key, attempt]]) }, `${key} at ${attempt.peer}`)
     return true
   }
 
@@ -111,38 +112,41 @@ export class Task {
     const attempt = attempts.get(key)
     if (attempt === undefined) return undefined
     attempts.delete(key)
-    if (attempts.size === 0) this.#become(IDLE, `${key} ended`)
-    else this.#tell(`${key} ended, another one goes on`)
+    if (attempts.size === 0) this.#transition(IDLE, `${key} ended`)
+    else this.#record(`${key} ended, another one goes on`)
     return attempt
   }
 
   /** idle, running → sealed. Returns the attempts that are now redundant. */
   seal(at: string): Attempt[] {
     this.check(!this.hasResult, `has its result, and another one is sealed at ${at}`)
-    const needless = [...this.attempts.values()]
-    this.#become({ is: 'sealed', at }, `at ${at}`)
-    return needless
+    const redundant = [...this.attempts.values()]
+    this.#transition({ is: 'sealed', at }, `at ${at}`)
+    return redundant
   }
 
   /** idle, running, sealed → accepted. Returns the attempts that are now redundant. */
   accept(): Attempt[] {
     this.check(this.#state.is !== 'accepted', 'is accepted twice')
-    const needless = [...this.attempts.values()]
-    this.#become(ACCEPTED, '')
-    return needless
+    const redundant = [...this.attempts.values()]
+    this.#transition(ACCEPTED, '')
+    return redundant
   }
 
   /** sealed → idle: the result cannot be fetched. */
   lose(): void {
     this.check(this.#state.is === 'sealed', 'loses a result that is sealed nowhere')
     this.wasDone = true
-    this.#become(IDLE, 'the result was lost')
+    this.#transition(IDLE, 'the result was lost')
   }
 
   /** Asserts an invariant. The error includes the task's recent transitions. */
-  check(claim: boolean, breach: string): void {
-    if (!claim)
-      invariant(false, `task ${this.stage}.${this.partition} ${breach}. Its story: ${this.#story.of(this)}`)
+  check(condition: boolean, violation: string): void {
+    if (!condition)
+      invariant(
+        false,
+        `task ${this.stage}.${this.partition} ${violation}. Its history: ${this.#history.of(this)}`,
+      )
   }
 
   assertInvariants(): void {
@@ -155,12 +159,12 @@ export class Task {
     this.check(this.returned <= this.started, `had ${this.returned} of ${this.started} attempts back`)
   }
 
-  #become(state: TaskState, why: string): void {
-    this.#tell(`${this.#state.is} → ${state.is}${why === '' ? '' : ` (${why})`}`)
+  #transition(state: TaskState, why: string): void {
+    this.#record(`${this.#state.is} → ${state.is}${why === '' ? '' : ` (${why})`}`)
     this.#state = state
   }
 
-  #tell(what: string): void {
-    this.#story.add({ stage: this.stage, partition: this.partition, what })
+  #record(what: string): void {
+    this.#history.add({ stage: this.stage, partition: this.partition, what })
   }
 }

@@ -7,10 +7,10 @@ interface Entry {
 /** Transitions retained per job. The oldest are overwritten. */
 const ENTRIES_MAX = 500
 /** Transitions shown in an error. */
-const TOLD_MAX = 10
+const SHOWN_MAX = 10
 
 /** The recent state transitions of a job's tasks, for debugging invariant violations. */
-export class TaskStory {
+export class TaskHistory {
   /** A ring buffer. */
   readonly #entries: Entry[] = []
   #next = 0
@@ -26,7 +26,7 @@ export class TaskStory {
     const own = all.filter(entry => entry.stage === stage && entry.partition === partition)
     if (own.length === 0) return 'nothing is remembered of it'
     return own
-      .slice(-TOLD_MAX)
+      .slice(-SHOWN_MAX)
       .map(({ what }) => what)
       .join('; ')
   }
