@@ -4,7 +4,10 @@ import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import type { JobMutant } from './job-world.ts'
 
-/** Bugs planted one at a time, each the breach of one rule, and the harm by which they must show; `from`: rare ones are looked for from there. */
+/**
+ * Seeded bugs, each breaking one rule, with the symptom that must expose it. `from` is the first seed to try for a rare
+ * one.
+ */
 export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: RegExp; from?: number }> = {
   'believes in the outputs of an executor that is gone': {
     mutant: () => ({
@@ -56,7 +59,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
         return [...failures, event]
       },
     }),
-    // Told before the executor counts as gone, so a reader may be sent there once more.
+    // The failures precede executor-gone, so a reader may be sent there once more.
     symptom: /TASK_FAILED|which is gone|is failed/,
   },
   'takes results that went with an answer for heard': {

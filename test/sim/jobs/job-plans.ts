@@ -14,15 +14,15 @@ const PARTITIONS_MAX = 12
 
 /** The share of plans with the narrow nodes over several partitions, which leave less room for shuffles. */
 const RICH = 0.4
-/** The share of such a plan's nodes that are kept where they were computed. */
+/** The share of such a plan's nodes that are cached. */
 const CACHED = 0.2
-/** The same of plans with a map output that changes: what is kept of the old one does harm only there. */
+/** The same for plans with a changing map output, the only ones where a stale cache entry matters. */
 const KEPT = 0.8
 
 /** @param isSteady What is computed twice is the same. */
 export function randomPlan(random: Random, name: string, isSteady: boolean): Plan {
   const nodes: PlanNode[] = []
-  // What changes needs shuffles after shuffles to do harm.
+  // A changed output corrupts results only with chained shuffles.
   const isRich = random.next() < (isSteady ? RICH : RICH / 2)
   const add = (fields: Fields<PlanNode>): void => {
     const cached = fields.op !== 'shuffle' && random.next() < (isRich ? CACHED : isSteady ? 0 : KEPT)
@@ -101,7 +101,7 @@ function addNarrow(
 /** What a map output is worth to one reduce partition. */
 export type ReadBucket = (shuffle: NodeId, map: number, reduce: number) => number
 
-/** What one partition of a cached node is worth, where it is kept or by computing it. */
+/** The value of one partition of a cached node, from the cache or by computing it. */
 export type Keep = (id: NodeId, partition: number, compute: () => number) => number
 
 /** What one partition of a node is worth, with shuffles read through `read`. */

@@ -16,22 +16,22 @@ import { SimRequester } from './sim-requester.ts'
 /** A bug, planted from outside. */
 export interface JobMutant {
   scheduler?: typeof Scheduler
-  /** What the scheduler is told instead. */
+  /** Replaces an event before the scheduler sees it. */
   rewriteEvent?: (event: SchedulerEvent, leader: SimLeader) => SchedulerEvent[]
   obeysAnybody?: boolean
   reportsToAnybody?: boolean
   acceptsTwice?: boolean
   /** What went with an answer is taken for heard. */
   trustsAnswers?: boolean
-  /** Tasks that are called back are dropped, and nobody is told. */
+  /** Recalled tasks are dropped silently. */
   losesRecalled?: boolean
   /** The leader keeps to itself that a requester is behind another peer now. */
   tellsNobodyOfMoves?: boolean
-  /** The requester does not tell the leader so. */
+  /** The requester does not notify the leader of that. */
   movesInSilence?: boolean
   /** An executor takes the first death of a worker for the fault of the task that ran. */
   condemnsSuspects?: boolean
-  /** An executor takes what it has ever kept for there. */
+  /** An executor assumes that everything it ever cached still exists. */
   trustsWhatWasKept?: boolean
   /** An executor takes what it keeps, whatever that was computed from. */
   takesAnyVersion?: boolean
@@ -78,7 +78,7 @@ export class JobWorld {
   readonly workerDeaths: WorkerDeath[] = []
   /** The latest that was elected. */
   leader: { term: number; peer: SimPeer } | undefined
-  /** `<jobId> <term>`: its leader was told that the job is over. */
+  /** `<jobId> <term>`: that term's leader knows that the job ended. */
   readonly #ended = new Set<string>()
   #term = 0
   #electing = false
@@ -149,12 +149,12 @@ export class JobWorld {
     for (const peer of this.peers) peer.start()
   }
 
-  /** The leader of that term was told that the job is over, and has to keep to it. */
+  /** That term's leader knows that the job ended, and must not restart it. */
   ended(jobId: string, term: number): void {
     this.#ended.add(`${jobId} ${term}`)
   }
 
-  /** A leader hands a task out. */
+  /** A leader launches a task. */
   mayBegin(jobId: string, term: number): void {
     check(!this.#ended.has(`${jobId} ${term}`), `term ${term} began a task of ${jobId} after it ended`)
   }

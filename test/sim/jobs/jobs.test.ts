@@ -5,9 +5,9 @@ import { runJobSeed } from './run-job-seed.ts'
 
 const SEEDS = runs(300, 500)
 const SEEDS_PER_TEST = 100
-/** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
+/** The interval of seeds that run twice. Nondeterminism rarely shows in only one seed. */
 const REPEAT_EVERY = 5
-/** Each planted bug must show within so many seeds. */
+/** The number of seeds within which each mutant must fail. */
 const MUTANT_SEEDS = 6_000
 
 /** Of the first run of each seed: who asks for it again means the same run. */

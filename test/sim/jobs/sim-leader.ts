@@ -67,7 +67,7 @@ export class SimLeader {
     tick()
   }
 
-  /** Detached jobs have this leader for their requester: it hands in their plans and renews their leases. */
+  /** The leader is the requester of detached jobs: it submits their plans and renews their leases. */
   goOnWithDetached(): void {
     // Nobody else knows that a newer one has been elected, but for the log.
     if (this.#stopped || this.#world.leader?.term !== this.term) return
@@ -386,7 +386,7 @@ export class SimLeader {
     })
   }
 
-  /** Once; whoever does not hear of it is told when it is back. */
+  /** Sent once. A peer that misses it is notified when it returns. */
   #tell(name: string, serve: (peer: SimPeer) => true | undefined): void {
     const peer = this.#world.peer(name)!
     this.#world.network.call(

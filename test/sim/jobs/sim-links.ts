@@ -8,7 +8,7 @@ const FAR_APART = 0.25
 const FAST_BYTES_PER_SECOND = 10_000_000
 const SLOW_BYTES_PER_SECOND = 1_000
 
-/** So much that the slow link carries no task's buckets within a run. */
+/** Large enough that the slow link carries no task's buckets within a run. */
 export const MAP_OUTPUT_BYTES = 10_000_000
 
 /** What the transports of a world observe. It has a source of chance of its own. */

@@ -35,13 +35,13 @@ export class SimOutputs {
     if (begun.ok) this.#apply({ type: 'commit-file', fileId, blockCount: 0 }, nowMs)
   }
 
-  /** Partitions of which a detached job has kept a part. */
+  /** Partitions whose parts a detached job has committed. */
   kept(directory: string): number[] {
     if (!this.#namespace.exists(directory)) return []
     return this.#namespace.list(directory).map(({ name }) => Number(name.slice('part-'.length)))
   }
 
-  /** All parts at once, out of the directory in which they were kept. */
+  /** Moves all parts out of their staging directory atomically. */
   gather(path: string, winner: string, directory: string, files: number, nowMs: number): NamespaceResult {
     return this.#apply(
       { type: 'commit-output', path, winner, parts: [], gathered: { directory, files } },

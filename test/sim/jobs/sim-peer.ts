@@ -58,7 +58,7 @@ const OFFER_AGAIN_MS = 300
 /** Share of its leader's own results that go with the answer to the submission: nobody hears whether they arrive. */
 const WITH_ANSWER = 0.5
 const UNHEARD_MS = 1_000
-/** Share of kept partitions that have gone when they are wanted: others needed the room. */
+/** The share of cached partitions that are evicted before they are read. */
 const EVICTED = 0.1
 const METRICS = noMetrics()
 
@@ -78,7 +78,7 @@ export class SimPeer implements End {
   #store = new Map<string, Sealed>()
   /** Cached partitions: a copy here is only a matter of speed. */
   readonly #kept = new Map<string, KeptKey & { value: number }>()
-  /** What was kept in any life, for mutants. */
+  /** Everything ever cached, across restarts, for mutants. */
   readonly #everKept = new Set<string>()
   /** Job → where its requester was said to be. */
   readonly #places = new Map<string, Place>()
@@ -514,7 +514,7 @@ export class SimPeer implements End {
     task.kept.push(key)
   }
 
-  /** A hint: told once. */
+  /** A hint, sent once. */
   #tellKept(kept: readonly KeptKey[]): void {
     const leader = this.#view?.peer
     if (leader === undefined) return
@@ -527,7 +527,7 @@ export class SimPeer implements End {
     )
   }
 
-  /** To whoever leads, until somebody who does has heard it. */
+  /** Retried until a current leader has received it. */
   #report(jobId: string, id: TaskId, outcome: EndedOutcome): void {
     const { life } = this
     const again = (): void => {

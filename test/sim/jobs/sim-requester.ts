@@ -41,7 +41,7 @@ const WHIM_CHANCE = 0.8
 /** A sealed result waits until the consumer gets to it. */
 const CONSUMER_MS = 400
 
-/** What `node/jobs/requester/job-client.ts` does: keeps plans and accepted results, and tells every new leader. */
+/** Models `node/jobs/requester/job-client.ts`: retains plans and accepted results, and resubmits to each new leader. */
 export class SimRequester implements End {
   readonly name = 'requester'
   readonly session = 's'

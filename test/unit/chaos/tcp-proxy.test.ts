@@ -133,7 +133,7 @@ test('a stalled sender is stopped rather than buffered without end', async () =>
   expect(socket.writableLength).toBeGreaterThan((piece.length * pieces) / 2)
 })
 
-test('a rate is kept', async () => {
+test('the rate limit holds', async () => {
   const { socket, got } = await dial()
   faults.set('alice', 'bob', { bytesPerSecond: 400_000 })
   const startMs = performance.now()

@@ -43,7 +43,7 @@ describe('elements', () => {
     })
   })
 
-  test('take looks at one partition, then at four times as many while they are empty', async () => {
+  test('take scans one partition, then four times as many while they are empty', async () => {
     expect(await tasksOf(() => mesh.range(0, 100, 1, 10).take(3))).toBe(1)
     expect(await tasksOf(() => mesh.range(0, 100, 1, 10).take(0))).toBe(0)
     const late = mesh.range(0, 100, 1, 10).filter(n => n >= 90)

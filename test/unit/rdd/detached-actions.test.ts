@@ -31,7 +31,7 @@ beforeEach(() => {
   })
 })
 
-describe('what is handed over', () => {
+describe('the submitted job', () => {
   test('is one part for each partition, with where it goes and what it is called', async () => {
     const job = await context.range(0, 9).detached({ name: 'nine' }).saveAsCsv('/out', { overwrite: true })
     expect(job.jobId).toBe('a/1')
@@ -44,7 +44,7 @@ describe('what is handed over', () => {
     ])
   })
 
-  test('has the columns of all parts, which nobody looks for later', async () => {
+  test('has the columns of all parts, so they are not inferred later', async () => {
     await context
       .parallelize<object>([{ a: null }, { a: 1n, b: 'x' }], 2)
       .detached()
@@ -85,7 +85,7 @@ describe('what is refused', () => {
     expect(handed).toEqual([])
   })
 
-  test('is what ends with its client: accumulators, partitions that are only kept', async () => {
+  test('is what ends with its client: accumulators and local checkpoints', async () => {
     const seen = context.accumulator(0)
     const counted = context.range(3).map(each => {
       seen.add(1)

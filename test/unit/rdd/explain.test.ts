@@ -158,7 +158,7 @@ describe('explain', () => {
     expect(text).toContain(`distinct  explain.test.ts:${here + 2} `)
   })
 
-  test('says which delimiter is taken for files that tell it themselves', async () => {
+  test('shows the delimiter that is inferred from the files', async () => {
     const files = { '/d/a.csv': 'id;text\n1;a', '/d/b.csv': '\ufeffid,text\n1,a\n', '/e.csv': 'id\ttext\n' }
     const csv = createLocal({ files })
     const header = true

@@ -199,7 +199,7 @@ describe('a shuffle', () => {
     expect(shuffles(await planOf(custom.partitionBy(4, n => n + 1))).length).toBe(3)
   })
 
-  test('has as many partitions as the largest parent, unless told otherwise', async () => {
+  test('has as many partitions as the largest parent by default', async () => {
     const { mesh } = recorded()
     const [small, large] = [mesh.range(0, 9, 1, 2).keyBy(n => n), mesh.range(0, 9, 1, 7).keyBy(n => n)]
     expect(await small.groupByKey().getNumPartitions()).toBe(2)
@@ -275,7 +275,7 @@ test('range bounds are the same for the same data, wherever they are sampled', a
   expect(await boundsOf()).toEqual(await boundsOf())
 })
 
-test('createLocal refuses what could not travel to a peer', async () => {
+test('createLocal refuses what cannot be serialized', async () => {
   expect(() => createLocal().parallelize([() => 1])).toThrow(
     expect.objectContaining({ code: 'VALUE_REFUSED' }),
   )

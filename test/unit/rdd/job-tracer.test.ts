@@ -107,7 +107,7 @@ function withFigures(outcome: EndedOutcome, figures: Record<string, number | str
 
 const TWO = { a: 1, b: 1 }
 
-describe('what is told of a job', () => {
+describe('the events of a job', () => {
   test('includes what its last task did, though the requester had its result before', () => {
     const scene = new TracedScene(1, TWO)
     const [first, last] = starts(scene.submit(jobOf({ stages: [2] })))
@@ -186,7 +186,7 @@ describe('what is told of a job', () => {
     ])
   })
 
-  test('a task starts after it was handed out, however long the step of the scheduler took', () => {
+  test('a task starts after its launch, however long the scheduler step took', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [1] })
     scene.stepMs = 9
@@ -307,7 +307,7 @@ describe('printed lines', () => {
 })
 
 describe('what goes wrong', () => {
-  test('a failed attempt is told with code and message, its task begins again, and the job ends with the error', () => {
+  test('a failed attempt is reported with code and message, its task is retried, and the job ends with the error', () => {
     const scene = new TracedScene(1, { a: 1, b: 1, c: 1, d: 1, e: 1 })
     const spec = jobOf({ stages: [1] })
     let [start] = starts(scene.submit(spec))
@@ -343,7 +343,7 @@ describe('what goes wrong', () => {
     expect(view.peers.find(({ peer }) => peer === 'a')).toMatchObject({ lost: 1, done: 0, isGone: true })
   })
 
-  test('a lost input is told with where it was, and its stage runs again', () => {
+  test('a lost input is reported with its holder, and its stage reruns', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [1, 1] })
     const [map] = starts(scene.submit(spec))
@@ -360,14 +360,14 @@ describe('what goes wrong', () => {
     expect(scene.of('job-ended')).toMatchObject([{ status: 'done', started: 4, retried: 2 }])
   })
 
-  test('a worker that dies is told as that, with the code', () => {
+  test('a dead worker is reported with the code', () => {
     const scene = new TracedScene(1, TWO)
     const [start] = starts(scene.submit(jobOf({ stages: [1] })))
     scene.ended(start!, workerDied())
     expect(scene.of('task-ended')).toMatchObject([{ outcome: 'worker-died', code: 'INTERNAL' }])
   })
 
-  test('a second attempt beside a slow one is told, and the one that is stopped ends as cancelled', () => {
+  test('a speculative attempt is reported, and the loser ends as cancelled', () => {
     const scene = new TracedScene(1, { a: 1, b: 1, c: 1, d: 1 })
     const all = starts(scene.submit(jobOf({ stages: [4] })))
     const slow = all.find(({ peer }) => peer === 'd')!
@@ -389,7 +389,7 @@ describe('what goes wrong', () => {
     expect(scene.told).toHaveLength(length)
   })
 
-  test('a map output that comes out different is told for each stage that read it', () => {
+  test('a changed map output is reported for each stage that read it', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [1, 2, 1] })
     const [map] = starts(scene.submit(spec))
@@ -402,7 +402,7 @@ describe('what goes wrong', () => {
 })
 
 describe('another leader', () => {
-  test('goes on in a term of its own; attempts of the one before are told with theirs, and only once', () => {
+  test('continues in its own term; adopted attempts are reported once, with their term', () => {
     const spec = jobOf({ stages: [2] })
     const old = new TracedScene(1, TWO)
     const [first, second] = starts(old.submit(spec))
@@ -525,7 +525,7 @@ describe('skew', () => {
   })
 })
 
-test('beyond the limit single tasks are counted instead of told, and everything else still is', () => {
+test('beyond the limit, task events are only counted and all others still emitted', () => {
   const scene = new TracedScene(1, { a: 64 })
   const tasks = Math.ceil(JOB_EVENTS.taskEventsMax / 2) + 50
   const spec = jobOf({ stages: [tasks] })

@@ -76,7 +76,7 @@ describe('an unknown option', () => {
     expect(warnings).toHaveLength(2)
   })
 
-  test('is ignored, even if it could not travel, and the others still apply', async () => {
+  test('is ignored, even if it cannot be serialized, and the others still apply', async () => {
     const options = { header: true, onError: () => {} } as const
     expect(await mesh.csv('/a.csv', options).collect()).toEqual([{ a: '1' }])
     const query = { values: [7], onError: () => {} }

@@ -81,7 +81,7 @@ describe('operators', () => {
     })
   })
 
-  test('refuse at their call a function that cannot travel, naming operator, variable and line', () => {
+  test('refuse an unserializable function when called, naming operator, variable and line', () => {
     const mesh = createLocal()
     const registry = new WeakMap<object, number>()
     let refused: unknown

@@ -12,7 +12,7 @@ function locations(maps: number, holders: number): ShuffleLocations {
   return { shuffle: 's/fingerprint', node: 3, peers, version: 7 }
 }
 
-test('what is packed comes out the same, also with more than 256 holders and with none', () => {
+test('locations round-trip, also with more than 256 holders and with none', () => {
   for (const [maps, holders] of [
     [0, 1],
     [1, 1],
@@ -24,7 +24,7 @@ test('what is packed comes out the same, also with more than 256 holders and wit
   }
 })
 
-test('a reader of as many map outputs as an RDD may have can be told where they are in one message head', () => {
+test('the locations of the most map outputs that an RDD may have fit into one message header', () => {
   const { byteLength } = pack(packLocations(locations(JOBS.partitionsMax, 1_000)))
   expect(byteLength).toBeLessThan(300 * 1024)
 })

@@ -62,7 +62,7 @@ describe('the cache of a save', () => {
     expect(callsIn(file)).toBe(1_200)
   })
 
-  test('without room has rows computed again, but not counted again', async () => {
+  test('without cache space, rows are recomputed but not counted again', async () => {
     mesh.runner.keptMax.disk = 0
     const counted = mesh.accumulator(0)
     await countedRows(mesh, file)

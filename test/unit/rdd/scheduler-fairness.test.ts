@@ -46,7 +46,7 @@ class Watch {
 }
 
 describe('jobs at the same time', () => {
-  test('whoever has the fewest running tasks is next, however many come and whenever', () => {
+  test('the job with the fewest running tasks is next, for any arrivals', () => {
     const act = fc.oneof(
       { weight: 1, arbitrary: fc.record({ tasks: fc.integer({ min: 1, max: 40 }) }) },
       { weight: 12, arbitrary: fc.record({ end: fc.nat() }) },

@@ -24,7 +24,7 @@ test('a small job is over before any peer but its leader hears of it', () => {
   expect(peersOf(scene.effects)).toEqual(['here'])
 })
 
-test('one whose tasks take long loses a moment: what has not begun is called back and spread', () => {
+test('one with long tasks is soon spread, and its unstarted tasks are recalled', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [3] }))
   expect(scene.wokenAt(SCHEDULER.leaderLocalCheckMs - 1)).toEqual([{ type: 'wake', afterMs: 1 }])
@@ -113,12 +113,12 @@ test('a leader whose own worker is busy with something long keeps no job to itse
   expect(peersOf(scene.submit(jobOf({ jobId: 's/2', stages: [2] })))).toEqual(['b', 'c'])
 })
 
-test('partitions that are to be kept are spread from the first: later jobs go where they are', () => {
+test('a job that fills a cache is spread from the start, since later jobs follow its partitions', () => {
   const scene = new Scene(1, PEERS, 'here')
   expect(peersOf(scene.submit(jobOf({ stages: [3], fillsCache: true })))).toEqual(['b', 'c', 'here'])
 })
 
-test('tasks that have a place near their input go there', () => {
+test('tasks with a preferred location run there', () => {
   const scene = new Scene(1, PEERS, 'here')
   const preferred = { 0: { 0: ['b'], 1: ['c'] } }
   expect(begun(scene.submit(jobOf({ stages: [2], preferred })))).toEqual(['b: 0.0', 'c: 0.1'])

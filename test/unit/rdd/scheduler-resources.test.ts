@@ -52,7 +52,7 @@ function tickAt(scene: Scene, nowMs: number): SchedulerEffect[] {
 }
 
 describe('tasks that need a label', () => {
-  test('run one at a time on the peer that has it, not at the leader or near their input', () => {
+  test('run one at a time on the peer that has it, not at the leader or at their input', () => {
     for (const near of [{}, { preferred: { 0: { 0: ['a'] } } }, { keptAt: { 0: { 0: ['a'] } } }]) {
       const scene = mesh()
       expect(begun(scene.submit(needing(jobOf({ stages: [3], ...near }), GPU)))).toEqual(['g: 0.0'])
@@ -159,7 +159,7 @@ describe('a job whose label no peer has', () => {
     expect(begun(scene.submit(job))).toEqual(['a: 1.0'])
   })
 
-  test('waits for the last such peer to return, each time anew, and then fails', () => {
+  test('waits for the last such peer to return, in full each time, and then fails', () => {
     const scene = mesh()
     const { resourceWaitMs } = SCHEDULER
     scene.submit(needing(jobOf({ stages: [2] }), GPU))

@@ -51,7 +51,7 @@ test('a task goes the ways that are drawn, and no other', () => {
   )
 })
 
-test('what is under way when the result is there is handed back, to be stopped', () => {
+test('attempts that still run when the result arrives are returned for cancellation', () => {
   for (const settle of ['seal', 'accept'] as const) {
     const task = newTask()
     task.begin(attempt(0))
@@ -61,7 +61,7 @@ test('what is under way when the result is there is handed back, to be stopped',
   }
 })
 
-test('an error tells the last transitions of its task, and not those of others', () => {
+test('an error lists the last transitions of its own task only', () => {
   const history = new TaskHistory()
   const [task, other] = [newTask(history), newTask(history, 4)]
   for (let number = 0; number < 400; number++) {

@@ -29,14 +29,14 @@ function took(durationMs: number): EndedOutcome {
 }
 
 describe('placement', () => {
-  test('a task runs where its input is while there is room, and elsewhere rather than wait', () => {
+  test('a task runs at its input while there is capacity, and elsewhere rather than wait', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const preferred = { 0: { 0: ['c'], 1: ['c', 'b'], 2: ['c'] } }
     const effects = scene.submit(jobOf({ stages: [3], preferred }))
     expect(begun(effects)).toEqual(['a: 0.2', 'b: 0.1', 'c: 0.0'])
   })
 
-  test('of the tasks of a job, those with a place near their input go first', () => {
+  test('within a job, data-local tasks go first', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     const preferred = { 0: { 0: ['a'], 1: ['a'], 2: ['a'], 3: ['b'] } }
     expect(begun(scene.submit(jobOf({ stages: [4], preferred })))).toEqual(['a: 0.0', 'b: 0.3'])
@@ -105,7 +105,7 @@ describe('placement', () => {
     expect(iterate('s/3', 1), 'after long ones').toEqual(['a: 0.0', 'b: 0.4'])
   })
 
-  test('tasks of a stage for one executor travel together', () => {
+  test('tasks of a stage for one executor are sent in one batch', () => {
     const effects = new Scene(1, { a: 8 }).submit(jobOf({ stages: [8] }))
     expect(effects.filter(({ type }) => type === 'run-tasks')).toHaveLength(1)
   })
@@ -143,7 +143,7 @@ describe('placement', () => {
 })
 
 describe('stages', () => {
-  test('a stage begins when all map outputs it reads are there, and is told where they are', () => {
+  test('a stage starts when all its map outputs exist, and gets their locations', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [2, 1] })
     const first = scene.submit(job)
@@ -317,7 +317,7 @@ describe('failures', () => {
     expect(failureOf(effects)?.message).toBe(`error ${SCHEDULER.userFailuresMax}`)
   })
 
-  test('errors without a message of the user’s are told apart by their own', () => {
+  test('errors without a user message are compared by their own', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const broken = (message: string) =>
       ({ type: 'failed', error: { code: 'INTERNAL', message, details: { reason: message } } }) as const
@@ -393,7 +393,7 @@ describe('reports', () => {
     expect(typesOf(scene.ended('b', taskId(0, 1), resultOf()))).toEqual([])
   })
 
-  test('the failure of an attempt that nobody knows harms nobody', () => {
+  test('the failure of an unknown attempt is ignored', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [1] }))
     for (let attempt = 50; attempt < 60; attempt++)
@@ -426,7 +426,7 @@ describe('reports', () => {
 })
 
 describe('the end of a job', () => {
-  test('cancellation stops what runs, makes executors forget it, and tells the requester', () => {
+  test('cancellation stops running tasks, makes executors forget the job, and notifies the requester', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [5] }))
     const effects = scene.step({ type: 'job-cancelled', jobId: 's/1', reason: 'asked to' })
@@ -459,7 +459,7 @@ describe('the end of a job', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('a requester that closes the job has all it wants, whatever this leader was told', () => {
+  test('closing a job finishes it, even if the leader has not seen all results accepted', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [2] }))
     const effects = scene.step({ type: 'job-closed', jobId: 's/1' })
@@ -467,7 +467,7 @@ describe('the end of a job', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('a late map output of an ended job is kept for the session', () => {
+  test('a late map output of an ended job is retained for the session', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [1, 1] })
     const { peer, id } = startOf(scene.submit(job), 0, 0)
@@ -477,7 +477,7 @@ describe('the end of a job', () => {
     expect(starts(next).map(each => each.id.stage)).toEqual([1])
   })
 
-  test('an executor that was away when the job ended is told when it is back', () => {
+  test('an executor that missed the end of a job is notified when it returns', () => {
     const scene = new Scene(1, PEERS)
     const { peer, id } = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     scene.step({ type: 'executor-gone', peer })

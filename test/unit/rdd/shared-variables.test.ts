@@ -178,7 +178,7 @@ describe('merging', () => {
     )
   })
 
-  test('hands on what is in order at once', () => {
+  test('passes on in-order updates at once', () => {
     const merged: number[] = []
     const merge = new AccumulatorMerge(updates => void merged.push(updates[0]!), [2, 5, 9])
     merge.take(5, Uint8Array.of(5))
@@ -191,7 +191,7 @@ describe('merging', () => {
 })
 
 describe('broadcasts', () => {
-  test('are read as they were when they were made, without travelling in closures', async () => {
+  test('are read as of their creation, without being serialized into closures', async () => {
     const mesh = createLocal({ maxClosureBytes: 10_000 })
     const names = Array.from({ length: 5_000 }, (_, i) => `name ${i}`)
     expect(() => mesh.range(1).map(n => names[n]!)).toThrow(
@@ -264,7 +264,7 @@ describe('broadcasts', () => {
     )
   })
 
-  test('once destroyed are an error where they are read, captured and called back', async () => {
+  test('once destroyed, cannot be read, captured or unpersisted', async () => {
     const drops: boolean[] = []
     const variables = new SharedVariables({
       drop: (_ref, _generation, isDestroyed) => drops.push(isDestroyed),

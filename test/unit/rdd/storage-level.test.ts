@@ -46,7 +46,7 @@ describe('storage levels', () => {
     },
   )
 
-  test('what there is no room for is computed through: in memory, on disk, or kept nowhere', async () => {
+  test('a partition that does not fit is still computed: cached in memory, on disk, or not at all', async () => {
     const local = createLocal({ memoryLimitBytes: 4 << 20 })
     // About 12 MB, three times what a task may hold.
     const large = (): ReturnType<typeof local.range> => local.range(0, 1_500_000, 1, 1).map(n => n + 0.5)
@@ -118,7 +118,7 @@ describe('local checkpoints', () => {
     })
   })
 
-  test('that have no room fail, and change nothing', async () => {
+  test('that do not fit fail, and change nothing', async () => {
     const local = createLocal()
     local.runner.keptMax.memory = 0
     local.runner.keptMax.disk = 0

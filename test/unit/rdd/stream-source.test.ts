@@ -128,7 +128,7 @@ describe('fromAsync', () => {
     await expect.poll(() => closed, { timeout: 20_000 }).toBe(true)
   })
 
-  test('what the source throws comes through, and what cannot travel is refused', async () => {
+  test('errors of the source propagate, and unserializable elements are refused', async () => {
     const mesh = createLocal()
     const broken = async function* (): AsyncGenerator<number> {
       yield 1

@@ -23,7 +23,7 @@ describe('text as people save it', () => {
     expect(await mesh.jsonLines('/j').collect()).toEqual([{ id: 1 }, { id: 2 }])
   })
 
-  test('is read in UTF-16 at any length, also packed', async () => {
+  test('is read in UTF-16 at any length, also compressed', async () => {
     const rows = Array.from({ length: 30_000 }, (_, i) => `${i},München`)
     const text = Buffer.from(`\ufeff${rows.join('\r\n')}\r\n`, 'utf16le')
     const { mesh } = local({ '/t': text, '/t.gz': gzipSync(text) })
@@ -38,7 +38,7 @@ describe('text as people save it', () => {
     expect(await local({ '/z': joined }).mesh.textFile('/z').collect()).toEqual(['one', 'two', 'three'])
   })
 
-  test('in another encoding is told of once a job, read when the encoding is named, or refused', async () => {
+  test('in another encoding warns once per job, is read when the encoding is named, or is refused', async () => {
     const lines = Buffer.from('M\xf6re\nM\xe4re\nplain\nM\xf6re\n', 'latin1')
     const { mesh, warnings } = local({ '/a.txt': lines, '/b.csv': CP1252 })
     await mesh
@@ -93,7 +93,7 @@ describe('CSV as people save it', () => {
     expect(await read(text)).toEqual(rows)
   })
 
-  test('options tell what the file does not', async () => {
+  test('options specify what the file does not', async () => {
     expect(await read('id;name\n1;Ann\n', { header: true, delimiter: ',' })).toEqual([{ 'id;name': '1;Ann' }])
     expect(await read('id,note\n1,"said \\"leave it\\", twice"\n', { header: true, escape: '\\' })).toEqual([
       { id: '1', note: 'said "leave it", twice' },
@@ -115,7 +115,7 @@ describe('CSV as people save it', () => {
     )
   })
 
-  test('what is wrong is named with the line of the file, packed or cut', async () => {
+  test('an error names the line of the file, whether compressed or split', async () => {
     const text = `a,b,c\n${'1,2,3\n'.repeat(60_000)}1,2\n${'1,2,3\n'.repeat(10)}`
     const bad = { code: 'BAD_CONTENT', message: expect.stringMatching(/f\.csv.*line 60002\b/) as unknown }
     await expect(read(text)).rejects.toMatchObject(bad)
@@ -130,7 +130,7 @@ describe('JSON lines as people save them', () => {
     expect(await mesh.jsonLines('/j').collect()).toEqual([{ id: 1234567890123456789n }, { id: NaN }])
   })
 
-  test('a line that is no JSON is named with its file, packed or cut', async () => {
+  test('a line of invalid JSON is named with its file, whether compressed or split', async () => {
     const many = `${'{"a":1}\n'.repeat(40_000)}{"a":,}\n{"a":1}\n`
     const { mesh } = local({
       '/d/1': '{"a":1}\n',

@@ -81,7 +81,7 @@ export function aggregate<U>(
   combOp: (left: U, right: U) => U,
   name = 'aggregate',
 ): DetachableAction<U> {
-  checkFunction(combOp, name, ' that merges what partitions come to')
+  checkFunction(combOp, name, ' that merges the results of partitions')
   const fn = actionFn(dataset, seqOp, name)
   const encoded = encodeRows([zero])
   return {

@@ -135,7 +135,7 @@ describe('asynchronous functions', () => {
 describe('functions that give promises', () => {
   const rows = mesh.range(0, 40, 1, 2)
 
-  test('forEach waits for all calls, so many at once, also where only some wait', async () => {
+  test('forEach awaits all calls with bounded concurrency, even if only some are async', async () => {
     const seen = globalThis as { calls?: number; most?: number; ended?: number }
     Object.assign(seen, { calls: 0, most: 0, ended: 0 })
     const each = (n: number): Promise<void> | undefined => {
@@ -314,7 +314,7 @@ describe('pipe', () => {
     expect(() => one.pipe('  ')).toThrow(/command/)
   })
 
-  test('a command that fails fails the task with its error output, unless told otherwise', async () => {
+  test('by default, a failed command fails the task with its error output', async () => {
     const rdd = mesh.parallelize(['x'], 1)
     await expect(rdd.pipe(['sh', '-c', 'cat; echo bad luck >&2; exit 3']).collect()).rejects.toThrow(
       /sh exited with 3:\nbad luck\npipe\(command, \{\}, false\) takes/,
