@@ -7,7 +7,7 @@ import type { QueryTrace } from '../plan/query-trace.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
-import { DropTracker } from './drop-watch.ts'
+import { DropTracker } from './drop-tracker.ts'
 
 /** A plan with its job's labels, which never leave the requester. */
 export type LabelledPlan = Plan & { labels: JobLabels }

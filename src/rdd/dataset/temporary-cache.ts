@@ -5,7 +5,7 @@ import { builtin } from '../lineage/lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
 import { derived, type Dataset } from './dataset.ts'
 import { sketch } from './run.ts'
-import { persist, unpersist } from './keeping.ts'
+import { persist, unpersist } from './persistence.ts'
 
 /** Backoff between polls of the leader. A partition that is still unknown after them was lost, or did not fit. */
 const PAUSES_MS = [5, 20, 75, 200, 700]

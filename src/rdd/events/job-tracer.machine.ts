@@ -14,7 +14,7 @@ import { EarlyReports } from './early-reports.ts'
 import { OutputBudget } from './output-budget.ts'
 import type { PrintedBatch } from '../output/task-output.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
-import { StageMetrics } from './stage-figures.ts'
+import { StageMetrics } from './stage-metrics.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
 /** Job metadata that events need and the scheduler does not. */

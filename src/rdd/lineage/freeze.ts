@@ -4,7 +4,7 @@ import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf, undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
-import { groupSmallParts } from '../plan/inputs/neighbours.ts'
+import { groupSmallParts } from '../plan/inputs/group-small-parts.ts'
 import { joinedSplits } from '../plan/inputs/text-splits.ts'
 import type {
   Action,

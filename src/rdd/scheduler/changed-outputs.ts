@@ -1,6 +1,6 @@
 import type { WireError } from '../../base/errors.ts'
-import type { JobTerminator } from './job-endings.ts'
-import type { SchedulerState } from './state/scheduler-books.ts'
+import type { JobTerminator } from './job-terminator.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /**

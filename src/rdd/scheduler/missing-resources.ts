@@ -1,9 +1,9 @@
 import { ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { hasLabels, resourcesText, type Resources } from '../../base/resources.ts'
 import { SCHEDULER } from '../config.ts'
-import type { JobTerminator } from './job-endings.ts'
+import type { JobTerminator } from './job-terminator.ts'
 import type { JobState } from './state/job-state.ts'
-import type { SchedulerState } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
 
 /** Peers that an error lists. */
 const LISTED_MAX = 10

@@ -1,7 +1,7 @@
 import { SCHEDULER } from '../config.ts'
 import type { Stage } from '../plan/task.ts'
 import type { JobState } from './state/job-state.ts'
-import type { SchedulerState } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
 
 type State = Pick<SchedulerState, 'executors' | 'outputs' | 'rates'>
 

@@ -1,4 +1,4 @@
-import type { SchedulerState } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import { withoutSlowPeers } from './slow-peers.ts'
 import { TaskBatches } from './task-batches.ts'

@@ -1,6 +1,6 @@
 import { SCHEDULER } from '../config.ts'
 import type { JobState, PendingTask } from './state/job-state.ts'
-import type { SchedulerState } from './state/scheduler-books.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
 

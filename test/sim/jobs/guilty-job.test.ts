@@ -68,7 +68,7 @@ it('a task that ends its workers costs two of one peer and fails its own job; th
 
 it('finds a scheduler that has another peer try what is proven', () => {
   const mutant: JobMutant = {
-    told: event => {
+    rewriteEvent: event => {
       if (event.type !== 'task-ended' || event.outcome.type !== 'worker-died') return [event]
       const error = { ...event.outcome.error, code: 'INTERNAL' } as const
       return [{ ...event, outcome: { type: 'worker-died', error } }]

@@ -1,5 +1,5 @@
 import type { JobState, PendingTask } from '../../../src/rdd/scheduler/state/job-state.ts'
-import type { MapOutputTracker } from '../../../src/rdd/scheduler/state/output-registry.ts'
+import type { MapOutputTracker } from '../../../src/rdd/scheduler/state/map-output-tracker.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import type { JobMutant } from './job-world.ts'

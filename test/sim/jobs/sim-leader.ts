@@ -188,13 +188,13 @@ export class SimLeader {
 
   step(event: SchedulerEvent): void {
     if (this.#stopped) return
-    for (const told of this.#world.mutant.rewriteEvent?.(event, this) ?? [event]) {
-      this.#world.note(`${this.#peer.name}/${this.term}`, shown(told))
-      if (told.type === 'task-ended') {
-        this.#handed.delete(`${told.jobId} ${attemptKey(told.id)}`)
-        if (told.id.term !== this.term) this.#heard.add(`${told.jobId} ${attemptKey(told.id)}`)
+    for (const delivered of this.#world.mutant.rewriteEvent?.(event, this) ?? [event]) {
+      this.#world.note(`${this.#peer.name}/${this.term}`, shown(delivered))
+      if (delivered.type === 'task-ended') {
+        this.#handed.delete(`${delivered.jobId} ${attemptKey(delivered.id)}`)
+        if (delivered.id.term !== this.term) this.#heard.add(`${delivered.jobId} ${attemptKey(delivered.id)}`)
       }
-      const effects = this.scheduler.step(told, this.#world.time.nowMs)
+      const effects = this.scheduler.step(delivered, this.#world.time.nowMs)
       this.scheduler.assertInvariants()
       for (const effect of effects) this.#perform(effect)
     }

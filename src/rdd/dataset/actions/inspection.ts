@@ -4,7 +4,7 @@ import type { KeptReport } from '../../plan/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Dataset } from '../dataset.ts'
 import { sketch } from '../run.ts'
-import { inferredDelimiters } from './told-by-files.ts'
+import { inferredDelimiters } from './inferred-delimiters.ts'
 
 /** Inspects a dataset without running a job. Its files are resolved. */
 

@@ -1,4 +1,4 @@
-import { groupSmallParts } from './neighbours.ts'
+import { groupSmallParts } from './group-small-parts.ts'
 import type { FileRange, StoredBlock, StoredFile } from '../plan.ts'
 
 /** Divides resolved files into partitions, without I/O. */

@@ -1,10 +1,10 @@
 import { invariant } from '../../../base/errors.ts'
 import { SCHEDULER } from '../../config.ts'
-import type { MapOutputTracker } from './output-registry.ts'
+import type { MapOutputTracker } from './map-output-tracker.ts'
 import type { JobProgress, JobSpec } from '../scheduler-types.ts'
 import { StageTasks } from './stage-tasks.ts'
 import type { Attempt, Task } from './task-state.ts'
-import { TaskHistory } from './task-story.ts'
+import { TaskHistory } from './task-history.ts'
 import type { Stage, TaskId } from '../../plan/task.ts'
 
 export interface PendingTask {

@@ -1,7 +1,7 @@
 import { SCHEDULER } from '../../config.ts'
-import type { MapOutputTracker } from './output-registry.ts'
+import type { MapOutputTracker } from './map-output-tracker.ts'
 import { Task } from './task-state.ts'
-import type { TaskHistory } from './task-story.ts'
+import type { TaskHistory } from './task-history.ts'
 import type { Stage } from '../../plan/task.ts'
 
 /** Enough samples for a median. */

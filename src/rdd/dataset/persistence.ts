@@ -1,0 +1,88 @@
+import { randomUUID } from 'node:crypto'
+import { invalid } from '../lineage/arguments.ts'
+import { origin } from '../lineage/builders.ts'
+import { redirectToCheckpoint } from '../lineage/freeze.ts'
+import { builtin, givenPartitioner, type Lineage } from '../lineage/lineage.ts'
+import { objectSink } from '../lineage/saved-lineage.ts'
+import { releaseSnapshot } from '../lineage/snapshots.ts'
+import {
+  keptLevel,
+  withDisk,
+  StorageLevel,
+  type KeptLevel,
+  type StorageLevelName,
+} from '../plan/storage-level.ts'
+import type { Dataset } from './dataset.ts'
+import { cacheAll } from './cache-all.ts'
+import { frozen, type ActionOptions } from './run.ts'
+import { save } from './saving.ts'
+
+/** Caching and checkpoints. They change the marks of a lineage, never its elements. */
+
+/** `RDD "people" reduceByKey at job.ts:12`. */
+export function describe({ label, at, marks }: Lineage): string {
+  const name = marks.name === undefined ? '' : `"${marks.name}" `
+  return `RDD ${name}${label}${at === undefined ? '' : ` at ${at}`}`
+}
+
+export function persist({ lineage }: Dataset, level: StorageLevel | StorageLevelName): void {
+  const wanted = StorageLevel.of(level)
+  const { marks } = lineage
+  const { level: known = wanted } = marks
+  if (known !== wanted) {
+    throw invalid(
+      `persist(): ${describe(lineage)} is persisted as ${known.name}; unpersist() it before it can be ${wanted.name}`,
+    )
+  }
+  if (wanted !== StorageLevel.NONE) marks.level = wanted
+}
+
+export function unpersist({ lineage: { marks }, environment }: Dataset): void {
+  delete marks.level
+  releaseSnapshot(marks)
+  if (marks.keptAs.size > 0) environment.runner.forget([...marks.keptAs])
+  marks.keptAs.clear()
+}
+
+export async function checkpoint(
+  dataset: Dataset,
+  path: string | undefined,
+  options: ActionOptions = {},
+): Promise<void> {
+  const directory = path ?? `/.checkpoints/${randomUUID()}`
+  const plan = await frozen(dataset, { kind: 'count' }, options)
+  const partitioner = givenPartitioner(plan)
+  await save(dataset, directory, { ...objectSink(), name: 'checkpoint' }, options, plan.labels)
+  if (path === undefined) dataset.environment.checkpoints.add(directory)
+  const lineage: Lineage = {
+    op: 'files',
+    ...origin('checkpoint'),
+    paths: [directory.replaceAll(/[\\*?[\]{}]/g, '\\$&')],
+    layout: { by: 'file' },
+    read: builtin('readObjects'),
+    ...(partitioner !== undefined && { partitioner }),
+  }
+  const { marks } = dataset.lineage
+  if (marks.snapshot !== undefined)
+    await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
+  releaseSnapshot(marks)
+  marks.checkpoint = { path: directory, lineage }
+}
+
+export async function localCheckpoint(dataset: Dataset, options: ActionOptions = {}): Promise<void> {
+  const { marks } = dataset.lineage
+  if (marks.checkpoint !== undefined) return
+  const wanted = marks.level ?? StorageLevel.MEMORY_AND_DISK
+  const level: KeptLevel = { ...keptLevel(wanted), disk: true, pinned: true }
+  const plan = await frozen(dataset, { kind: 'count' }, options)
+  const { signal, name = 'localCheckpoint' } = options
+  const cached = await cacheAll(plan, level, dataset.environment.runner, { name, signal })
+  const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...cached }
+  if (marks.snapshot !== undefined)
+    await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
+  unpersist(dataset)
+  marks.keptAs.add(cached.fingerprint)
+  marks.level = withDisk(wanted)
+  lineage.marks.keptAs.add(cached.fingerprint)
+  marks.checkpoint = { lineage }
+}

@@ -1,0 +1,126 @@
+import type { WireError } from '../../base/errors.ts'
+import { SCHEDULER } from '../config.ts'
+import { EndedJobs } from './ended-jobs.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
+import type { SchedulerEvent } from './scheduler-types.ts'
+
+/** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
+export class JobTerminator {
+  readonly #state: SchedulerState
+  readonly #ended = new EndedJobs()
+
+  constructor(state: SchedulerState) {
+    this.#state = state
+  }
+
+  has(jobId: string): boolean {
+    return this.#ended.has(jobId)
+  }
+
+  /** Rejects the resubmission of an ended job. Returns false if the job may start. */
+  refuse(jobId: string): boolean {
+    const ended = this.#ended.get(jobId)
+    if (ended === undefined) return false
+    if (ended.error !== undefined) this.#state.emit({ type: 'job-failed', jobId, error: ended.error })
+    this.#state.emit({ type: 'forget-job', jobId, peers: [] })
+    return true
+  }
+
+  finishIfDone(job: JobState): void {
+    if (!job.finished && job.allAccepted) this.#finish(job)
+  }
+
+  #finish(job: JobState): void {
+    job.finished = true
+    const progress = job.progress(this.#state.executors.size)
+    this.#state.emit({ type: 'job-done', jobId: job.spec.jobId, progress })
+    this.#cancelAll(job)
+  }
+
+  /** The requester needs no more results, even if this leader has not seen all of them accepted. */
+  close(jobId: string): void {
+    const job = this.#state.jobs.get(jobId)
+    if (job !== undefined && !job.finished) this.#finish(job)
+    this.#addTombstone(jobId, undefined)
+    this.#forget(jobId)
+  }
+
+  cancel(jobId: string, reason: string): void {
+    this.abort(jobId, cancellation(jobId, reason))
+  }
+
+  abort(jobId: string, error: WireError): void {
+    const job = this.#state.jobs.get(jobId)
+    if (job === undefined) this.#addTombstone(jobId, error)
+    else this.fail(job, error)
+  }
+
+  fail(job: JobState, error: WireError): void {
+    this.#addTombstone(job.spec.jobId, error)
+    this.#stop(job, error)
+  }
+
+  /** Stops jobs that the requester started and no longer lists. Their end was sent to a deposed leader. */
+  renewed({ session, jobs, begun }: Extract<SchedulerEvent, { type: 'lease-renewed' }>): void {
+    const listed = new Set(jobs)
+    for (const job of this.#state.jobs.values()) {
+      const { jobId } = job.spec
+      // A delayed renewal cannot list the jobs that were submitted after it.
+      if (job.spec.session !== session || listed.has(jobId) || !(jobNumber(jobId) <= begun)) continue
+      this.#stop(job, cancellation(jobId, 'its requester is done with it'))
+    }
+  }
+
+  endSession(session: string): void {
+    const { sessions, jobs, outputs, executors, emit } = this.#state
+    sessions.end(session)
+    for (const job of jobs.values()) {
+      if (job.spec.session !== session) continue
+      const reason = `its requester was not heard of for ${SCHEDULER.leaseMs} ms`
+      // No tombstone: a requester that was only partitioned away may resubmit the job.
+      this.#stop(job, cancellation(job.spec.jobId, reason))
+    }
+    this.#ended.dropSession(session)
+    outputs.dropSession(session)
+    emit({ type: 'forget-session', session, peers: executors.peers })
+  }
+
+  /** Prevents the job from restarting under this leader. */
+  #addTombstone(jobId: string, error: WireError | undefined): void {
+    const session = this.#state.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
+    this.#ended.add(jobId, { session, error })
+  }
+
+  #stop(job: JobState, error: WireError): void {
+    const { jobId } = job.spec
+    if (!job.finished) this.#state.emit({ type: 'job-failed', jobId, error })
+    this.#forget(jobId)
+  }
+
+  #forget(jobId: string): void {
+    const { jobs, executors, emit } = this.#state
+    const job = jobs.get(jobId)
+    if (job === undefined) return
+    this.#cancelAll(job)
+    jobs.delete(jobId)
+    emit({ type: 'forget-job', jobId, peers: executors.peers })
+  }
+
+  #cancelAll(job: JobState): void {
+    for (const task of job.tasks()) this.#state.cancelAttempts(job, job.endAll(task))
+  }
+}
+
+/** Job ids are `<session>/<number>`, counting from 1. Returns NaN for any other id. */
+function jobNumber(jobId: string): number {
+  return Number(jobId.slice(jobId.lastIndexOf('/') + 1))
+}
+
+function cancellation(jobId: string, reason: string): WireError {
+  return {
+    code: 'JOB_CANCELLED',
+    message: `job ${jobId} was cancelled: ${reason}`,
+    details: { job: jobId, reason },
+  }
+}
