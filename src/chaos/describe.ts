@@ -8,7 +8,7 @@ const NS_PER_S = 1e9
 /** Formats the verdict on one line, followed by the operations of each violation. */
 export function describeCheck(result: CheckResult): string {
   const { verdict, operations, parts, configurations, violations, undecided } = result
-  const head = `${verdict}: ${operations} operations in ${parts} parts, ${configurations} combinations looked at`
+  const head = `${verdict}: ${operations} operations in ${parts} parts, ${configurations} configurations visited`
   const open =
     undecided.length === 0
       ? []

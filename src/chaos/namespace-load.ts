@@ -2,6 +2,7 @@ import { seededRandom, type Random } from '../base/index.ts'
 import {
   isReadOnly,
   runNamespaceClient,
+  textOf,
   type Attachment,
   type NamespaceClientOptions,
   type NamespaceOperation,
@@ -154,10 +155,4 @@ function namesOf({ output }: Operation): unknown[] {
 
 function isDone(output: Operation['output']): boolean {
   return output !== null && 'ok' in output
-}
-
-async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of source) chunks.push(chunk)
-  return Buffer.concat(chunks).toString()
 }

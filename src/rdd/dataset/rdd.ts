@@ -24,7 +24,6 @@ import {
   type PartitionOptions,
 } from '../lineage/saved-lineage.ts'
 import * as sorting from '../lineage/operators/sorting.ts'
-import { withResources } from '../lineage/operators/with-resources.ts'
 import type { DetachOptions } from '../plan/detached-job.ts'
 import { StorageLevel, type StorageLevelName } from '../plan/storage-level.ts'
 import type { BadRecords } from '../shared/drop-ledger.ts'
@@ -185,7 +184,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * (`shoal peer --resources gpu=1`), and only as many at once as the amounts allow.
    */
   withResources(resources: Resources): RDD<T> {
-    return this.#derived(withResources(this.#dataset, resources))
+    return this.#derived(elements.withResources(this.#dataset, resources))
   }
 
   // Sampling. The same seed gives the same sample on any peers. Without one, each call picks a random seed.

@@ -1,5 +1,5 @@
 import type { QueryPlan } from '../plan/query-trace.ts'
-import type { JobEvent, JobEventOf, PlannedStage, Skew, TaskFigures } from './job-event.ts'
+import type { JobEvent, JobEventOf, PlannedStage, Skew, StageTotals, TaskFigures } from './job-event.ts'
 import { isOrdinary } from './task-outcome.ts'
 
 /** The state of a job, folded from its events. */
@@ -40,19 +40,7 @@ export interface JobView {
 
 export type StageState = 'waiting' | 'running' | JobEventOf<'stage-ended'>['outcome']
 
-export interface StageSums {
-  inBytes: number
-  inRecords: number
-  outBytes: number
-  outRecords: number
-  shuffleReadBytes: number
-  shuffleWriteBytes: number
-  spilledBytes: number
-  spilledRecords: number
-  cacheHits: number
-  cpuMs: number
-  peakBytes: number
-}
+export type StageSums = Omit<StageTotals, 'taskMsMedian' | 'taskMsMax'>
 
 export interface StageView extends PlannedStage {
   state: StageState
@@ -123,7 +111,7 @@ export class JobViewer {
   readonly #running = new Map<string, Span>()
   readonly #peers = new Map<string, PeerView>()
   /** Task metrics, keyed by stage and term. */
-  readonly #sums = new Map<string, { sums: StageSums; isWhole: boolean }>()
+  readonly #sums = new Map<string, StageSums>()
   readonly #times = new Map<number, number[]>()
   readonly #doneTasks = new Set<string>()
   readonly #begunTasks = new Set<string>()
@@ -314,7 +302,7 @@ export class JobViewer {
     if (skew !== undefined) stage.skew = skew
     if (totals === undefined) return
     const { taskMsMedian, taskMsMax, ...sums } = totals
-    this.#sums.set(`${id} ${term}`, { sums, isWhole: true })
+    this.#sums.set(`${id} ${term}`, sums)
     if (!this.#times.has(id)) this.#times.set(id, [taskMsMedian, taskMsMax])
   }
 
@@ -376,12 +364,8 @@ export class JobViewer {
   }
 
   #addSums(key: string, figures: TaskFigures): void {
-    const known = this.#sums.get(key)
     // If the stage is rerunning, its next `stage-ended` replaces these sums.
-    const sums = known?.sums ?? noSums()
-    for (const name of SUMMED) sums[name] += figures[name]
-    sums.peakBytes = Math.max(sums.peakBytes, figures.peakBytes)
-    this.#sums.set(key, { sums, isWhole: false })
+    this.#sums.set(key, addToSums(this.#sums.get(key) ?? noSums(), figures))
   }
 
   #addSlowest(task: FinishedTask): void {
@@ -393,11 +377,7 @@ export class JobViewer {
 
   #metricsOf({ id }: StageView): Pick<StageView, 'sums' | 'taskMsMedian' | 'taskMsMax'> {
     const sums = noSums()
-    for (const [key, each] of this.#sums) {
-      if (!key.startsWith(`${id} `)) continue
-      for (const name of SUMMED) sums[name] += each.sums[name]
-      sums.peakBytes = Math.max(sums.peakBytes, each.sums.peakBytes)
-    }
+    for (const [key, each] of this.#sums) if (key.startsWith(`${id} `)) addToSums(sums, each)
     const times = (this.#times.get(id) ?? []).toSorted((a, b) => a - b)
     return { sums, taskMsMedian: times[times.length >> 1] ?? 0, taskMsMax: times.at(-1) ?? 0 }
   }
@@ -439,6 +419,13 @@ const SUMMED = [
   'cacheHits',
   'cpuMs',
 ] as const
+
+/** Mutates and returns `sums`. */
+export function addToSums(sums: StageSums, more: StageSums): StageSums {
+  for (const name of SUMMED) sums[name] += more[name]
+  sums.peakBytes = Math.max(sums.peakBytes, more.peakBytes)
+  return sums
+}
 
 function keyOf(
   event: Pick<JobEventOf<'task-ended'>, 'stage' | 'partition' | 'attempt' | 'attemptTerm' | 'term'>,

@@ -1,6 +1,6 @@
 import { JOB_EVENTS } from '../config.ts'
 import type { Skew, StageTotals, TaskFigures } from './job-event.ts'
-import { noSums } from './job-view.ts'
+import { addToSums, noSums } from './job-view.ts'
 
 interface Finished {
   partition: number
@@ -32,18 +32,7 @@ export class StageMetrics {
     const { inRecords: records, durationMs: time, largestGroup, largestKey } = figures
     const bytes = figures.inBytes + figures.shuffleReadBytes
     this.#finished.set(partition, { partition, records, bytes, time, largestGroup, largestKey })
-    const sums = this.#sums
-    sums.inBytes += figures.inBytes
-    sums.inRecords += records
-    sums.outBytes += figures.outBytes
-    sums.outRecords += figures.outRecords
-    sums.shuffleReadBytes += figures.shuffleReadBytes
-    sums.shuffleWriteBytes += figures.shuffleWriteBytes
-    sums.spilledBytes += figures.spilledBytes
-    sums.spilledRecords += figures.spilledRecords
-    sums.cacheHits += figures.cacheHits
-    sums.cpuMs += figures.cpuMs
-    sums.peakBytes = Math.max(sums.peakBytes, figures.peakBytes)
+    addToSums(this.#sums, figures)
   }
 
   totals(): StageTotals {

@@ -13,11 +13,11 @@ import type { JsonOptions } from '../io/formats/json-line.ts'
 import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import type { FileLayout } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
+import type { Tolerance } from '../shared/drop-report.ts'
 import { invalid, partitionCount } from './arguments.ts'
 import { origin, steps } from './builders.ts'
 import { builtin, type Lineage, type LineageFn } from './lineage.ts'
 import { streamed } from './stream-source.ts'
-import { toleranceOf } from './tolerance.ts'
 
 /** Where lineages begin: local data, streams and files. */
 
@@ -196,4 +196,27 @@ function encodedSlices(data: Iterable<unknown>, slices: number): Uint8Array[] {
   const elements = Array.isArray(data) ? (data as readonly unknown[]) : [...data]
   const start = (slice: number): number => Math.floor((slice * elements.length) / slices)
   return Array.from({ length: slices }, (_, i) => encodeRows(elements.slice(start(i), start(i + 1))))
+}
+
+/** The field of a source's lineage that these options set; none for the defaults. @throws PLAN_INVALID */
+function toleranceOf(operator: string, options: BadRecordOptions): { tolerance?: Tolerance } {
+  const { mode = 'failFast', maxErrors = Infinity, ignoreCorruptFiles = false } = options
+  const refuse = (reason: string): Error => invalid(`${operator}(): ${reason}`)
+  if (typeof mode !== 'string' || !/^(?:failFast|dropMalformed)$/i.test(mode))
+    throw refuse(`mode is 'failFast' or 'dropMalformed', not ${JSON.stringify(mode)}`)
+  if (maxErrors !== Infinity && !(Number.isSafeInteger(maxErrors) && maxErrors >= 0))
+    throw refuse(`maxErrors is a whole number from 0 on, not ${String(maxErrors)}`)
+  if (options.maxErrors !== undefined && !isDropping(options))
+    throw refuse(
+      `maxErrors needs { mode: 'dropMalformed' }; without it the first malformed record fails the job`,
+    )
+  if (typeof ignoreCorruptFiles !== 'boolean')
+    throw refuse(`ignoreCorruptFiles is true or false, not ${JSON.stringify(ignoreCorruptFiles)}`)
+  if (!isDropping(options) && !ignoreCorruptFiles) return {}
+  return {
+    tolerance: {
+      ...(maxErrors !== Infinity && { maxErrors }),
+      ...(ignoreCorruptFiles && { ignoresCorruptFiles: true }),
+    },
+  }
 }

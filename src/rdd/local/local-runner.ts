@@ -3,7 +3,14 @@ import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
 import { decodeRows } from '../../rows/codec/index.ts'
 import { TaskRunner } from '../engine/task-runner.ts'
-import type { JobRunner, KeptReport, OutputPart, PartialResult, RunOptions } from '../plan/job-runner.ts'
+import {
+  partialOf,
+  type JobRunner,
+  type KeptReport,
+  type OutputPart,
+  type PartialResult,
+  type RunOptions,
+} from '../plan/job-runner.ts'
 import { LocalFiles } from './local-files.ts'
 import { MemoryKept } from './memory-kept.ts'
 import { MemorySpill } from './memory-spill.ts'
@@ -11,7 +18,6 @@ import { setVariables } from './task-variables.ts'
 import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
 import type { NodeId, Plan } from '../plan/plan.ts'
 import { decodePlan, encodePlan } from '../messages/plan-codec.ts'
-import { partialOf } from '../plan/partial-of.ts'
 import { planStages } from '../plan/planner.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { SharedAtRequester } from '../shared/shared-variables.ts'

@@ -58,7 +58,7 @@ function contradictionIn(plan: Plan): string | undefined {
       return `node ${id} reads beyond the end of a file`
     }
     if (node.op === 'fragment' && !hasItsInputs(plan, node)) return `node ${id} reads what is not there`
-    if (node.op === 'kept' && !node.cached) return `node ${id} is kept nowhere`
+    if (node.op === 'kept' && !node.cached) return `node ${id} is a local checkpoint that is not cached`
     if (node.op === 'prune' && node.kept.some(kept => kept >= plan.nodes[node.parent]!.partitions)) {
       return `node ${id} keeps a partition that its parent does not have`
     }

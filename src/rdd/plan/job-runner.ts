@@ -66,6 +66,16 @@ export interface PartialResult {
   updates?: Uint8Array
 }
 
+/** Splits a received result into its rows and its accumulator updates. */
+export function partialOf(
+  partition: number,
+  { bytes, updateBytes }: { bytes: Uint8Array; updateBytes?: number | undefined },
+): PartialResult {
+  if (updateBytes === undefined) return { partition, bytes }
+  const end = bytes.byteLength - updateBytes
+  return { partition, bytes: bytes.subarray(0, end), updates: bytes.subarray(end) }
+}
+
 export interface JobRunner {
   /** Called once, with the requester's shared variables. */
   share?(variables: SharedAtRequester): void

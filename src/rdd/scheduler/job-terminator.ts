@@ -1,6 +1,5 @@
 import type { WireError } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
-import { EndedJobs } from './ended-jobs.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
@@ -8,7 +7,8 @@ import type { SchedulerEvent } from './scheduler-types.ts'
 /** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
 export class JobTerminator {
   readonly #state: SchedulerState
-  readonly #ended = new EndedJobs()
+  /** Tombstones, so that a late resubmission does not restart a job. `error` is undefined if its requester closed it. */
+  readonly #ended = new Map<string, { session: string; error: WireError | undefined }>()
 
   constructor(state: SchedulerState) {
     this.#state = state
@@ -81,15 +81,18 @@ export class JobTerminator {
       // No tombstone: a requester that was only partitioned away may resubmit the job.
       this.#stop(job, cancellation(job.spec.jobId, reason))
     }
-    this.#ended.dropSession(session)
+    for (const [jobId, ended] of this.#ended) if (ended.session === session) this.#ended.delete(jobId)
     outputs.dropSession(session)
     emit({ type: 'forget-session', session, peers: executors.peers })
   }
 
-  /** Prevents the job from restarting under this leader. */
+  /** The first end wins. Beyond `endedMax` the oldest tombstone is evicted. */
   #addTombstone(jobId: string, error: WireError | undefined): void {
+    if (this.#ended.has(jobId)) return
     const session = this.#state.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
-    this.#ended.add(jobId, { session, error })
+    this.#ended.set(jobId, { session, error })
+    const [oldest] = this.#ended.keys()
+    if (this.#ended.size > SCHEDULER.endedMax && oldest !== undefined) this.#ended.delete(oldest)
   }
 
   #stop(job: JobState, error: WireError): void {

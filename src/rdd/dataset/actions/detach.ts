@@ -117,7 +117,11 @@ async function submit<R>(
   const { signal, name, taskTimeoutMs } = options
   if (detacher === undefined) {
     const what = 'a detached job outside a mesh'
-    throw new ShoalError('PLAN_INVALID', { reason: what }, `${what}: there is nobody who would go on with it`)
+    throw new ShoalError(
+      'PLAN_INVALID',
+      { reason: what },
+      `${what}: only peers can run a job without its client`,
+    )
   }
   const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
   const labels = runner.labels(options)

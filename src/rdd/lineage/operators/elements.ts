@@ -1,4 +1,6 @@
-import { KEYS, keyed, steps, VALUES } from '../builders.ts'
+import { checkedResources, type Resources } from '../../../base/resources.ts'
+import { invalid } from '../arguments.ts'
+import { KEYS, keyed, origin, steps, VALUES } from '../builders.ts'
 import { builtin, type Lineage, type LineageFn, type UserFunction } from '../lineage.ts'
 import { operatorFn, type Operand } from '../operand.ts'
 
@@ -62,6 +64,12 @@ export function mapValues(parent: Operand, fn: UserFunction): Lineage {
 export function flatMapValues(parent: Operand, fn: UserFunction): Lineage {
   const each = builtin('flatMapValues', [operatorFn(parent, fn, 'flatMapValues')])
   return steps(parent.lineage, 'flatMapValues', [{ op: 'flatMap', fn: each }], true)
+}
+
+/** Adds a separate node, so that the parent's other children are unaffected. @throws PLAN_INVALID */
+export function withResources(parent: Operand, given: Resources): Lineage {
+  const resources = checkedResources(given, reason => invalid(`withResources(): ${reason}`))
+  return { op: 'resources', ...origin('withResources'), parent: parent.lineage, resources }
 }
 
 function overPartitions(parent: Operand, label: string, fn: LineageFn, keepsPartitioner: boolean): Lineage {
