@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
 import type { Plan, PlanNode } from '../../../src/rdd/plan/plan.ts'
 import { Trace } from '../trace.ts'
+import { runs } from '../../support/thorough.ts'
 import { JobWorld, type JobMutant } from './job-world.ts'
 
 /** Two jobs at the same time, on one to five peers of one to three workers. */
-const SEEDS = 400
+const SEEDS = runs(100, 400)
 const MAPS = 6
 const END_MS = 60_000
 

@@ -3,7 +3,7 @@ import { isFull, runs } from '../../support/thorough.ts'
 import { JOB_MUTANTS } from './job-mutants.ts'
 import { runJobSeed } from './run-job-seed.ts'
 
-const SEEDS = runs(300, 500)
+const SEEDS = runs(100, 500)
 const SEEDS_PER_TEST = 100
 /** The interval of seeds that run twice. Nondeterminism rarely shows in only one seed. */
 const REPEAT_EVERY = 5

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { gather } from '../../../support/gather.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 6 })
@@ -12,7 +13,7 @@ function check<T>(
   data: fc.Arbitrary<T>,
   claim: (data: T, partitions: number) => Promise<void>,
 ): Promise<void> {
-  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: 40 })
+  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
 /** Map tasks and result tasks that ran meanwhile. */

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { streamed } from '../../../../src/rdd/lineage/stream-source.ts'
 import type { FoundFile } from '../../../../src/rdd/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 /** Holds back what is stored until told. */
 class SlowStore {
@@ -48,7 +49,7 @@ describe('fromAsync', () => {
         expect(await made.getNumPartitions()).toBe(slices)
         expect(await made.collect()).toEqual(Array.from({ length: count }, (_, i) => i))
       }),
-      { numRuns: 15 },
+      { numRuns: runs(5, 15) },
     )
   })
 
@@ -72,7 +73,7 @@ describe('fromAsync', () => {
     clearInterval(timer)
   })
 
-  test('a million elements are never in memory together: files of some MiB, two at a time', async () => {
+  test('a long stream is never in memory whole: files of some MiB, two at a time', async () => {
     let under = 0
     let most = 0
     let largest = 0
@@ -89,7 +90,7 @@ describe('fromAsync', () => {
       },
     }
     const source = async function* (): AsyncGenerator<{ id: number; text: string }> {
-      for (let id = 0; id < 1_000_000; id++) yield { id, text: `some text to take place ${id}` }
+      for (let id = 0; id < 40_000; id++) yield { id, text: `${id}`.padEnd(1_000, '.') }
     }
     const read = await streamed(source(), 8, store)
     expect(read).toHaveProperty('parts.length', 8)

@@ -10,6 +10,7 @@ import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rows/v
 import { wideHash } from '../../../../src/rows/values/wide-hash.ts'
 import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'
 import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 40 })
@@ -33,7 +34,7 @@ describe('trees', () => {
           await expect(rdd.treeReduce((a, b) => a + b, depth)).rejects.toMatchObject({ code: 'EMPTY_RDD' })
         else expect(await rdd.treeReduce((a, b) => a + b, depth)).toBe(data.join(''))
       }),
-      { numRuns: 30 },
+      { numRuns: runs(9, 30) },
     )
   })
 
@@ -66,7 +67,7 @@ test('reduceByKeyLocally gives what reduceByKey gives, keys by content', async (
       for (const [key, value] of data) expected.set(key, (expected.get(key) ?? '') + value)
       expect(local).toEqual(expected)
     }),
-    { numRuns: 30 },
+    { numRuns: runs(9, 30) },
   )
 })
 
@@ -85,7 +86,7 @@ describe('histogram', () => {
         })
         expect(await mesh.parallelize(data, 3).histogram(sorted)).toEqual([sorted, expected])
       }),
-      { numRuns: 40 },
+      { numRuns: runs(12, 40) },
     )
   })
 
@@ -112,7 +113,7 @@ test('any and all say what some and every say, and stop early', async () => {
       expect(await rdd.any()).toBe(data.some(Boolean))
       expect(await rdd.all()).toBe(data.every(Boolean))
     }),
-    { numRuns: 25 },
+    { numRuns: runs(7, 25) },
   )
   const local = createLocal()
   expect(await local.range(0, 80, 1, 8).any(n => n === 3)).toBe(true)

@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { waitFor } from '../../../support/wait-for.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const mesh = createLocal()
 
@@ -24,7 +25,7 @@ describe('asynchronous functions', () => {
           expect(await doubled.filter(n => n > 0).collect()).toEqual(data.map(n => 2 * n).filter(n => n > 0))
         },
       ),
-      { numRuns: 25 },
+      { numRuns: runs(7, 25) },
     )
   })
 

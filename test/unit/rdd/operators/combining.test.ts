@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 /** Operators that bring datasets together, order or index them, against plain arrays. */
 
@@ -19,7 +20,7 @@ const plain = (value: unknown): unknown => (value === 0 ? 0 : value)
 const bag = (rows: readonly unknown[]): unknown[] => rows.map(plain).sort(compareValues)
 
 function check<T>(data: fc.Arbitrary<T>, claim: (data: T, s: number) => Promise<void>): Promise<void> {
-  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: 40 })
+  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
 describe('sets', () => {

@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../../src/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const mesh = createLocal()
 
@@ -55,7 +56,7 @@ describe('bigints and numbers', () => {
           expect(min).toBe(Math.min(...some.map(Number)))
         },
       ),
-      { numRuns: 30 },
+      { numRuns: runs(9, 30) },
     )
   })
 

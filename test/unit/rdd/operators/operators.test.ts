@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 /** Every operator against a naive oracle, over random data and partition counts (also more partitions than elements). */
 
@@ -19,7 +20,7 @@ function check<T>(
   data: fc.Arbitrary<T>,
   claim: (data: T, partitions: number) => Promise<void>,
 ): Promise<void> {
-  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: 40 })
+  return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
 /** Key as the mesh compares it, as text. */

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
 import { drawPositions, poissonDraw } from '../../../../src/rows/values/random-draws.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { runs } from '../../../support/thorough.ts'
 
 const mesh = createLocal()
 const seeds = fc.integer()
@@ -36,7 +37,7 @@ describe('sample', () => {
           drawn,
         )
       }),
-      { numRuns: 30 },
+      { numRuns: runs(9, 30) },
     )
   })
 
@@ -104,7 +105,7 @@ describe('randomSplit', () => {
           for (const [i, weight] of some.entries()) if (weight === 0) expect(parts[i]).toEqual([])
         },
       ),
-      { numRuns: 30 },
+      { numRuns: runs(9, 30) },
     )
   })
 
@@ -135,7 +136,7 @@ describe('takeSample', () => {
         expect(repeated.length).toBe(data.length === 0 ? 0 : num)
         expect(repeated.every(element => data.includes(element))).toBe(true)
       }),
-      { numRuns: 40 },
+      { numRuns: runs(12, 40) },
     )
   })
 
@@ -206,7 +207,7 @@ describe('sampleByKey', () => {
           expect(drawn.every(([, i]) => data[i] === key)).toBe(true)
         }
       }),
-      { numRuns: 40 },
+      { numRuns: runs(12, 40) },
     )
   })
 })
