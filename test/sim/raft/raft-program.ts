@@ -56,7 +56,7 @@ export interface RaftProgramInit {
 
 /** Between two looks of a flush that waits for room. */
 const ROOM_LOOK_MS = 200
-const HAND_OVER_PAUSE_MS = 2_000
+const TRANSFER_RETRY_MS = 2_000
 
 export type RaftPayload = { kind: 'raft'; message: RaftMessage }
 
@@ -78,7 +78,7 @@ export class RaftProgram implements Program {
   readonly #autopilot = new VotersMachine(votersDefaults)
   #live: readonly LivePeer[] = []
   #full = false
-  #handOverAtMs = 0
+  #transferAtMs = 0
   readonly #lifeTag: string
   #lastId = 0
 
@@ -111,7 +111,7 @@ export class RaftProgram implements Program {
     this.#watchRoom()
     this.step({ type: 'ticked' })
     if (this.#init.autopilot === true) this.#steerVoters()
-    this.#handOverIfUnfit()
+    this.#transferIfUnfit()
   }
 
   setLive(live: readonly LivePeer[]): void {
@@ -194,15 +194,15 @@ export class RaftProgram implements Program {
   }
 
   /** As RaftDriver: a leader that is to go, or has no room, asks another voter to lead. */
-  #handOverIfUnfit(): void {
+  #transferIfUnfit(): void {
     const { machine } = this
     const nowMs = this.#around.nowMs()
     const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)
-    if (machine.role !== 'leader' || (!this.#full && !draining) || nowMs < this.#handOverAtMs) return
-    const heir = transfereeOf(machine.progress(), this.#live, machine.log.lastIndex)
-    if (heir === undefined) return
-    this.#handOverAtMs = nowMs + HAND_OVER_PAUSE_MS
-    this.step({ type: 'transfer-requested', to: heir })
+    if (machine.role !== 'leader' || (!this.#full && !draining) || nowMs < this.#transferAtMs) return
+    const transferee = transfereeOf(machine.progress(), this.#live, machine.log.lastIndex)
+    if (transferee === undefined) return
+    this.#transferAtMs = nowMs + TRANSFER_RETRY_MS
+    this.step({ type: 'transfer-requested', to: transferee })
   }
 
   #take(effect: RaftEffect): void {
