@@ -219,7 +219,7 @@ export class Database implements AsyncDisposable {
 
   #checkOpen(): void {
     this.#signal?.throwIfAborted()
-    invariant(!this.#isClosed, 'nobody uses a database that is closed')
+    invariant(!this.#isClosed, 'a closed database is not used')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

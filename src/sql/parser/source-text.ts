@@ -63,8 +63,8 @@ export function located(error: ShoalError, text: string, position: number): Shoa
   if (withShownPaths(text) !== text || S3_WITH_KEY.test(text))
     return withPosition(error, position, `${withShownPaths(message)} (line ${lines.length})`)
   const before = `line ${lines.length}: ${lines.at(-1)!.slice(-SHOWN_CHARS).replaceAll('\t', ' ')}`
-  const [behind] = text.slice(position, position + SHOWN_CHARS).split(/[\r\n]/)
-  return withPosition(error, position, `${message}\n${before}${behind}\n${' '.repeat(before.length)}^`)
+  const [after] = text.slice(position, position + SHOWN_CHARS).split(/[\r\n]/)
+  return withPosition(error, position, `${message}\n${before}${after}\n${' '.repeat(before.length)}^`)
 }
 
 export function withoutLine({ message }: ShoalError): string {

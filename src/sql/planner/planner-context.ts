@@ -186,14 +186,18 @@ export function partitionInPlace(
  * buckets are coalesced if the output turned out smaller.
  */
 export function byKey(
-  cut: readonly { view: View; relation: Exchange }[],
+  exchanges: readonly { view: View; relation: Exchange }[],
   partsMin: number,
   planning: PlannerContext,
 ): Pick<Step, 'how' | 'parts' | 'inputs'> {
-  const weight = cut.reduce((sum, { relation }) => sum + weightOf(relation, relation.columns), 0)
-  const buckets = cut.map(({ relation }) => (relation.cut.by === 'hash' ? relation.cut.buckets : 1))
+  const weight = exchanges.reduce((sum, { relation }) => sum + weightOf(relation, relation.columns), 0)
+  const buckets = exchanges.map(({ relation }) => (relation.cut.by === 'hash' ? relation.cut.buckets : 1))
   const parts = Math.min(...buckets, bucketsFor(partsMin, weight, planning))
-  return { how: 'by key', parts, inputs: cut.map(({ view, relation }) => bucketOf(view, relation, parts)) }
+  return {
+    how: 'by key',
+    parts,
+    inputs: exchanges.map(({ view, relation }) => bucketOf(view, relation, parts)),
+  }
 }
 
 /** Whether a single task should merge these partial results. */

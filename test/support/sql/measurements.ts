@@ -14,7 +14,7 @@ const ROWS = `select id, nullif(id % 13, 4)::integer as site, ['a', 'B', 'it''s'
 
 export interface Measurements {
   mesh: LocalDatasets
-  /** Checks the answer against one DuckDB, and that no step runs whole. @returns the steps */
+  /** Checks the answer against one DuckDB, and that no step falls back to one task. @returns the steps */
   checked: (sql: string, tuning?: object) => Promise<string>
   /** Of one DuckDB. */
   rows: (sql: string) => Promise<(string | null)[][]>

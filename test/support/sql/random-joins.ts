@@ -1,6 +1,6 @@
 import type { Dice } from './dice.ts'
 
-/** Random SELECTs for the keys of joins and for their rewrites. All tables have the columns `id` and `k`. */
+/** Random SELECTs for the keys of joins and for their optimizer rules. All tables have the columns `id` and `k`. */
 
 type Generator = (dice: Dice) => string
 

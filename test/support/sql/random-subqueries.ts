@@ -1,6 +1,6 @@
 import type { Dice } from './dice.ts'
 
-/** Random queries for the rules of rewrites/subqueries, over the nasty tables. `a` is t or e, and `b` is u. */
+/** Random queries for the rules of optimizer/subqueries, over the nasty tables. `a` is t or e, and `b` is u. */
 
 const outer = (dice: Dice): string => dice.one('t', 't', 't', 't', 't', 'e')
 

@@ -33,7 +33,7 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
     afterAll(() => judge[Symbol.dispose]())
 
     test.for(seeds)(
-      'random SELECT %i has the answer of one DuckDB, however it is cut',
+      'random SELECT %i has the answer of one DuckDB, however it is partitioned',
       async (seed, { skip }) => {
         const query = randomSelect(seed)
         const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')

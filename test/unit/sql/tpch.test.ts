@@ -35,7 +35,7 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
     const table = local.sql(sql, { tables, tuning, asText: true })
     expect(difference(await answerOf(table), wanted)).toBeUndefined()
 
-    // In place, question 22 is cut by its customers, which are one row group here.
+    // In place, question 22 is partitioned by its customers, which are one row group here.
     if (number === 22 && way !== 'by key' && way !== 'by range') return
     expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
   })

@@ -18,7 +18,7 @@ export type CommitRequest =
   /** Moves the folder with the data and the pending commit into the table. */
   | { type: 'move' }
   /** Loads the latest version, and fails if the write conflicts with it. */
-  | { type: 'look' }
+  | { type: 'validate' }
   | { type: 'publish'; version: number }
   /** Removes the pending commit. */
   | { type: 'withdraw' }
@@ -30,7 +30,7 @@ export type CommitRequest =
 export type CommitEvent =
   /** Answers `move`, `publish` and `discard`. */
   | { type: 'done' }
-  | { type: 'looked'; version: number }
+  | { type: 'validated'; version: number }
   /** Answers `publish`: the pending commit still exists, but another writer has taken the version. */
   | { type: 'taken' }
   /** Answers `publish`: the pending commit does not exist. */
@@ -78,9 +78,9 @@ export class CommitMachine {
     invariant(request !== undefined, 'an event answers a request')
     switch (event.type) {
       case 'done':
-        if (request.type === 'move') return this.#send({ type: 'look' })
+        if (request.type === 'move') return this.#send({ type: 'validate' })
         return request.type === 'publish' ? this.#committed() : this.#end(this.#abortOutcome)
-      case 'looked':
+      case 'validated':
         // Retries are unbounded, because each lost race means that another writer made progress.
         this.#version = event.version + 1
         return this.#send({ type: 'publish', version: this.#version })
@@ -88,7 +88,7 @@ export class CommitMachine {
         if (this.#isCreation) return this.#abort({ type: 'taken' })
         // The version is taken, so no earlier `publish` has succeeded or still can.
         this.#inDoubt = undefined
-        return this.#send({ type: 'look' })
+        return this.#send({ type: 'validate' })
       case 'missing':
         return this.#send({ type: 'read', version: this.#version })
       case 'withdrawn':
@@ -110,7 +110,7 @@ export class CommitMachine {
     invariant(type !== 'discard' || this.#isWithdrawn, 'data are removed only after their commit')
     invariant(!this.#isWithdrawn || type !== 'publish', 'a withdrawn commit is not published')
     invariant(
-      this.#inDoubt === undefined || type !== 'look',
+      this.#inDoubt === undefined || type !== 'validate',
       'no other version is tried while one is in doubt',
     )
     invariant(!this.#isCreation || this.#version === 0, 'a new table begins with version 0')

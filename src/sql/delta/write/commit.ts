@@ -72,10 +72,10 @@ async function perform(
       // An earlier attempt may have succeeded, or the table may be gone. The next steps detect both.
       await renamed(store.rename(`${staged.table}/${staged.folder}`, folder, options), 'ALREADY_EXISTS')
       return { type: 'done' }
-    case 'look': {
+    case 'validate': {
       const latest = await loadSnapshot(files, path, options)
       checkConflicts(readSet!, latest)
-      return { type: 'looked', version: latest.version }
+      return { type: 'validated', version: latest.version }
     }
     case 'publish':
       if (readSet === undefined)

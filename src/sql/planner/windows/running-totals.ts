@@ -26,21 +26,21 @@ export interface RunningTotals {
 /**
  * Selects the other pieces that contribute, by number or by window order. "Peers" here are rows that tie in that order.
  */
-type Counted = Pieces | 'before' | 'before, peers once' | 'before or peers' | 'behind or peers'
+type Counted = Pieces | 'before' | 'before, peers once' | 'before or peers' | 'after or peers'
 
 /** Used when tied rows never span pieces. */
 const BY_NUMBER = new Map<Counted, Pieces>([
   ['before', '<'],
   ['before, peers once', '<'],
   ['before or peers', '<'],
-  ['behind or peers', '>'],
+  ['after or peers', '>'],
 ])
 /** Used otherwise. Pieces that share tied rows have the same first key, `__first`. */
 const BY_KEY = new Map<Counted, string>([
   ['before', '__first < __own'],
   ['before, peers once', '__first < __own QUALIFY row_number() OVER (PARTITION BY __key, __first) = 1'],
   ['before or peers', `__first <= __own AND __part <> ${PART_NUMBER}`],
-  ['behind or peers', `__first >= __own AND __part <> ${PART_NUMBER}`],
+  ['after or peers', `__first >= __own AND __part <> ${PART_NUMBER}`],
 ])
 
 /** The parts of one window as SQL, from which its formula is made. */
@@ -124,7 +124,7 @@ export async function runningTotals(
 function countedBy(window: Expression): Counted {
   const pieces = piecesOf(window)!
   if (window.type !== 'WINDOW_AGGREGATE' || !framesPeers(window)) return pieces
-  return pieces === '<' ? 'before or peers' : 'behind or peers'
+  return pieces === '<' ? 'before or peers' : 'after or peers'
 }
 
 async function overText({ partitions, orders }: RangeKeys, { binder }: PlannerContext): Promise<string> {

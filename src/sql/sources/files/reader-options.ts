@@ -92,9 +92,9 @@ export function checkOptionsFor(
 }
 
 /** The arguments to pass to DuckDB, except those that the planner sets itself. */
-export function passedOn({ passed }: ReaderOptions, settled: readonly string[] = []): string[] {
+export function passedOn({ passed }: ReaderOptions, overridden: readonly string[] = []): string[] {
   return [...passed]
-    .filter(([name]) => !settled.includes(name))
+    .filter(([name]) => !overridden.includes(name))
     .map(([name, sql]) => `${identifier(name)} = ${sql}`)
 }
 

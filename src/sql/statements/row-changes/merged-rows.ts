@@ -54,8 +54,8 @@ export async function mergedRows(cursor: Cursor, table: ChangedTable, session: S
     const rows = side === 'matched' ? `, ${source.from} WHERE (${on})` : ` WHERE NOT ${isMatched}`
     return `SELECT ${table.alias}.* REPLACE (${items}) FROM ${table.from}${rows} AND ${guard}`
   })
-  const kept = `SELECT * FROM ${table.from}${unchanged.length === 0 ? '' : ` WHERE ${unchanged.join(' AND ')}`}`
-  return [kept, ...changed].join('\n  UNION ALL BY NAME ')
+  const untouched = `SELECT * FROM ${table.from}${unchanged.length === 0 ? '' : ` WHERE ${unchanged.join(' AND ')}`}`
+  return [untouched, ...changed].join('\n  UNION ALL BY NAME ')
 }
 
 function sourceOf(cursor: Cursor, tokens: Tokens, table: ChangedTable, session: Session): Source {

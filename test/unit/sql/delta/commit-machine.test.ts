@@ -40,9 +40,9 @@ class World {
           writer.isStaged = false
         }
         return { type: 'done' }
-      case 'look':
+      case 'validate':
         return table !== undefined && table === writer.base
-          ? { type: 'looked', version: table.log.length - 1 }
+          ? { type: 'validated', version: table.log.length - 1 }
           : { type: 'failed', error: 'conflict', isTransient: false }
       case 'publish':
         if (!isPending) return { type: 'missing' }

@@ -55,7 +55,7 @@ describe('DuckDB reads what Shoal saves', () => {
   const each = async (check: (rows: Row[], parts: number) => Promise<void>): Promise<void> =>
     fc.assert(fc.asyncProperty(ROWS, PARTS, check), { numRuns: runs(15, 500) })
 
-  test('as Parquet, without being told of columns', async () => {
+  test('as Parquet, without declared columns', async () => {
     await each(async (rows, parts) => {
       const local = createLocal()
       await local.parallelize(rows, parts).saveAsParquet('/rows')

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { claimCopy, ParquetCopy, sweepCopies } from '../../../../src/sql/duckdb/parquet/parquet-copy.ts'
 
-test('workers share the columns that are complete, until the copy is too old or there is no room', async () => {
+test('workers share the columns that are complete, until the copy is too old or exceeds the size limit', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
   const shared = join(folder.path, 'shared')
   const layout = { sizeBytes: 8, columns: 2, tail: () => Buffer.from('tail') }

@@ -67,7 +67,7 @@ test
     `select id + 1 as next, count(*) from m where next * random() < 9 group by 1`,
     `select list_transform([1, 2], lambda x: random()) from m`,
     `select uuid(), uuidv7() from m`,
-  ])('%s runs whole', async sql => {
+  ])('%s runs in one task', async sql => {
   expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. whole [^\n]*$/)
 })
 

@@ -90,7 +90,7 @@ const SLOW = [
   ],
 ]
 
-test.for(isFull ? [...QUICK, ...SLOW] : QUICK)('tasks get even shares with %s', async ([, from]) => {
+test.for(isFull ? [...QUICK, ...SLOW] : QUICK)('tasks get even loads with %s', async ([, from]) => {
   const sql = `select count(*) as n from ${from}`
   const parts = from!.startsWith('days') ? 8 : tuning.parts
   const table = local.sql(sql, { tables, tuning: { ...tuning, parts }, asText: true })

@@ -75,7 +75,7 @@ describe('the fullest task', () => {
     expect([HOT_ROWS, ROWS]).toContain(last.fullestTask!.rows)
   })
 
-  test('counts rows that were too few to cut for the task that picks them', async () => {
+  test('counts rows that were too few to partition for the task that picks them', async () => {
     // Only the first task has enough rows for buckets. Each row is a group of its own.
     const sql = 'select note, count(*) from events where id < 4096 or id % 512 = 0 group by 1'
     const table = mesh.sql(sql, { tuning: TUNING })
@@ -106,7 +106,7 @@ describe('a warning', () => {
       /sends each of 4 tasks 4,096 rows, \d+ KiB from \/visits in the step "in place: .*no equi-join/,
     ],
     [
-      'a query that runs whole',
+      'a query that runs in one task',
       'select max(note collate nocase) from events',
       /sends a single task 16,384 rows, \d+ KiB from \/events, because it has COLLATE$/,
     ],

@@ -109,12 +109,12 @@ test.each([
     /of o, filtered/,
   ],
   [
-    'a small side sifts a large one',
+    'semi-join reduction',
     `select count(*) from sales s join shops o using (shop) where o.shop < 4 and note > (select min(note) from sales t where t.shop = o.shop)`,
     /of t, only keys of o/,
   ],
   [
-    'a wide column stays behind',
+    'a wide column is not shuffled',
     `select count(*) from shops where shop in (select shop from sales where note like 'ab%' and sales.shop = shops.shop)`,
     /1 of 8 columns of sales/,
   ],
@@ -124,7 +124,7 @@ test.each([
     /^1. by range/,
   ],
   [
-    'a group may lie in two files',
+    'a group may span two files',
     `select day, median(units) from sales group by day order by day`,
     /^1. by range/,
   ],
@@ -150,7 +150,7 @@ test.each([
     /merge/,
   ],
   [
-    'a key of a join may lie in two files',
+    'a key of a join may span two files',
     `select count(*), sum(b.id) from sales a join sales b using (day)`,
     /^1. by range/,
   ],
@@ -167,7 +167,7 @@ test.each([
 
 test.each([
   [
-    'whole numbers of two widths meet',
+    'integers of two widths join',
     `select town, sum(units) from sales join shops using (shop) group by 1 order by 1`,
     /sales, shops by shop/,
   ],
@@ -177,7 +177,7 @@ test.each([
     /by key .*sales, shops by price/,
   ],
   [
-    'a full join is cut on both sides',
+    'a full join is partitioned on both sides',
     `select count(*), count(id), count(town) from sales full join shops using (shop)`,
     /by shop/,
   ],
@@ -214,7 +214,7 @@ test.each([
 
 test('a table is not shuffled if only the column that filters it is too large to broadcast', async () => {
   const sql = `select count(id) from shops left join sales on sales.shop = shops.shop and note not like 'ab%'`
-  // The steps tell their bytes, and buckets have more than one file.
+  // The steps report their bytes, and buckets have more than one file.
   const broadcast = await explained(sql, IN_PLACE)
   expect(broadcast).toMatch(/2 of 8 columns of sales, filtered/)
   expect(await explained(sql, { ...IN_PLACE, broadcastBytes: 10_000 })).toBe(broadcast)

@@ -65,19 +65,19 @@ test.each([
   ['a long record at the end', ['a,b\n1,2\n3,4,5\n'], /Line: 3/],
   ['a long record in the middle', ['a,b\n1,2\n3,4,5\n6,7\n'], /Line: 3/],
   ['a file that lacks a column', [CSV, 'town\nRome\n'], /^\/t\/1: .*"n".*union_by_name/],
-  ['a text behind the sample', [LONG, `${LONG}Rome,many\n`], /^\/t\/1: .*Line: 6002.*"many"/, SAMPLED],
-  ['a fraction behind the sample', [`${LONG}Rome,1.5\n`], /^\/t\/0: column "n" has 1.5/, SAMPLED],
+  ['a text after the sample', [LONG, `${LONG}Rome,many\n`], /^\/t\/1: .*Line: 6002.*"many"/, SAMPLED],
+  ['a fraction after the sample', [`${LONG}Rome,1.5\n`], /^\/t\/0: column "n" has 1.5/, SAMPLED],
   ['a line that is no JSON', [`${JSONL}{"town":\n`], /^\/t\/0: .*JSON/],
   ['a record that may be a comment', ['tag,n\na,1\n#b,2\n# c\nd,4\n'], /comment = '#'/],
   [
-    'a key behind the sample',
+    'a key after the sample',
     [`${JSONL.repeat(2_000)}{"late":1}`],
     /key "late"/,
     `from read_json('/t', sample_size = 9)`,
   ],
   ['a key in two cases', ['{"id":1,"ID":2}\n'], /key "ID"/],
   [
-    'a nested key behind the sample',
+    'a nested key after the sample',
     [`${'{"a":[{"b":1}]}\n'.repeat(4_000)}{"a":[{"c":1}]}`],
     /key "a.c"/,
     `from read_json('/t', sample_size = 9)`,
@@ -103,7 +103,7 @@ test('the ways out that errors name lead out', async () => {
   expect(await read([`${CSV}Rome,3,4\n`], `from read_csv('/t', ignore_errors = true)`)).toEqual(ROWS)
 })
 
-test('the first quote may come behind the sample', async () => {
+test('the first quote may come after the sample', async () => {
   expect(await read([`${LONG}"A, ""b""\r\nc",1\n`], SAMPLED)).toEqual([{ n: 12_001, town: 'A, "b"\r\nc' }])
 })
 
@@ -142,7 +142,7 @@ test('tasks share the row groups of one Parquet file', async () => {
   ).toEqual([{ n: 10_000 }])
 })
 
-test('row groups in no order are not cut by range', async () => {
+test('row groups in no order are not partitioned by range', async () => {
   const file = await parquetOf(
     'select range % 2048 + range // 2048 as k from range(30000)',
     '(row_group_size 2048)',
@@ -177,24 +177,21 @@ test('folders name columns, and conditions on them leave files out', async () =>
   expect(await late.getNumPartitions()).toBe(1)
 })
 
-test.each([true, false])(
-  'each share of a table has a peer that holds all of it (in order: %s)',
-  keepsOrder => {
-    const peers = 'abcdef'.split('')
-    const pieces = Array.from({ length: 60 }, (_, at) => ({
-      file: 0,
-      start: at,
-      end: at + 1,
-      blockId: `${at}`,
-      holders: [peers[at % 6], peers[(at + 1) % 6]],
-    }))
-    const { pieces: shares } = assignPieces(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
-    for (const share of shares)
-      expect(peers.some(peer => share.every(({ holders }) => holders.includes(peer)))).toBe(true)
-    expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(pieces)
-    expect(shares).toHaveLength(keepsOrder ? 36 : 12)
-  },
-)
+test.each([true, false])('the pieces of each scan task are on one peer (in order: %s)', keepsOrder => {
+  const peers = 'abcdef'.split('')
+  const pieces = Array.from({ length: 60 }, (_, at) => ({
+    file: 0,
+    start: at,
+    end: at + 1,
+    blockId: `${at}`,
+    holders: [peers[at % 6], peers[(at + 1) % 6]],
+  }))
+  const { pieces: shares } = assignPieces(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
+  for (const share of shares)
+    expect(peers.some(peer => share.every(({ holders }) => holders.includes(peer)))).toBe(true)
+  expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(pieces)
+  expect(shares).toHaveLength(keepsOrder ? 36 : 12)
+})
 
 test('a record of megabytes is refused in a few words, or read when it is allowed', async () => {
   const long = [`a,b\n1,${'x'.repeat(2_100_000)}\n`]

@@ -145,7 +145,7 @@ test('the first name of a header may have two lines', async () => {
   ])
 })
 
-test('an open quote fails the query behind one that a filter skips, and without parallel reading', async () => {
+test('an open quote fails the query after one that a filter skips, and without parallel reading', async () => {
   const usual = CSV + 'Oslo,2\n'.repeat(2_000)
   const open = `${usual}"Rome,3\nBern,4\n`
   const filtered = await outcomeOf(

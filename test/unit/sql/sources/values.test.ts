@@ -95,7 +95,7 @@ describe('clean files keep their types, and give no warning', () => {
     ['numbers beside lists in JSON', '{"a":[1,2]}\n{"a":[[3]]}\n', `from '/t'`, ['[1, 2]', '[[3]]']],
     ['JSON to a depth', '{"a":5}\n', `from read_json('/t', maximum_depth = 1)`, ['5']],
     [
-      'columns behind a list of types',
+      'columns after a list of types',
       'a,b,c\n007,89490200001234567801,NO\n',
       `from read_csv('/t', types = ['DECIMAL(4,1)'])`,
       ['7.0|89490200001234567801|NO'],
@@ -260,7 +260,7 @@ test('1.200 beside decimal commas is not 1.2, and the commas stay text', async (
   expect(warnings.map(text => /"(\w+)"/.exec(text)[1])).toEqual(['price', 'pieces'])
 })
 
-describe('a value behind the sample', () => {
+describe('a value after the sample', () => {
   const REPEATS = 12_000
   const csv = (usual, late) => `k,v\n${`a,${usual}\n`.repeat(REPEATS)}b,${late}\n`
   const json = (usual, late) => `${`{"k":"a","v":${usual}}\n`.repeat(REPEATS)}{"k":"b","v":${late}}\n`

@@ -320,7 +320,7 @@ describe.runIf(isFull)('in detail', () => {
     expect(await rows('from t')).toEqual([[1]])
   })
 
-  test('a PIVOT that runs whole keeps its rows in a table and under a name', async () => {
+  test('a PIVOT that runs in one task keeps its rows in a table and under a name', async () => {
     const { mesh, rows } = open()
     const pivot = `pivot (select name collate nocase as name, age from '/pets.csv') on name using max(age)`
     expect(await mesh.sql(pivot).explain()).toMatch(/decide the columns/)
