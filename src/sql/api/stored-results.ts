@@ -26,7 +26,7 @@ const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; pat
     if (resolver !== undefined) tablesOfResults.get(resolver)?.delete(path)
   },
 )
-/** By the path of each stored result, the Delta tables that it was computed from. */
+/** Maps the path of each stored result to the Delta tables that it was computed from. */
 const tablesOfResults = new WeakMap<FileResolver, Map<string, TableVersion[]>>()
 let storedCount = 0
 let noCollectionBeforeMs = 0

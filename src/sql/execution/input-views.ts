@@ -112,7 +112,7 @@ export class InputViews {
     const unsure: Staged[] = []
     const schema = scan.table && new SchemaAdapter(this.#database, stored)
     const own = ofPart(ranges, this.#host.partition)
-    // A query fails at the first open quote that it reads, but its filters may skip all files of a kind.
+    // One strict reader per kind suffices to fail on an open quote. One overall would not: filters may skip a kind.
     const failing = new Set<string>()
     let followsPlain = false
     for (const { kind, group } of groupsOf(scan, own, columns)) {
@@ -125,7 +125,8 @@ export class InputViews {
         // A column of this name shadows the virtual column that identifies a reader's files.
         const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
         if (reading.mayHaveMore === true) unsure.push(staging)
-        // Matching one small file costs more than checking it in SQL, but far less than a reader of its own.
+        // Pre-checking one small file's numbers costs more than checking them in SQL, but far less than an extra
+        // reader.
         const isMinor: boolean = !followsPlain && !staging.split && isSmall(scan, staging.file, staging.range)
         const plain: Reading | undefined = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
         followsPlain = plain !== undefined

@@ -30,7 +30,7 @@ const ORDER_FREE = new Set([
   'quantile_cont',
   'quantile_disc',
 ])
-/** The same, except over floating-point numbers. */
+/** Aggregates that are order-independent except over floating-point numbers. */
 const SUMS = new Set(['sum', 'avg', 'mean'])
 /** Window functions that give tied rows the same value. */
 const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume_dist'])

@@ -63,7 +63,7 @@ export class Functions {
   }
 }
 
-/** A call that gives each row a random value of its own. */
+/** Whether the call returns an independent random value for each row. */
 export function isRandomCall({ function_name: name = '', children, schema }: Expression): boolean {
   return RANDOM_FUNCTIONS.has(name) && children?.length === 0 && schema === ''
 }

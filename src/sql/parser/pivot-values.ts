@@ -17,7 +17,7 @@ import { NotDistributable } from './not-distributable.ts'
  *   PIVOT t ON kind IN ('a', 'b') USING sum(n)
  */
 
-/** With more, the lists would be too long to plan. */
+/** Longer IN lists would be too expensive to plan. */
 const VALUES_MAX = 10_000
 const MARK = '__pivot_values_'
 
@@ -91,7 +91,7 @@ function placesOfLists(tokens: readonly Token[]): number[] {
   })
 }
 
-/** `t PIVOT (sum(n) FOR kind IN (…))` has its values. */
+/** The standard form, `t PIVOT (sum(n) FOR kind IN (…))`, already lists its values. */
 function isStandardForm([open, ...rest]: readonly Token[]): boolean {
   return isSign(open, '(') && outermost(rest).some(each => isWord(each, 'for'))
 }

@@ -178,7 +178,7 @@ async function checkCalls(
     if (from.type === 'TABLE_FUNCTION') suspects.push(from.function.function_name ?? '')
     if (from.type === 'SHOW_REF' && from.query === null)
       throw sqlRefused('there are no schemas or databases to show: use SHOW TABLES, or DESCRIBE with a table')
-    // Without it, the query would read the latest version.
+    // Ignoring the clause would silently read the latest version.
     if ('at_clause' in from && from.at_clause !== null)
       throw sqlRefused('this AT clause is not supported: write FROM name AT (VERSION => 3)')
   }

@@ -26,7 +26,7 @@ export interface Expression {
   start_expr?: Expression | null
   end_expr?: Expression | null
   exclude_clause?: string
-  /** Of lag and lead. */
+  /** Set for lag and lead. */
   offset_expr?: Expression | null
   ignore_nulls?: boolean
   /** COMPARISON */

@@ -74,7 +74,7 @@ export type Sizing = Pick<PlannerContext, 'tuning'> & Partial<Pick<PlannerContex
 
 /** The fraction of a task's memory planned for rows. The rest is for hash tables, sort keys, readers and writers. */
 const MEMORY_FILL_FACTOR = 1 / 2
-/** However little memory a task has. */
+/** The lower bound, regardless of task memory. */
 const BUCKETS_MIN = 4
 
 function taskBytesOf({ tuning, workers }: Sizing): number {
@@ -91,7 +91,7 @@ export function fitBytes(sizing: Sizing): number {
   return MEMORY_FILL_FACTOR * taskBytesOf(sizing)
 }
 
-/** Buckets that a task has the memory to write at once. */
+/** The number of buckets that a task has the memory to write concurrently. */
 export function bucketsMax(sizing: Sizing): number {
   return Math.min(BUCKETS_MAX, Math.max(BUCKETS_MIN, Math.floor(taskBytesOf(sizing) / BUCKET_BYTES)))
 }
@@ -120,7 +120,7 @@ export function partsOfTables(tables: readonly ReadTable[], planning: PlannerCon
   return partsFor(bytesOfAll(tables), weightOfAll(tables), planning)
 }
 
-/** What a row costs in the hash table of a join, however well it compresses. */
+/** The minimum size of a row in a join's hash table, however well it compresses. */
 const ROW_BYTES_MIN = 16
 
 /** Whether a table is too large to broadcast to `parts` tasks. With few tasks, a broadcast beats a shuffle. */

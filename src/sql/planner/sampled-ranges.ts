@@ -30,18 +30,18 @@ const GOLDEN_RATIO = 0.618034
 export interface SampledRow {
   /** In hexadecimal digits. */
   key: string
-  /** A hash. */
+  /** The hash of the `group` expression. */
   group: string
   shown: string | null
-  /** The weight of the rows that it stands for. */
+  /** The weight of the input rows that this one represents. */
   bytes: number
 }
 
 export interface Sample {
-  /** The step whose rows it was drawn from, and the expression over them. */
+  /** The sampled step, and the key expression over its rows. */
   source: Step
   key: string
-  /** By ascending key. */
+  /** Sorted by key. */
   sampled: SampledRow[]
   /** The estimated in-memory size of all rows, and of the most frequent group. */
   weight: number
@@ -51,7 +51,7 @@ export interface Sample {
 }
 
 interface SampleOptions {
-  /** An expression whose frequent values are of interest. */
+  /** An expression to check for heavy hitters. */
   group?: string
   /** An expression to return as text for each sampled row. */
   shown?: string

@@ -148,7 +148,7 @@ export function isMethodCall({ schema = '' }: Expression): boolean {
   return schema !== '' && schema !== 'main'
 }
 
-/** The same expression over the one table that all its columns come from. Undefined when there is no such table. */
+/** Restates an expression over the single table that its columns come from. Undefined if there is no such table. */
 export function overOneTable(
   expression: Expression,
   scope: Scope,

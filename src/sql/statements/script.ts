@@ -69,7 +69,7 @@ export class Script {
     return unescaped(source.slice(2, -1))
   }
 
-  /** As `stringOf`, and the text of a parameter with a number or a boolean. */
+  /** Like `stringOf`, but also formats number and boolean parameters. */
   settingOf(token: Token): string | undefined {
     const value = this.boundTo(token)
     const isPlain = typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean'

@@ -18,7 +18,7 @@ export type StatementCommand =
   | 'DROP VIEW'
   | 'VACUUM'
 
-/** What a statement has done. */
+/** The outcome of a statement. */
 export interface StatementReport {
   command: StatementCommand
   /** A summary such as `inserted 3 rows into sales (version 4)`. The plan for EXPLAIN, and empty for a query. */

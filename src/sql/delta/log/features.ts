@@ -49,7 +49,7 @@ export function checkMetadata(table: string, metadata: Metadata, fields: Field[]
   if (mode.toLowerCase() !== 'none') throw unsupported(table, `the feature columnMapping (mode ${mode})`)
   if (fields.length === 0) throw badContent(table, 'this Delta table has no columns')
   checkType(table, { type: 'struct', fields }, [])
-  // Its values are dropped when the log is parsed.
+  // The log parser drops values under this key.
   if (partitionColumns.includes('__proto__')) throw unsupported(table, 'a partition column named __proto__')
   for (const name of partitionColumns)
     if (typeof fieldNamed(fields, name)?.type !== 'string')

@@ -30,7 +30,7 @@ import { contentsOf, filesBelow, isMissing } from './table-files.ts'
 
 /** Live and removed files of all cached snapshots. */
 const CACHED_FILES_MAX = 500_000
-/** With more new commits than this, a new checkpoint is the cheaper start. */
+/** With more new commits than this, loading a newer checkpoint is cheaper. */
 const NEW_COMMITS_MAX = 100
 const HINT = z.object({ version: z.int().nonnegative() })
 
@@ -103,7 +103,7 @@ class TableLog {
     if (commits === undefined || (checkpoint ?? -1) > version + NEW_COMMITS_MAX) return undefined
     const replay = new LogReplay(this.#table, cached.snapshot)
     const anchor = await this.#replay({ checkpoint: [], commits }, replay)
-    // These commits may be those of a table that has replaced it meanwhile.
+    // The table may have been replaced while these commits were read.
     return (await this.#hasAnchor(cached))
       ? { snapshot: replay.finish(latest, checkpoint), anchor }
       : undefined

@@ -28,7 +28,7 @@ const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d+)?)(Z|[+-]\d\d:\
 
 const known = new WeakMap<Field, WeakMap<Add, ColumnStatistics>>()
 
-/** Gives the statistics of a top-level column for each file. */
+/** Returns a memoized lookup of a top-level column's statistics in each file. */
 export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
   const ofField = known.get(field) ?? new WeakMap<Add, ColumnStatistics>()
   known.set(field, ofField)

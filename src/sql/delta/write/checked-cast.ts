@@ -44,7 +44,7 @@ export function castFailure(name: string, type: DeltaType, value: string, reason
   return `error(${head} || left(${value}::VARCHAR, ${SHOWN_CHARACTERS_MAX}) || ${literal(` ${reason}`)})`
 }
 
-/** Gives `source.value` itself where nothing has to be checked or changed. */
+/** Returns `source.value` unchanged if no check or cast is needed. */
 function castValue(given: Source, target: Target): string {
   const { name, type, nullable } = target
   const source = fromJson(given, type)

@@ -10,7 +10,7 @@ import { invariant } from '../../../base/errors.ts'
 export const COMMIT = {
   /** Attempts per request, for transient failures. */
   triesMax: 6,
-  /** It doubles with each try. */
+  /** The initial backoff, which doubles with each attempt. */
   firstPauseMs: 50,
 } as const
 

@@ -42,7 +42,7 @@ export function partitionText(value: string, { name, type, nullable }: Field): s
   )
 }
 
-/** Equal for the files of one partition, however their writers have spelled its values. */
+/** A key that is equal for all files of a partition, regardless of how their writers formatted the values. */
 export function partitionKey(values: Record<string, string | null>, columns: readonly Field[]): string {
   const byName = new Map(Object.entries(values).map(([name, text]) => [name.toLowerCase(), text]))
   return JSON.stringify(

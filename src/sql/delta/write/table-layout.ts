@@ -8,7 +8,7 @@ import { schemaFor } from './delta-types.ts'
 import { checkedCast } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
 
-/** How the columns of a query become those of a table's files. */
+/** Maps the columns of a query to those of a table's data files. */
 
 export interface TableSchema {
   fields: Field[]

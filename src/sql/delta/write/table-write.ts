@@ -48,7 +48,7 @@ export interface WrittenTable {
 }
 
 export interface TableRows extends Disposable {
-  /** None for a dataset without rows. */
+  /** Empty for a dataset without rows. */
   columns: readonly GivenColumn[]
   /** Runs a job that saves the files below `prefix` in a new directory. @returns the tables that it has read */
   save(files: TableFiles, directory: string, prefix: string): Promise<TableVersion[]>

@@ -25,10 +25,10 @@ interface Found extends StoreEntry {
 }
 
 /**
- * Moves the files that no recent version needs to the trash, where running tasks still find their blocks. A file that the log
- * does not know may belong to an unfinished write, and stays for a day however short the retention is.
- * @returns what it has removed
- * @throws NOT_FOUND without a table
+ * Moves the files that no recent version needs to the trash, where running tasks can still read them. An untracked file
+ * may belong to an unfinished write, so it is retained for at least a day.
+ * @returns the number and size of the removed files
+ * @throws NOT_FOUND if there is no table
  */
 export async function vacuum(
   files: FileResolver,

@@ -9,7 +9,7 @@ import { allFields, typesIn } from './delta-types.ts'
  * writer feature that the table uses. Each throws SQL_REFUSED naming the feature.
  */
 
-/** From these versions on, a protocol lists its features. */
+/** From these versions on, a protocol lists its table features explicitly. */
 const LISTING = { minReaderVersion: 3, minWriterVersion: 7 } as const
 const NTZ = 'timestampNtz'
 
@@ -43,7 +43,7 @@ const OF_FIELDS = {
   CURRENT_DEFAULT: 'allowColumnDefaults',
 }
 
-/** Enough for VACUUM. */
+/** Checks only the protocol, which suffices for VACUUM. */
 export function checkWriterProtocol({ path, protocol }: Snapshot): void {
   const { minWriterVersion, writerFeatures = [] } = protocol
   if (minWriterVersion > LISTING.minWriterVersion)
@@ -73,7 +73,7 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
     throw sqlRefused(`${path} has the property delta.appendOnly, so its rows cannot be replaced`)
 }
 
-/** Checkpoints are left to other writers where they need statistics as structs, or numbers that a snapshot has rounded. */
+/** False if a checkpoint would need struct statistics, or transaction versions that the snapshot has rounded. */
 export function mayCheckpoint({ metadata: { configuration }, transactions }: Snapshot): boolean {
   return (
     transactions.values().every(({ version }) => Number.isSafeInteger(version)) &&

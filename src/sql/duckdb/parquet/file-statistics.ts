@@ -12,7 +12,7 @@ import { ThriftReader } from './thrift-reader.ts'
 
 /** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
 
-/** As in Delta's defaults. */
+/** Delta Lake's defaults. */
 const COLUMNS_MAX = 32
 const TEXT_CHARACTERS_MAX = 32
 const LAST_CHARACTER = '\u{10FFFF}'

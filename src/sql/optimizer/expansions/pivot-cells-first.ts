@@ -106,7 +106,7 @@ async function pivoted(pivot: Pivot, context: RuleContext): Promise<Exchange> {
   return await resultOf({ ...placement, what: 'PIVOT', sql: await binder.print(rows), columns }, context)
 }
 
-/** A cell without rows is NULL, or 0 for the aggregates that count. */
+/** An empty cell is NULL, or 0 for counting aggregates. */
 async function cellOf(call: Expression, name: string, source: From, binder: Binder): Promise<Expression> {
   const empty = { ...select([named(call, '')], source), where_clause: typed('f', 'BOOLEAN') }
   const [row] = await binder.database.rows<[string | null]>(

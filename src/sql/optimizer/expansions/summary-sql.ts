@@ -108,7 +108,7 @@ function summand({ name, type }: Column): string {
   return `CASE WHEN isinf(${it}) THEN if(${it} > 'epoch', 1, -1) * 9223372036854775807 ELSE epoch_us(${it}) END`
 }
 
-/** DuckDB rounds a mean time up from more than a half. @param own Gives the name of a partial column. */
+/** DuckDB rounds a mean time half down. @param own Returns the name of a partial column. */
 function meanOf(type: string, own: (prefix: string) => string): string {
   const [sum, count] = [`sum(${own('sum')})`, 'sum(n)']
   if (NUMBER.test(type)) return `${sum}::DOUBLE / ${count}`

@@ -69,7 +69,7 @@ export const splitJoins: OptimizerRule = {
   },
 }
 
-/** Those with most large tables come first, and among them those with most small ones, whose filters shrink the result. */
+/** Ordered by the number of large tables, then of small ones, whose filters shrink the result. */
 function candidatesOf(
   query: Select,
   estimate: PartitioningEstimate,

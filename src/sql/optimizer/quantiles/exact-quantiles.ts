@@ -139,7 +139,7 @@ export function hasFewGroups({ sampled }: Sample): boolean {
   return new Set(sampled.map(({ group }) => group)).size <= GROUPS_MAX
 }
 
-/** Runs a step, and gives one that reads its rows. */
+/** Runs a step, and returns a step that reads its output. */
 async function materialized(step: Step, context: SelectRuleContext): Promise<Step> {
   const { columns } = step
   const { input, parts } = partitionInPlace(

@@ -17,7 +17,7 @@ import type { Quantile } from './quantile-formulas.ts'
 const SAMPLED_ROWS = 8_000
 /** The distances of bounds from each rank, in standard deviations of the sampling error. */
 const DEVIATIONS = [0.5, 1, 1.5, 2, 3, 4, 6].flatMap(each => [each, -each]).concat(0)
-/** Each is a comparison in the SQL. */
+/** Each bound adds a comparison to the SQL. */
 const BOUNDS_MAX = { ofAll: 2_048, ofGroup: 512 } as const
 /** The ranges that contain a rank are broadcast. */
 const WANTED_RANGES_MAX = 10_000

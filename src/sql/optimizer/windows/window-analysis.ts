@@ -29,13 +29,13 @@ export function hasLargeInput(context: SelectRuleContext): boolean {
   return isHeavy(weightOfAll(context.analysis.occurrences), context)
 }
 
-/** The windows of a SELECT without aggregates that reads many rows. None for other SELECTs. */
+/** The windows of a non-aggregate SELECT with a large input. Empty for other SELECTs. */
 export function largeWindowsOf(query: Select, context: SelectRuleContext): Expression[] {
   const windows = windowsOf(query)
   return windows.length > 0 && !context.functions.isGrouped(query) && hasLargeInput(context) ? windows : []
 }
 
-/** Whether nothing is gained by running its FROM and WHERE first. */
+/** Whether FROM is a plain scan or already staged, so that materializing it would gain nothing. */
 export function readsOneTable(query: Select, analysis: QueryAnalysis): boolean {
   const isStaged = query.from_table.alias.startsWith('__j') && query.where_clause === null
   return isStaged || scannedBy(query, analysis) !== undefined

@@ -16,7 +16,7 @@ const OWN_MERGE = ['sum', 'min', 'max', 'bool_and', 'bool_or', 'bit_and', 'bit_o
 const best = (which: 'min' | 'max'): string =>
   `arg_${which}(arg_${which}(x, y), ${which}(CASE WHEN x IS NOT NULL THEN y END))`
 
-/** By the number of arguments, and by name. */
+/** Indexed by argument count, then by function name. */
 const FORMULAS: readonly Record<string, string>[] = [
   { count_star: 'coalesce(sum(count(*)), 0)::BIGINT' },
   {

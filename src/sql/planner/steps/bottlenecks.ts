@@ -19,7 +19,7 @@ const SKEW = { times: 4, fraction: 3 / 4 } as const
 /** Finds large inputs that are broadcast, read by a single task, or skewed. The preceding steps must have run. */
 export function bottlenecksOf(step: Step, tuning: SqlTuning): Bottleneck[] {
   const { how, what, parts, inputs = [], fullestTask } = reportOf(step, true)
-  // It reads no further than its LIMIT.
+  // The LIMIT probe stops early, so its input size does not matter.
   if (fullestTask === undefined || what.startsWith('the first rows of')) return []
   const floorBytes = tuning.parts === undefined ? PART_BYTES.min : LARGE_BYTES_MIN
   const isLarge = ({ bytes }: Load): boolean =>

@@ -51,7 +51,7 @@ function fullestOf(tasks: readonly Load[]): Load {
   return tasks.reduce((most, each) => (each[measure]! > most[measure]! ? each : most), tasks[0] ?? sumOf([]))
 }
 
-/** The paths of the stored tables that its rows come from. */
+/** The paths of the source tables of these rows. */
 export function tablesOf(relation: Relation): string[] {
   if (relation.kind === 'exchange') return relation.tables ?? []
   const { paths, files } = relation.scan

@@ -47,7 +47,7 @@ export function peersHolding(held: BytesByPeer, tasks: number, workers: Workers)
   return slots.length === 0 ? [] : Array.from({ length: tasks }, (_, task) => slots[task % slots.length]!)
 }
 
-/** Gives each task the peer that holds most of its input, among those with a free worker. Tasks with little choice go first. */
+/** Assigns each task to the peer with a free worker that holds most of its input. The most constrained go first. */
 export function peersFor(tasks: readonly BytesByPeer[], workers: Workers): string[] {
   if (workers.size === 0) return []
   const rounds = Math.ceil(tasks.length / countOf(workers))

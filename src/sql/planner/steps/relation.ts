@@ -47,7 +47,7 @@ export interface Exchange extends ExchangeSizes {
   /** Its partitions are the buckets, and their elements pieces of Parquet files. */
   lineage: Lineage
   cut: Cut
-  /** The paths of the stored tables that its rows come from. */
+  /** The paths of the source tables of these rows. */
   tables?: string[]
   /** The step that made it. */
   step?: TracedStep
@@ -94,7 +94,7 @@ export const VALUE_BYTES = 8
 /** Bytes in memory for each stored byte of text. */
 const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const
 
-/** The weight of these columns: an estimate of their bytes in memory. It is too low for long values that a dictionary encodes. */
+/** The weight of columns is their estimated in-memory size. It underestimates long dictionary-encoded values. */
 export function weightOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes + VALUE_BYTES * relation.rows * columns.length
   const { weights, pieces, scan } = relation

@@ -12,9 +12,9 @@ export interface Load {
 
 /** A table or an earlier result that a step reads. */
 export interface StepInput extends Load {
-  /** The paths of the stored tables that its rows come from. */
+  /** The paths of the source tables of these rows. */
   tables: string[]
-  /** Each of several tasks reads all of it. */
+  /** The step has several tasks, and each reads the whole input. */
   isBroadcast: boolean
   /** The most that one task reads of it. */
   fullestTask: Load
@@ -101,7 +101,7 @@ export function keyText({ name, type }: Column): string {
   return `${identifier(name)}::${keyType(type)}`
 }
 
-/** Undefined where the planner leaves it to the scheduler. */
+/** Undefined if task placement is left to the scheduler. */
 export function plannedPeers({ inputs, parts }: Step): string[] | undefined {
   return inputs.find(({ peers }) => peers?.length === parts)?.peers
 }

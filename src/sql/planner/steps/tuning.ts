@@ -10,7 +10,7 @@ export interface SqlTuning {
   mergeRows: number
   /** The task memory assumed for planning. It does not change actual limits. @default the smallest memory per worker */
   taskBytes?: number
-  /** Tasks of a step. @default by the size of its input and the workers of the mesh */
+  /** The number of tasks per step. @default derived from the input size and the number of workers */
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean

@@ -21,7 +21,7 @@ import type { RangeKeys } from './window-keys.ts'
 export const OWN_ROWS = '__own'
 
 export interface MovingFrames {
-  /** Gives the first and the last rows of a range. */
+  /** SQL for the first and last rows of a range. */
   edges: string
   /** The rows of `edges`, as `result` reads them. */
   view: View

@@ -16,7 +16,7 @@ import type { RangeKeys } from './window-keys.ts'
  */
 
 export interface RunningTotals {
-  /** Gives a row for each partition of a task: its sort key `__key`, the task's `__part`, and the totals. */
+  /** Returns one row per window partition in a task: the sort key `__key`, the task's `__part`, and the totals. */
   totals: Select
   /** The rows of `totals`, as `result` reads them. */
   view: View

@@ -11,7 +11,7 @@ export type WindowKind = 'running' | 'moving'
 /** How the numbers of the contributing pieces compare with the task's own. */
 export type Pieces = '<' | '<=' | '>' | '>=' | '<>'
 
-/** What the windows of one step have in common. */
+/** The window specification that all windows of a step share. */
 export interface SharedWindowSpec {
   kind: WindowKind
   partitions: Expression[]

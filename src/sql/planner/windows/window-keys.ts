@@ -64,7 +64,7 @@ export async function rangeKeysOf(
   return { ...spec, driving, terms, inQuery: await keysOf(expressions), inTable }
 }
 
-/** Such a key may fail, as a cast does. */
+/** Whether the key is an expression, which may raise an error, as a cast can. */
 export function isComputed({ own }: { own: Expression }): boolean {
   return own.class !== 'COLUMN_REF'
 }

@@ -38,7 +38,7 @@ export function viewPath(name: string): string {
   return `${tablePath(name)}/${VIEW_FILE}`
 }
 
-/** Why no table or view can have this name. */
+/** Returns the reason why a name is invalid, if it is. */
 function faultOf(name: string): string | undefined {
   if (name === '') return 'it is empty'
   if (/[/\\:*?[\]{}\p{Cc}]/u.test(name) || !name.isWellFormed())

@@ -40,7 +40,7 @@ interface DeltaTable {
   resolver: FileResolver
 }
 
-/** One version of a Delta table. Its files are looked up when a query is planned, and only those that it needs. */
+/** One version of a Delta table. Files are resolved at planning time, after data skipping. */
 export async function deltaSource(
   given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'resolver'>,
   options: ReadonlyMap<string, string>,

@@ -209,7 +209,7 @@ function keepsOrder(column: string, constant: string): boolean {
   )
 }
 
-/** A rounded constant is a neighbour of the real one, so a bound that equals it proves nothing. */
+/** A rounded constant is only adjacent to the real one, so strict comparisons must be relaxed. */
 function mayHold(
   operator: Operator,
   { min, max }: ColumnStatistics,

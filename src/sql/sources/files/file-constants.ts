@@ -5,7 +5,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import type { FileLook } from './file-look.ts'
 
 export interface FileConstant extends Column {
-  /** By file. */
+  /** One value per file. */
   values: (string | null)[]
 }
 

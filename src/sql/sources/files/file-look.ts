@@ -11,7 +11,7 @@ import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
 
 export interface InspectedFile extends FoundFile, ByteSource {
-  /** All its bytes, while they are in memory. */
+  /** The whole file, while it is prefetched. */
   content?: Uint8Array
 }
 

@@ -36,7 +36,7 @@ export interface Part {
 
 /** How the files of one format are joined. */
 export interface Joiner<P extends Part> {
-  /** Undefined for a file that has to be staged as large ones are. */
+  /** Undefined if the file must be staged separately. */
   partOf(file: Unstaged, stored: Uint8Array): Promise<P | undefined>
   join(parts: readonly P[]): Uint8Array[]
 }

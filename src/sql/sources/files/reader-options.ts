@@ -36,7 +36,7 @@ const SHARED = ['ignore_errors', 'all_varchar', 'decimal_separator', 'thousands'
 const FOOTER_LINES_MAX = 100
 /** Shoal detects these from the content, and gives DuckDB decompressed text with uniform line endings. */
 const IGNORED = ['compression', 'new_line', 'files_to_sniff', 'maximum_sample_files']
-/** They need tables or keys that outlast a task, or change which column is which. */
+/** These options need tables or keys that outlive a task, or remap columns. */
 const REFUSED = /^(?:store_rejects|rejects_\w+|encryption_config|schema)$/
 
 export async function readerOptions(

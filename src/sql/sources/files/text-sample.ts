@@ -26,9 +26,9 @@ const CSV_MARKS = ['"', "'", '\\', '#']
 export interface Sample {
   path: string
   lines: number
-  /** It has all records of its files. */
+  /** The sample contains every record of the files. */
   isComplete: boolean
-  /** Those of CSV_MARKS that it has. */
+  /** The `CSV_MARKS` that occur in the sample. */
   marks: Set<string>
 }
 

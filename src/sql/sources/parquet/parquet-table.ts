@@ -49,7 +49,7 @@ export async function parquetTable(inspection: FileLook): Promise<Findings> {
     // Rows are numbered from the first row group that DuckDB sees.
     pieces.push(groups.add(file, index, footer, columns, !inspection.options.passed.has('file_row_number')))
   }
-  // A file without rows counts only where its columns cannot fail the query.
+  // The schema of an empty file is used only if it cannot cause a mismatch error.
   const filled = kinds.values().find(({ hasRows }) => hasRows)
   const namesOf = (columns: Column[]): string =>
     columns

@@ -6,7 +6,7 @@ import { isSign, isWord } from '../../parser/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { itemsOf, type Tokens } from '../script.ts'
 
-/** Both are SQL. */
+/** Both fields are SQL text. */
 export interface Assignment {
   column: string
   value: string
@@ -19,7 +19,7 @@ export class ChangedTable {
   /** With its alias. */
   readonly from: string
   readonly alias: string
-  /** None if there is no such table. */
+  /** Empty if the table does not exist. */
   readonly columns: readonly string[]
   readonly #cursor: Cursor
   readonly #snapshot: Snapshot | undefined

@@ -26,7 +26,7 @@ type KindOf<T> = unknown extends T
                   ? 'object'
                   : never
 
-/** The type of a row as a value. The compiler checks it against the type, and the planner against the query. */
+/** A runtime description of a row type. The compiler checks it against the type, and the planner against the query. */
 export type DeclaredColumns<Row> = { readonly [Name in keyof Row]-?: KindOf<Row[Name]> }
 
 export interface QueryOptions extends RowOptions {

@@ -255,7 +255,7 @@ function viewQueries(options: QueryOptions, context: QueryContext): SharedLookup
 interface DatasetSpec {
   environment: FreezeEnvironment
   store: Store
-  /** It may give other rows when it is computed again. */
+  /** Recomputing the dataset may yield different rows. */
   mayChange: boolean
 }
 
@@ -294,7 +294,7 @@ export class DatasetSource implements ComputedSource {
     return this.#step.columns
   }
 
-  /** As `SqlQuery.files`, of a source that has not been stored. */
+  /** Like `SqlQuery.files`. The source must not have been stored. */
   files(saved: TableFiles): Lineage {
     const { step, output } = savedAs(this.#step, saved)
     return fragmentOf(step, output, plainSettings())
@@ -319,7 +319,7 @@ export class DatasetSource implements ComputedSource {
   }
 }
 
-/** The same buckets as files. The bucket of sizes is left out. */
+/** Stores an exchange's data buckets as replicated files, omitting the bucket of sizes. */
 async function stored({ relation, steps }: Result, store: Store, action: ActionContext): Promise<Result> {
   const { lineage: parent, filled } = relation
   const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, action)
