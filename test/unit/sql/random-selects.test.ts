@@ -20,6 +20,8 @@ const TUNINGS = {
   'by key, from all replicas': { ...WAYS['by key'], network: true, joinBudget: 0 },
   'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
 }
+/** The short run plans each query in one of these ways. */
+const QUICK_WAYS = ['in place', 'by key', 'by key, from all replicas']
 
 describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
   'nasty tables %i',
@@ -37,13 +39,8 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
       async (seed, { skip }) => {
         const query = randomSelect(seed)
         const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
-        for (const way of [
-          'in place',
-          'by key',
-          'by key, from all replicas',
-          ...(isFull ? (['by range', 'small tasks', 'by bytes'] as const) : []),
-        ] as const) {
-          const tuning = TUNINGS[way]
+        for (const [way, tuning] of Object.entries(TUNINGS)) {
+          if (!isFull && way !== QUICK_WAYS[seed % QUICK_WAYS.length]) continue
           const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()

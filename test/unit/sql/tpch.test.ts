@@ -4,7 +4,7 @@ import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/ju
 import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/thorough.ts'
 import type { LocalDatasets } from '../../../src/sql/index.ts'
 
 const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
@@ -32,7 +32,11 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
   test.for(ways)('has the answer of one DuckDB: %s', async ([way, tuning]) => {
     const wanted = await judge.answer(sql)
     expect(wanted.rows[0]?.[0]).toBeTypeOf('string')
-    const table = local.sql(sql, { tables, tuning, asText: true })
+    const table = local.sql(sql, {
+      tables,
+      tuning: { ...tuning, parts: runs(2, tuning.parts) },
+      asText: true,
+    })
     expect(difference(await answerOf(table), wanted)).toBeUndefined()
 
     // In place, question 22 is partitioned by its customers, which are one row group here.

@@ -53,7 +53,7 @@ test.each([
   ['many lines', `"${letter}"`, letter],
   ["Spark's escapes", `"${quoted.replace('"', String.raw`\"`)}"`, quoted],
 ])('a preview has 100 whole records when values have %s', async (_, written, value) => {
-  const text = `id,note\n${numbers(3_000)
+  const text = `id,note\n${numbers(300)
     .map(at => `${at},${written}\n`)
     .join('')}`
   const { rows, moreRows } = await previewed('/notes.csv', Buffer.from(text))

@@ -6,7 +6,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { duckdbVersion, loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull, runs } from '../../../support/thorough.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Queries over more rows than a task holds. One DuckDB says what is right. */
@@ -14,6 +14,8 @@ import { createLocal } from '../../../../src/sql/index.ts'
 const MIB = 2 ** 20
 /** The table weighs some six times this. */
 const SMALL_TASKS = { taskBytes: 24_000 }
+/** Windows run several steps over all ranges, so the short run uses fewer ranges. */
+const WINDOW_TASKS = { taskBytes: runs(48_000, 24_000) }
 const mesh = createLocal()
 let judge: Judge
 
@@ -32,8 +34,8 @@ beforeAll(async () => {
 })
 afterAll(() => judge[Symbol.dispose]())
 
-async function explained(sql: string, isOrdered = false): Promise<string> {
-  const table = mesh.sql(sql, { tuning: SMALL_TASKS, asText: true })
+async function explained(sql: string, isOrdered = false, tuning = SMALL_TASKS): Promise<string> {
+  const table = mesh.sql(sql, { tuning, asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered })).toBeUndefined()
   return await table.explain()
 }
@@ -100,7 +102,7 @@ test.for([
   'select id, max(s) over (partition by k), count(*) over (partition by k), sum(n) over (partition by k order by s rows unbounded preceding) from t',
   `select s, row_number() over (order by x, s) as r from t where w <> 'a' qualify r % 7 = 0`,
 ])('a window over a partition beyond the memory of a task: %s', async sql => {
-  expect(await explained(sql)).toMatch(/totals of t.*\n.*by range/)
+  expect(await explained(sql, false, WINDOW_TASKS)).toMatch(/totals of t.*\n.*by range/)
 })
 
 test('a window without a formula keeps its partitions whole', async () => {

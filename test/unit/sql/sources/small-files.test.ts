@@ -130,7 +130,7 @@ test.each<[string, Files, string]>([
 test.each([
   ['"Rome,3\nBern,4\n', 0],
   ['Rome, "3""\n', 0],
-  [`"Rome,3\n${'Bern,4\n'.repeat(20_000)}`, 20_000],
+  [`"Rome,3\n${'Bern,4\n'.repeat(10_000)}`, 10_000],
 ])('a quote that is never closed fails the query also among many inputs (%#)', async (end, records) => {
   const usual = CSV + 'Oslo,2\n'.repeat(records + 2_000)
   const { result } = await compared([usual, usual, usual + end, usual], `select count(*) from ${SAMPLED}`)

@@ -1,12 +1,14 @@
 import { readFile } from 'node:fs/promises'
-import { describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { Duck } from '../../../support/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Reading never changes a value: it arrives as written, or a message names the file, the column and the option. */
 
+const duck = await Duck.open()
+afterAll(() => duck[Symbol.asyncDispose]())
+
 async function parquetOf(sql) {
-  await using duck = await Duck.open()
   const path = duck.newPath('.parquet')
   await duck.query(`copy (${sql}) to '${path}'`)
   return await readFile(path)
@@ -261,9 +263,11 @@ test('1.200 beside decimal commas is not 1.2, and the commas stay text', async (
 })
 
 describe('a value after the sample', () => {
-  const REPEATS = 12_000
+  // Enough of the shortest records to exceed the first read of a sample, 16 KiB.
+  const REPEATS = 6_000
+  const JSON_REPEATS = 1_200
   const csv = (usual, late) => `k,v\n${`a,${usual}\n`.repeat(REPEATS)}b,${late}\n`
-  const json = (usual, late) => `${`{"k":"a","v":${usual}}\n`.repeat(REPEATS)}{"k":"b","v":${late}}\n`
+  const json = (usual, late) => `${`{"k":"a","v":${usual}}\n`.repeat(JSON_REPEATS)}{"k":"b","v":${late}}\n`
   const last = (reader, options = 'sample_size = 100') =>
     `select v from ${reader}('/t', ${options}) where k = 'b'`
 
@@ -294,7 +298,7 @@ describe('a value after the sample', () => {
     const option = `types = {'v': '${type}'}`
     for (const part of ['/t/0', 'column "v"', late, String(REPEATS + 2), option])
       expect(message).toContain(part)
-    expect(await ask(csv(usual, late), last('read_csv', option))).toMatchObject({
+    expect(await ask(csv(usual, late), last('read_csv', `sample_size = 100, ${option}`))).toMatchObject({
       rows: [read],
       warnings: [],
     })
@@ -320,9 +324,9 @@ describe('a value after the sample', () => {
     const sums = `select sum(i), sum(f), count(k) from read_csv('/t', sample_size = 100)`
 
     test.each([
-      ['b,-7,-1.5\n', '59993|2998.5|12001'],
-      ['"b,1,2",,\n', '60000|3000.0|12001'],
-      ['"b\n",1e+01,1e1', '60010|3010.0|12001'],
+      ['b,-7,-1.5\n', '29993|1498.5|6001'],
+      ['"b,1,2",,\n', '30000|1500.0|6001'],
+      ['"b\n",1e+01,1e1', '30010|1510.0|6001'],
     ])('fits: %j', async (late, row) => {
       expect(await ask(numbers(late), sums)).toMatchObject({ rows: [row], warnings: [] })
     })
