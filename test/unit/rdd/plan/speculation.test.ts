@@ -7,6 +7,7 @@ import { decodePlan, encodePlan } from '../../../../src/rdd/messages/plan-codec.
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../../src/rdd/plan/planner.ts'
 import { runOnceStages } from '../../../../src/rdd/plan/run-once.ts'
+import { fragmentSource } from '../../../../src/sql/worker.ts'
 import { SqlContext } from '../../../../src/sql/index.ts'
 
 /** For each job that was submitted, whether each of its stages may get speculative attempts. */
@@ -30,7 +31,7 @@ function contextOf(options: { speculation?: boolean } = {}): SqlContext {
       submitted(given[0])
       return super.run(...given)
     }
-  })({ files })
+  })({ files }, fragmentSource)
   const unknown = (): Promise<never> => Promise.reject(new ShoalError('JOB_UNKNOWN', { job: 'a/1' }))
   const detach = async (plan: Plan) => {
     submitted(plan)

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Task, type Attempt } from '../../../../src/rdd/scheduler/state/task-state.ts'
-import { TaskHistory } from '../../../src/rdd/scheduler/state/task-history.ts'
+import { TaskHistory } from '../../../../src/rdd/scheduler/state/task-history.ts'
 import { attemptKey } from '../../../../src/rdd/plan/task.ts'
 import { taskId } from './scheduler-support.ts'
 
