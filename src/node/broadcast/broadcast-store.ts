@@ -1,7 +1,7 @@
-import { open, rm, writeFile } from 'node:fs/promises'
+import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BROADCAST, isPieceGood, pieceCount, pieceRange, type BroadcastRef } from '../../rdd/index.ts'
-import { spillFailure } from '../disk/spill-failure.ts'
+import { SpillingStore } from '../disk/spilling-store.ts'
 
 export interface StoredBroadcast {
   ref: BroadcastRef
@@ -21,78 +21,66 @@ interface Entry extends StoredBroadcast {
  * used entries spill to disk. Entries are dropped on request or with their session, and do not survive a restart.
  */
 export class BroadcastStore {
-  readonly #directory: string
-  readonly #memoryBytesMax: number
-  readonly #peer: string
-  /** In LRU order, the most recently used last. */
-  readonly #entries = new Map<string, Entry>()
+  readonly #store: SpillingStore<Entry>
   readonly #destroyed = new Set<string>()
   /** Broadcast → listeners that wait for it. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  #memoryBytes = 0
-  #fileSeq = 0
-  /** The tail of the queue of spills, which run one at a time. */
-  #spilling: Promise<void> = Promise.resolve()
 
   /** @param options.directory The caller empties it at start-up and shutdown. */
   constructor(options: { directory: string; memoryBytesMax: number; peer: string }) {
-    this.#directory = options.directory
-    this.#memoryBytesMax = options.memoryBytesMax
-    this.#peer = options.peer
+    const pathOf = (fileNumber: number): string => join(options.directory, `broadcast-${fileNumber}`)
+    this.#store = new SpillingStore({ ...options, pathOf })
   }
 
   state(id: string): 'here' | 'destroyed' | undefined {
     if (this.#destroyed.has(id)) return 'destroyed'
-    return this.#entries.has(id) ? 'here' : undefined
+    return this.#store.entries.has(id) ? 'here' : undefined
   }
 
   stored(id: string): StoredBroadcast | undefined {
-    return this.#entries.get(id)
+    return this.#store.entries.get(id)
   }
 
   sessions(): string[] {
-    return [...new Set(Array.from(this.#entries.values(), ({ session }) => session))]
+    return [...new Set(Array.from(this.#store.entries.values(), ({ session }) => session))]
   }
 
   /** Stores a verified broadcast, unless the store has a newer generation of it. @throws DISK_FULL, DISK_FAILED */
   async put(stored: StoredBroadcast, bytes: Uint8Array): Promise<void> {
     const { id } = stored.ref
-    const known = this.#entries.get(id)
+    const known = this.#store.entries.get(id)
     if (this.#destroyed.has(id) || (known !== undefined && known.generation >= stored.generation)) return
-    if (known !== undefined) await this.#remove(id, known)
-    this.#entries.set(id, { ...stored, bytes, file: undefined })
-    this.#memoryBytes += bytes.byteLength
+    if (known !== undefined) await this.#store.delete(id)
+    this.#store.set(id, { ...stored, bytes, file: undefined })
     this.#wake(id)
-    await this.#enforceBudget()
+    await this.#store.enforceBudget()
   }
 
   /** Returns a broadcast, loading it from disk if necessary; undefined if it is absent or its file is corrupt. */
   async bytes(id: string): Promise<Uint8Array | undefined> {
-    const entry = this.#entries.get(id)
+    const entry = this.#store.entries.get(id)
     if (entry === undefined) return undefined
-    this.#entries.delete(id)
-    this.#entries.set(id, entry)
+    this.#store.set(id, entry)
     if (entry.bytes !== undefined) return entry.bytes
     const bytes = await readWhole(entry)
     if (bytes === undefined) {
-      if (this.#entries.get(id) === entry) await this.#remove(id, entry)
+      if (this.#store.entries.get(id) === entry) await this.#store.delete(id)
       return undefined
     }
-    if (entry.bytes === undefined && this.#entries.get(id) === entry) {
-      entry.bytes = bytes
-      this.#memoryBytes += bytes.byteLength
-      await this.#enforceBudget()
+    if (entry.bytes === undefined && this.#store.entries.get(id) === entry) {
+      this.#store.set(id, entry, bytes)
+      await this.#store.enforceBudget()
     }
     return bytes
   }
 
   /** One piece, without loading the others from disk; undefined as for `bytes`. */
   async piece(id: string, piece: number): Promise<Uint8Array | undefined> {
-    const entry = this.#entries.get(id)
+    const entry = this.#store.entries.get(id)
     if (entry === undefined) return undefined
     if (entry.bytes !== undefined) return unshared(entry.bytes.subarray(...pieceRange(entry.ref, piece)))
     const bytes = await readPiece(entry, piece)
-    if (bytes === undefined && this.#entries.get(id) === entry) await this.#remove(id, entry)
+    if (bytes === undefined && this.#store.entries.get(id) === entry) await this.#store.delete(id)
     return bytes
   }
 
@@ -117,8 +105,8 @@ export class BroadcastStore {
   /** Drops the broadcast, unless the store has a newer generation. */
   async forget(id: string, generation: number, destroyed: boolean): Promise<void> {
     if (destroyed) this.destroyed(id)
-    const entry = this.#entries.get(id)
-    if (entry !== undefined && (destroyed || entry.generation <= generation)) await this.#remove(id, entry)
+    const entry = this.#store.entries.get(id)
+    if (entry !== undefined && (destroyed || entry.generation <= generation)) await this.#store.delete(id)
   }
 
   /** Marks a broadcast as destroyed. */
@@ -132,65 +120,24 @@ export class BroadcastStore {
   /** @returns the ids of what it dropped */
   async drop(matches: (stored: StoredBroadcast) => boolean): Promise<string[]> {
     const dropped: string[] = []
-    for (const [id, entry] of this.#entries) {
+    for (const [id, entry] of this.#store.entries) {
       if (!matches(entry)) continue
       dropped.push(id)
-      await this.#remove(id, entry)
+      await this.#store.delete(id)
     }
     return dropped
   }
 
   get memoryBytes(): number {
-    return this.#memoryBytes
+    return this.#store.memoryBytes
   }
 
   async close(): Promise<void> {
-    this.#entries.clear()
-    await this.#spilling
+    await this.#store.close()
   }
 
   #wake(id: string): void {
     for (const wake of this.#waiting.get(id) ?? []) wake()
-  }
-
-  async #remove(id: string, entry: Entry): Promise<void> {
-    this.#entries.delete(id)
-    if (entry.bytes !== undefined) this.#memoryBytes -= entry.bytes.byteLength
-    entry.bytes = undefined
-    if (entry.file !== undefined) await rm(entry.file, { force: true })
-  }
-
-  async #enforceBudget(): Promise<void> {
-    if (this.#memoryBytes <= this.#memoryBytesMax) return
-    const spilled = this.#spilling.then(() => this.#spill())
-    this.#spilling = spilled.catch(() => {})
-    await spilled
-  }
-
-  /** Spills the least recently used entries until the rest fits the budget. An earlier spill file is reused. */
-  async #spill(): Promise<void> {
-    for (const entry of this.#entries.values()) {
-      if (this.#memoryBytes <= this.#memoryBytesMax) return
-      const { bytes } = entry
-      if (bytes === undefined) continue
-      if (entry.file === undefined) {
-        const file = join(this.#directory, `broadcast-${this.#fileSeq++}`)
-        try {
-          await writeFile(file, new Uint8Array(bytes))
-        } catch (error) {
-          await rm(file, { force: true })
-          throw spillFailure(this.#peer, 'write', error)
-        }
-        if (entry.bytes === undefined) {
-          // The broadcast was dropped while its file was written.
-          await rm(file, { force: true })
-          continue
-        }
-        entry.file = file
-      }
-      entry.bytes = undefined
-      this.#memoryBytes -= bytes.byteLength
-    }
   }
 }
 

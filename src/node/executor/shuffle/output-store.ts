@@ -7,7 +7,7 @@ import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
 import { PageCache, readPieces } from './output-files.ts'
 import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
-import { SpillingStore } from './spilling-store.ts'
+import { SpillingStore } from '../../disk/spilling-store.ts'
 
 /** One sealed output: a map task's buckets, or a result that is too large to send with the report. */
 interface Sealed extends StoredOutput {

@@ -2,7 +2,7 @@ import { EXECUTOR } from '../../config.ts'
 import type { IndexedBucket } from './bucket-index.ts'
 import { NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
 import { PAGED_BYTES_MAX, readPart, type Page, type PageCache } from './output-files.ts'
-import type { Spillable } from './spilling-store.ts'
+import type { Spillable } from '../../disk/spilling-store.ts'
 
 /** The limit of concurrent disk reads for one request. */
 const READS_MAX = 16

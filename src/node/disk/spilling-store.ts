@@ -1,5 +1,5 @@
 import { rm, writeFile } from 'node:fs/promises'
-import { spillFailure } from '../../disk/spill-failure.ts'
+import { spillFailure } from './spill-failure.ts'
 
 /** An entry's content is in memory, in a file, or both. A deleted entry has neither. */
 export interface Spillable {
