@@ -3,7 +3,6 @@ import { ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { counted, isOfOneFile } from '../../node/files/download.ts'
-import { inParallel } from '../../node/files/parallel.ts'
 import { walkTree } from '../../node/files/tree.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import { attached } from '../attached.ts'
@@ -11,6 +10,7 @@ import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { TransferSummary } from './transfer-summary.ts'
 import { consistency, expandAll } from './paths.ts'
+import { inParallel } from '../../base/index.ts'
 
 const FILES_AT_ONCE = 8
 

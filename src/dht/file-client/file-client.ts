@@ -7,6 +7,7 @@ import {
   type AbortOptions,
   type FileId,
   type Reply,
+  inParallel,
 } from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import {
@@ -367,23 +368,15 @@ export class FileClient extends AdminClient {
     { signal, ...head }: ReadOptions = {},
   ): Promise<Map<string, Located>> {
     const located = new Map<string, Located>()
-    let next = 0
-    const locateRest = async (): Promise<void> => {
-      while (next < paths.length) {
-        const some = paths.slice(next, (next += LOCATE_SMALL_MAX))
-        const { files } = await client.#requests.ask(fileLocateSmall, { paths: some, ...head }, signal)
-        for (const [index, path] of some.entries()) {
-          const file = files[index]
-          if (file) located.set(path, file)
-        }
+    const starts = paths.keys().filter(index => index % LOCATE_SMALL_MAX === 0)
+    await inParallel(starts, LOCATES_AT_ONCE, signal, async start => {
+      const some = paths.slice(start, start + LOCATE_SMALL_MAX)
+      const { files } = await client.#requests.ask(fileLocateSmall, { paths: some, ...head }, signal)
+      for (const [index, path] of some.entries()) {
+        const file = files[index]
+        if (file) located.set(path, file)
       }
-    }
-    try {
-      await Promise.all(Array.from({ length: LOCATES_AT_ONCE }, locateRest))
-    } catch (error) {
-      next = paths.length
-      throw error
-    }
+    })
     return located
   }
 

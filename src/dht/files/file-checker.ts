@@ -1,4 +1,4 @@
-import { hasCode, sleep, type BlockId, type PeerId, type Transport } from '../../base/index.ts'
+import { hasCode, sleep, type BlockId, type PeerId, type Transport, inParallel } from '../../base/index.ts'
 import type { BlockHealth } from '../health/block-health.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import {
@@ -193,12 +193,7 @@ export class FileChecker {
         verified[at]!.replicas.push(await this.#verdict(peer, block, signal))
       }),
     )
-    const waiting = tasks.values()
-    await Promise.all(
-      Array.from({ length: VERIFY_PARALLEL }, async () => {
-        for (const task of waiting) await task()
-      }),
-    )
+    await inParallel(tasks, VERIFY_PARALLEL, undefined, task => task())
     return verified
   }
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { asBlockId, ShoalError, type AbortOptions, type BlockId } from '../../base/index.ts'
+import { asBlockId, ShoalError, type AbortOptions, type BlockId, inParallel } from '../../base/index.ts'
 import { loadChecksums, readBlockFiles, readSmallBlocks } from './block-file-reader.ts'
 import { adoptBlockFiles, writeBlockFiles } from './block-file-writer.ts'
 import { CHECKSUMS_SUFFIX, chunkSpan, corruptReplica, type BlockChecksums } from './block-file.ts'
@@ -98,12 +98,7 @@ export class DiskBlockStore implements BlockStore {
     for (const name of await fs.readdir(join(directory, 'bad'))) {
       if (BLOCK_ID_PATTERN.test(name)) this.#bad.add(asBlockId(name))
     }
-    const waiting = (await this.#disk.openShards()).values()
-    await Promise.all(
-      Array.from({ length: SCAN_PARALLEL }, async () => {
-        for (const shard of waiting) await this.#scan(shard)
-      }),
-    )
+    await inParallel(await this.#disk.openShards(), SCAN_PARALLEL, undefined, shard => this.#scan(shard))
     // After the block files: one of those replaces a packed replica that was corrupt.
     await this.#packs.open((block, verifiedMs) => this.#admit(block, verifiedMs))
   }

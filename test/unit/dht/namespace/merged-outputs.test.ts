@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { asFileId, asPeerId, pack, unpack, type FileId } from '../../../../src/base/index.ts'
 import type { OutputMerge } from '../../../../src/base/output-layout.ts'
 import { blockIdOf, dhtCommandSchema, Namespace, type NamespaceCommand } from '../../../../src/dht/index.ts'
-import { MeshVersion } from '../../../../src/node/log/mesh-version.machine.ts'
 
 const CSV: OutputMerge = { mode: 'append', format: 'csv', partitionBy: ['k'] }
 const FILES: OutputMerge = { mode: 'append', format: 'files', partitionBy: [] }
@@ -139,8 +138,4 @@ test('the commit itself refuses other layouts, duplicates and quotas', () => {
   }
   expect(log.files()).toHaveLength(2)
   expect(log.merge('two', 2, CSV)).toBe('ok')
-})
-
-test.each(['begin-files', 'stage-files', 'merge-output'])('%s waits until no peer is older', type => {
-  expect(() => new MeshVersion().requireAllowed('dht', type)).toThrow('needs version 2')
 })

@@ -1,1 +1,0 @@
-export { inParallel } from '../../base/index.ts'
