@@ -37,39 +37,7 @@ export interface VerifySums {
 export async function verify(patterns: readonly string[], settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const files = await filesOf(mesh, patterns, signal, settings)
-    const sums: VerifySums = {
-      files: 0,
-      partitions: 0,
-      good: 0,
-      corrupt: 0,
-      missing: 0,
-      unknown: 0,
-      mended: 0,
-    }
-    const bad: BadReplica[] = []
-    const totalBytes = files.reduce((total, { sizeBytes }) => total + sizeBytes, 0)
-    {
-      using progress = new ByteProgress({
-        label: 'verifying',
-        totalBytes,
-        totalFiles: files.length,
-        quiet: settings.json,
-      })
-      for (const { path } of files) {
-        try {
-          for await (const block of mesh.fs.verify(path, { signal, ...consistency(settings) })) {
-            bad.push(...count(sums, path, block))
-            progress.add(block.bytes)
-          }
-          sums.files++
-        } catch (error) {
-          // Files come and go while a directory is verified.
-          if (!hasCode(error, 'NOT_FOUND')) throw error
-          note(`${path} was removed or renamed before it was verified`)
-        }
-        progress.fileDone()
-      }
-    }
+    const { sums, bad } = await verifyFiles(mesh.fs, files, signal, settings)
     if (settings.json) printJson({ sums, bad })
     else {
       for (const replica of bad) print(describeBad(replica))
@@ -77,6 +45,46 @@ export async function verify(patterns: readonly string[], settings: Settings): P
     }
     if (bad.length > 0) process.exitCode = EXIT_FAILED
   })
+}
+
+export async function verifyFiles(
+  fs: Pick<MeshOperations['fs'], 'verify'>,
+  files: readonly { path: string; sizeBytes: number }[],
+  signal: AbortSignal,
+  settings: Settings,
+): Promise<{ sums: VerifySums; bad: BadReplica[] }> {
+  const sums: VerifySums = {
+    files: 0,
+    partitions: 0,
+    good: 0,
+    corrupt: 0,
+    missing: 0,
+    unknown: 0,
+    mended: 0,
+  }
+  const bad: BadReplica[] = []
+  const totalBytes = files.reduce((total, { sizeBytes }) => total + sizeBytes, 0)
+  using progress = new ByteProgress({
+    label: 'verifying',
+    totalBytes,
+    totalFiles: files.length,
+    quiet: settings.json,
+  })
+  for (const { path } of files) {
+    try {
+      for await (const block of fs.verify(path, { signal, ...consistency(settings) })) {
+        bad.push(...count(sums, path, block))
+        progress.add(block.bytes)
+      }
+      sums.files++
+    } catch (error) {
+      // Files come and go while a directory is verified.
+      if (!hasCode(error, 'NOT_FOUND')) throw error
+      note(`${path} was removed or renamed before it was verified`)
+    }
+    progress.fileDone()
+  }
+  return { sums, bad }
 }
 
 async function filesOf(

@@ -8,12 +8,18 @@ import {
   verdictOf,
   type FsckOptions,
 } from '../../../src/cli/files/fsck.ts'
-import { count, describeBad, describeVerified, type VerifySums } from '../../../src/cli/files/verify.ts'
+import {
+  count,
+  describeBad,
+  describeVerified,
+  type VerifySums,
+  verifyFiles,
+} from '../../../src/cli/files/verify.ts'
 import { checkOf } from '../../../src/cli/mesh/mesh-check.ts'
 import { describePlan } from '../../../src/cli/mesh/mesh-plan.ts'
 import { describePeers } from '../../../src/cli/mesh/mesh-report.ts'
 import { describeReport, memberTable, statusJson } from '../../../src/cli/mesh/mesh-status.ts'
-import { asBlockId, asPeerId } from '../../../src/base/index.ts'
+import { asBlockId, asPeerId, ShoalError } from '../../../src/base/index.ts'
 import type { CheckedBlock, CheckedFile, VerifiedBlock } from '../../../src/dht/index.ts'
 import { markBehind } from '../../../src/node/client/peers-behind.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
@@ -429,6 +435,20 @@ describe('shoal fs verify', () => {
     const replicas = [replica(1, 'good', 'good'), replica(2, 'good', 'good')]
     expect(count(sums, '/f', { index: 0, blockId: asBlockId('b'), bytes: 10, replicas })).toEqual([])
     expect(plain(describeVerified(sums))).toBe('all 2 replicas are good: 1 file in 1 partition')
+  })
+
+  test('skips a file that was removed after the listing', async () => {
+    const fs = {
+      async *verify(path) {
+        if (path === '/gone') throw new ShoalError('NOT_FOUND', { path })
+        yield { index: 0, blockId: 'b', bytes: 1, replicas: [replica(1, 'good', 'good')] }
+      },
+    }
+    const files = ['/gone', '/there'].map(path => ({ path, sizeBytes: 1 }))
+    expect(await verifyFiles(fs, files, new AbortController().signal, { json: true })).toEqual({
+      sums: { ...none, partitions: 1, good: 1 },
+      bad: [],
+    })
   })
 })
 
