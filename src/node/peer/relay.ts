@@ -33,6 +33,7 @@ import type { Deliver } from '../access/mesh-access.ts'
 import { keyRound, keyStep } from '../messages/key-messages.ts'
 import { meshVersion, peerStatus } from '../messages/log-messages.ts'
 import { relayToClient, relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
+import { peerHistory } from '../messages/history-messages.ts'
 
 /**
  * A client has one connection: to the peer that it is attached to. That peer relays between the client and the rest
@@ -54,7 +55,7 @@ const TO_LEADER = table(
   takeResult,
   meshVersion,
 )
-const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, keyRound, keyStep)
+const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, peerHistory, keyRound, keyStep)
 /** The messages that peers may send to a client. */
 const TO_CLIENT = table(jobUpdate, resultReady, accumulatorUpdates, taskOutput, wantBroadcast)
 

@@ -28,6 +28,13 @@ test('three peers agree on one leader, three voters and each other', async () =>
   }
 })
 
+test('an attached client gets the history of every peer', async () => {
+  const mesh = await cluster().connect()
+  await expect
+    .poll(async () => (await mesh.history()).peers.map(({ name }) => name))
+    .toEqual(['p1', 'p2', 'p3'])
+})
+
 test('the leader is killed mid-job: the result is right, and the peer rejoins with its identity and catches up', async () => {
   const victim = await cluster().leader()
   const { id, pid } = victim
