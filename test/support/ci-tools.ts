@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 
-/** In CI, a test fails if a tool that `.ci/run` installs is missing. Elsewhere it is skipped. */
-export const isCi = process.env['CI'] !== undefined
+/** `.ci/run` sets this, so that a test fails if its tool is missing. Otherwise the test is skipped. */
+export const requiresTools = process.env['SHOAL_REQUIRE_TOOLS'] !== undefined
 
 /** The path of a program in one of the Python environments that `.ci/run` installs. */
 export function ciToolPath(environment: string, program: string): string {

@@ -3,12 +3,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import type { LocalFiles } from '../../src/rdd/local/local-files.ts'
-import { ciToolPath, isCi } from './ci-tools.ts'
+import { ciToolPath, requiresTools } from './ci-tools.ts'
 
 /** A Python with deltalake, pyarrow, pandas and requests. */
 const PYTHON = process.env['DELTALAKE_PYTHON'] ?? ciToolPath('deltalake', 'python')
 
-export const hasDeltalake = isCi || existsSync(PYTHON)
+export const hasDeltalake = requiresTools || existsSync(PYTHON)
 if (!hasDeltalake)
   console.warn(
     'skipped: the tests that need deltalake from PyPI. Install it as .ci/run does, or set DELTALAKE_PYTHON',

@@ -14,11 +14,11 @@ import { buffer } from 'node:stream/consumers'
 import { S3 } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import { REMOTE } from '../../src/rdd/io/remote/config.ts'
-import { ciToolPath, isCi } from './ci-tools.ts'
+import { ciToolPath, requiresTools } from './ci-tools.ts'
 
 const MOTO = process.env['MOTO_SERVER'] ?? ciToolPath('moto', 'moto_server')
 
-export const hasS3 = isCi || existsSync(MOTO)
+export const hasS3 = requiresTools || existsSync(MOTO)
 if (!hasS3)
   console.warn('skipped: the tests of S3, which need moto. Install it as .ci/run does, or set MOTO_SERVER')
 

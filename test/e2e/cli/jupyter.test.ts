@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { jupyterEnvironment } from '../../../scripts/lecture/run-notebook.ts'
-import { isCi } from '../../support/ci-tools.ts'
+import { requiresTools } from '../../support/ci-tools.ts'
 import { CliMesh } from '../../support/cli-mesh.ts'
 import { PROGRAM, shoal, startShoal } from '../../support/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
@@ -46,7 +46,7 @@ test.each([
 })
 
 test.runIf(isFull)("Jupyter's own test of kernels passes", async ({ skip }) => {
-  skip(!isCi && lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
+  skip(!requiresTools && lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
   await using mesh = new CliMesh('jupyter')
   await mesh.up('--peers', '1', '--workers', '1', '--no-http')
   const { stderr } = await promisify(execFile)('python3', [SAMPLES], {

@@ -3,9 +3,9 @@ import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { findChromium, launchChromium } from '../../../scripts/chromium.ts'
-import { isCi } from '../ci-tools.ts'
+import { requiresTools } from '../ci-tools.ts'
 
-export const hasBrowser = isCi || findChromium() !== undefined
+export const hasBrowser = requiresTools || findChromium() !== undefined
 
 /**
  * One browser for all tests of a file, and a fresh tab without cookies for each call. A test fails when its page throws, opens a
