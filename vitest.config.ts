@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
-import { isFull } from './test/support/thorough.ts'
+import { isFull } from './test/support/test-mode.ts'
 
 /**
  * Every test process, peer and worker loads the program, which takes half the processor time with a compile cache. They all

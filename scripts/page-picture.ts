@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { interruptible } from '../src/cli/terminal/interrupt.ts'
 import { readMeshKeyFile } from '../src/node/index.ts'
-import { doorToken } from '../src/web/door-token.ts'
+import { accessToken } from '../src/web/access-token.ts'
 import { launchChromium } from './chromium.ts'
 import { DemoMesh } from './demo/demo-mesh.ts'
 import { Screen } from './demo/screen.ts'
@@ -22,10 +22,10 @@ await interruptible(async signal => {
     reducedMotion: 'reduce',
   })
   const open = async (url: string): Promise<void> => {
-    await page.goto(`${url}how?token=${doorToken(await readMeshKeyFile(local.keyFile))}`)
+    await page.goto(`${url}how?token=${accessToken(await readMeshKeyFile(local.keyFile))}`)
   }
   await watchedJob(screen, local, open, signal)
-  await page.getByRole('button', { name: 'asks around' }).first().click()
+  await page.getByRole('button', { name: 'recovers the job' }).first().click()
   const footer = await page.locator('footer').boundingBox()
   const picture = await page.screenshot({ clip: { x: 0, y: 0, width: WIDTH, height: footer!.y } })
   if (picture.length > BYTES_MAX)

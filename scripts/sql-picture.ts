@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { airports, flights } from '../examples/sample-files.ts'
 import { MESH_DIRECTORY, MeshDirectory } from '../src/node/index.ts'
-import { doorToken } from '../src/web/door-token.ts'
+import { accessToken } from '../src/web/access-token.ts'
 import { BenchMesh } from './bench/bench-mesh.ts'
 import { launchChromium } from './chromium.ts'
 
@@ -22,7 +22,7 @@ await mesh.execute(`create table flights as from '${await flights(mesh)}'`)
 await mesh.execute(`create table airports as from '${await airports(mesh)}'`)
 const url = (await mesh.report()).peers[0]?.vitals?.http
 if (url === undefined) throw new Error('the peer serves no web UI')
-const token = doorToken(await new MeshDirectory(`${peers.directory}/${MESH_DIRECTORY}`).meshKey())
+const token = accessToken(await new MeshDirectory(`${peers.directory}/${MESH_DIRECTORY}`).meshKey())
 
 await using browser = await launchChromium()
 const page = await browser.newPage({ viewport: { width: WIDTH, height: 1_100 } })

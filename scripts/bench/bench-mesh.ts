@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { attach, MESH_DIRECTORY, MeshDirectory, type Mesh } from '../../src/node/index.ts'
-import type { TaskPlace } from '../../src/node/control.ts'
+import type { TaskIsolation } from '../../src/node/control.ts'
 import type { LocalPeer } from '../../src/node/disk/mesh-directory.ts'
 import { timeMs } from './figures.ts'
 
@@ -60,7 +60,7 @@ export class BenchMesh implements AsyncDisposable {
     peers: number
     workers: number
     memory?: string
-    tasks?: TaskPlace
+    tasks?: TaskIsolation
     http?: boolean
     build?: Build
     onWarning?: (text: string) => void

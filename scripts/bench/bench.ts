@@ -6,7 +6,7 @@
 import { Argument, Command, Option } from 'commander'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
-import { door, webHdfs } from './doors.ts'
+import { door, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'

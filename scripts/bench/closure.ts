@@ -3,7 +3,7 @@
  * machine; the ratios, taken in one interleaved run, do not.
  */
 import vm from 'node:vm'
-import { capture, encodeClosure, reviveClosure } from '../../src/closure/index.ts'
+import { capture, encodeClosure, deserializeClosure } from '../../src/closure/index.ts'
 import { median } from './figures.ts'
 
 const factor = 3
@@ -47,7 +47,7 @@ for (const [name, fn] of Object.entries({ simple, graph })) {
   const times = {
     capture: microseconds(500, () => void capture(fn)),
     encode: microseconds(5000, () => void encodeClosure(captured)),
-    revive: microseconds(2000, () => void reviveClosure(bytes)),
+    revive: microseconds(2000, () => void deserializeClosure(bytes)),
   }
   const shown = Object.entries(times).map(([step, us]) => `${step} ${us.toFixed(1)} µs`)
   console.log(`${name}: ${shown.join(', ')}, ${captured.nodes.length} nodes, ${bytes.length} bytes`)
@@ -75,7 +75,7 @@ const byNewFunction = vm.runInThisContext(
 ) as (k: number) => Fn
 const ways: Record<string, () => Fn> = {
   'new Function': () => byNewFunction(factor),
-  'revived, a script of its own': () => reviveClosure(bytes) as Fn,
+  'revived, a script of its own': () => deserializeClosure(bytes) as Fn,
   'the user’s own function object': () => simple,
 }
 

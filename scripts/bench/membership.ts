@@ -1,4 +1,4 @@
-import { detection, falseAlarms, healing, idleLoad } from '../../test/sim/member-measures.ts'
+import { detection, falseAlarms, healing, idleLoad } from '../../test/sim/membership/member-measures.ts'
 import { ms, quantile, type Figures } from './figures.ts'
 
 const SEED = 2026

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLogger } from '../../src/base/index.ts'
 import { createPeer } from '../../src/index.ts'
-import { doorToken } from '../../src/web/door-token.ts'
-import { openDoor } from '../../src/web/door.ts'
+import { accessToken } from '../../src/web/access-token.ts'
+import { startHttpServer } from '../../src/web/http-server.ts'
 import { launchChromium } from '../chromium.ts'
 import { Figures, ms } from './figures.ts'
 
@@ -31,7 +31,7 @@ async function measure(): Promise<void> {
     tasks: 'processes',
   })
   await peer.ready()
-  await using door = await openDoor({
+  await using door = await startHttpServer({
     mesh: peer.mesh,
     meshId: peer.meshId,
     meshKey: () => peer.meshKey(),
@@ -43,7 +43,7 @@ async function measure(): Promise<void> {
   await using browser = await launchChromium()
   const page = await browser.newPage()
   page.setDefaultTimeout(120_000)
-  await page.goto(`${door.url}sql?token=${doorToken(peer.meshKey())}`)
+  await page.goto(`${door.url}sql?token=${accessToken(peer.meshKey())}`)
   await page.getByText('No tables yet').waitFor()
   await page.evaluate(WATCH_TASKS)
   const editor = page.getByRole('textbox', { name: 'SQL' })

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import type { TaskPlace } from '../../src/node/control.ts'
+import type { TaskIsolation } from '../../src/node/control.ts'
 import type { Mesh } from '../../src/index.ts'
 import { BenchMesh, cpuSeconds, residentBytes, withWorkers } from './bench-mesh.ts'
 import { median, ms, timeMs, type Figures } from './figures.ts'
 
-const PLACES: readonly TaskPlace[] = ['threads', 'processes']
+const PLACES: readonly TaskIsolation[] = ['threads', 'processes']
 const PEERS = 2
 const RECORDS = 400_000
 
@@ -101,11 +101,11 @@ export async function workers(figures: Figures): Promise<void> {
 
 async function compare(
   figures: Figures,
-  meshes: Readonly<Record<TaskPlace, BenchMesh>>,
+  meshes: Readonly<Record<TaskIsolation, BenchMesh>>,
   { name, times, rounds, run, atMost }: Work,
 ): Promise<void> {
-  const took: Record<TaskPlace, number[]> = { threads: [], processes: [] }
-  const spent: Record<TaskPlace, number[]> = { threads: [], processes: [] }
+  const took: Record<TaskIsolation, number[]> = { threads: [], processes: [] }
+  const spent: Record<TaskIsolation, number[]> = { threads: [], processes: [] }
   for (let round = -2; round < rounds; round++) {
     for (const place of round % 2 === 0 ? PLACES : PLACES.toReversed()) {
       const { mesh, peers } = meshes[place]

@@ -31,12 +31,12 @@ export function hiddenFrom(pattern: string): (path: string) => boolean {
 }
 
 /** The pattern that matches only this path. */
-export function escaped(path: string): string {
+export function escapeGlob(path: string): string {
   return path.replaceAll(/[\\*?[\]{}]/g, '\\$&')
 }
 
 /** Removes the backslashes: `\*` stands for a star. */
-export function unescaped(path: string): string {
+export function unescapeGlob(path: string): string {
   return path.replaceAll(/\\(.)/g, '$1')
 }
 
@@ -44,7 +44,7 @@ export function unescaped(path: string): string {
  * Expands `{a,b}` as HDFS and shells do. Braces may nest and contain slashes.
  * @throws INVALID_PATH for an unclosed brace, or if the expansions are too many or too long
  */
-export function spellings(pattern: string): string[] {
+export function expandBraces(pattern: string): string[] {
   const found: string[] = []
   const pending = [pattern]
   let chars = 0

@@ -1,4 +1,4 @@
-import { ByteWriter } from '../rows/codec/index.ts'
+import { ByteWriter } from '../rows/index.ts'
 
 /** Writes the primitives of the closure format. Each value has exactly one encoding. */
 export class ClosureWriter extends ByteWriter {

@@ -1,6 +1,6 @@
 import { isAbsolute } from 'node:path'
 import { ShoalError } from '../base/index.ts'
-import { isForOlderReaders } from '../rows/codec/index.ts'
+import { isForOlderReaders } from '../rows/index.ts'
 import { ClosureReader, ClosureWriter } from './byte-stream.ts'
 import type {
   Capture,

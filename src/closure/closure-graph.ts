@@ -1,7 +1,7 @@
 import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 
 import type { PackageReference } from './packages/package-exports.ts'
-import type { PackageNeed } from './packages/packages.ts'
+import type { PackageDependency } from './packages/packages.ts'
 import type { ImportedName } from './worker-modules.ts'
 
 /**
@@ -12,7 +12,7 @@ export interface CapturedClosure {
   root: Value
   nodes: Node[]
   /** The packages that the closure names. */
-  packages: PackageNeed[]
+  packages: PackageDependency[]
   /** Warnings for the user, in the order found. */
   warnings: string[]
   /** The environment variables that its functions read. */

@@ -14,14 +14,14 @@ export { decodeClosure, encodeClosure } from './closure-codec.ts'
 export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-graph.ts'
 export { isPlainData } from './capture/plain-data.ts'
 export { withoutHelperNames } from './deserialize/parsing-calls.ts'
-export { reviveClosure, reviveValue, type ReviveContext } from './deserialize/deserialize.ts'
+export { deserializeClosure, deserializeValue, type DeserializeContext } from './deserialize/deserialize.ts'
 export { packagesInBytes, SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
 export {
-  distinctNeeds,
+  distinctDependencies,
   packageMissing,
   Packages,
   usePackagesOf,
-  type PackageNeed,
+  type PackageDependency,
 } from './packages/packages.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
@@ -31,9 +31,9 @@ export { findPackage } from './packages/package-files.ts'
 export { undeclaredAdvice, undeclaredPackage } from './packages/undeclared-package.ts'
 export { everywhere } from './modules/everywhere.ts'
 export { captureFunction, captureJob, mergeModules, type JobModules } from './modules/job-modules.ts'
-export { noteColumns, type ColumnOf } from './program/cell-columns.ts'
-export { noteCellImport } from './program/scope-index.ts'
-export { markEntry, noteCell } from './program/own-modules.ts'
+export { registerColumnMap, type ColumnOf } from './program/cell-columns.ts'
+export { recordCellImport } from './program/scope-index.ts'
+export { markEntry, registerCell } from './program/own-modules.ts'
 export { preloadPackages } from './deserialize/preload.ts'
 export { THIS_THREAD, type WorkerModules } from './worker-modules.ts'
 

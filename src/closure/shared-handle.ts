@@ -1,7 +1,7 @@
-import type { PackageNeed } from './packages/packages.ts'
+import type { PackageDependency } from './packages/packages.ts'
 
 /** The packages that a shared variable's encoded value depends on. A closure that holds these bytes needs them too. */
-export const packagesInBytes = new WeakMap<object, readonly PackageNeed[]>()
+export const packagesInBytes = new WeakMap<object, readonly PackageDependency[]>()
 
 /** The serialized form of a broadcast or accumulator. */
 export interface ShippedHandle {
@@ -20,7 +20,7 @@ export abstract class SharedHandle {
   abstract shipped(): ShippedHandle
 
   /** The packages that its value depends on. */
-  get packages(): readonly PackageNeed[] {
+  get packages(): readonly PackageDependency[] {
     return []
   }
 }

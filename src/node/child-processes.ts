@@ -19,7 +19,7 @@ export function childEnvironment(): NodeJS.ProcessEnv {
 }
 
 /** Makes the Linux OOM killer choose this process before its peer. */
-export function preferAsVictim(): void {
+export function raiseOomScore(): void {
   try {
     if (process.platform === 'linux') writeFileSync('/proc/self/oom_score_adj', OOM_SCORE)
   } catch {

@@ -13,7 +13,7 @@ export const EXECUTOR = {
   /** How many workers may exit before starting a task. Then the task goes to another peer. */
   startTriesMax: 3,
   /** Tasks sent to a worker in one batch, to amortize the overhead of tiny tasks. */
-  handMax: 32,
+  workerBatchMax: 32,
   /** The chunk size of buckets and results on the network. */
   chunkBytes: 256 * 1024,
   /** Smaller buckets are coalesced into chunks, for the network and for workers. */
@@ -31,40 +31,40 @@ export const EXECUTOR = {
   /**
    * How long a result waits for the leader to acknowledge the partitions that its task cached. Then it is sent anyway.
    */
-  keptTimeoutMs: 1_000,
+  cacheReportTimeoutMs: 1_000,
   /**
    * How long another peer may take to begin sending a cached partition. Then the next one is asked, or the partition is
    * computed.
    */
-  keptFetchTimeoutMs: 5_000,
+  cacheFetchTimeoutMs: 5_000,
   /** How long sending a replica of a cached partition may make no progress. */
   copyTimeoutMs: 60_000,
   /** How long a result waits for concurrent tasks of its job, so that one message offers all their results. */
-  offerGatherMs: 25,
+  offerLingerMs: 25,
   /** The size of such a message, well below the limit of a message head. */
   offerBytesMax: 256 * 1024,
   /**
    * Results sent in a submission's reply are unacknowledged, so they are offered again after this if the job still
    * runs.
    */
-  unheardMs: 1_000,
+  reofferAfterMs: 1_000,
   /** The initial backoff before a result is offered again to an unreachable requester. */
-  offerAgainMs: 200,
+  offerRetryMs: 200,
   /** The maximum of that backoff. */
-  offerAgainMaxMs: 5_000,
+  offerRetryMaxMs: 5_000,
   /** How long task reports are batched while tasks are queued for a worker. */
-  reportGatherMs: 25,
+  reportLingerMs: 25,
   /**
    * Reports are sent early when at most this many tasks are queued per worker and twice as many have ended, so that the
    * leader can refill the queue in time.
    */
   refillTasks: 4,
   /** How long task reports are batched while more than `refillTasks` are queued per worker. */
-  reportGatherLongMs: 100,
+  reportLingerLongMs: 100,
   /** Report messages in flight. Each waits at most `reportLingerMs` for the reply to the previous one. */
   reportsUnansweredMax: 16,
   /** The delay between attempts to report a task while no leader answers. */
-  reportAgainMs: 250,
+  reportRetryMs: 250,
   /** The number of those attempts. They last 30 s, by when a new leader has requested the inventory. */
   reportTriesMax: 120,
   /** The size of the reports in one message, well below the limit of a message head. */
@@ -281,7 +281,7 @@ export const MEMBER_RECONCILER = {
   leftListedMs: 7 * 86_400_000,
 } as const
 
-export const VERSION_KEEPER = {
+export const VERSION_MONITOR = {
   /** How often the leader checks, during an upgrade, whether all peers support a newer version. */
   everyMs: 2_000,
 } as const

@@ -1,7 +1,7 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { basename } from 'node:path'
 import { PEER } from './config.ts'
-import type { TaskPlace } from './peer-options.ts'
+import type { TaskIsolation } from './peer-options.ts'
 
 /** The CPU and memory available to the peers on a host. */
 export interface Machine {
@@ -37,7 +37,7 @@ export function defaultWorkers(
  * Tasks run in child processes on Linux, where that was measured, if Node may spawn itself. Single-executable
  * applications and Electron cannot run other modules that way.
  */
-export function defaultTaskIsolation(): TaskPlace {
+export function defaultTaskIsolation(): TaskIsolation {
   const mayStart = process.permission?.has('child') !== false
   const isNode = /^node(js)?$/.test(basename(process.execPath))
   return process.platform === 'linux' && mayStart && isNode ? 'processes' : 'threads'

@@ -3,7 +3,7 @@ import type { FileOptions, RepairDriverOptions } from '../dht/index.ts'
 import type { DiskSpaceOptions, MembershipOptions, RaftOptions, VotersOptions } from '../gossip/index.ts'
 
 /** Where a peer's tasks run: in processes of their own, or in threads of the peer. */
-export type TaskPlace = 'processes' | 'threads'
+export type TaskIsolation = 'processes' | 'threads'
 
 export interface PeerOptions {
   /** Holds the identity, log and blocks. It is created if missing, and locked by one process at a time. */
@@ -53,7 +53,7 @@ export interface PeerOptions {
    * Where tasks run. With processes, a task can crash only its own worker. Threads suit many peers in one process, and
    * environments where Node may not spawn. @default 'processes' on Linux, elsewhere 'threads'
    */
-  tasks?: TaskPlace
+  tasks?: TaskIsolation
   /**
    * The memory budget beyond that of an idle peer, divided among tasks, cached partitions and outputs
    * (memory-budget.ts); at least 64 MiB. @default a share of the machine's memory in proportion to the workers

@@ -78,7 +78,7 @@ function callersFrames(): string[] {
 }
 
 /** Wraps a class's async methods so that their errors have the caller's stack (see `atCaller`). */
-export function tellAtCaller(methods: object): void {
+export function useCallerStacks(methods: object): void {
   for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(methods))) {
     const method: unknown = property.value
     const wrapped = isStream(method) ? streamed(method) : isAsync(method) ? awaited(method) : undefined

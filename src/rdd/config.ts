@@ -91,7 +91,7 @@ export const SCHEDULER = {
 /** Async user functions, as in `mapAsync` and `forEach`. */
 export const ASYNC_CALLS = {
   /** The default number of concurrent calls per partition: enough to hide network latency. */
-  atOnce: 16,
+  concurrency: 16,
 } as const
 
 /** Many small files, or other small parts of files, share partitions. */
@@ -121,7 +121,7 @@ export const JOB_EVENTS = {
   /** The size of one page of an event log. */
   replyBytesMax: 1024 * 1024,
   /** The largest page that a reader accepts. A single line may exceed `replyBytesMax`. */
-  takenBytesMax: 8 * 1024 * 1024,
+  acceptedBytesMax: 8 * 1024 * 1024,
   /** Bytes of a page that are parsed at a time. */
   parsedBytes: 64 * 1024,
   /** The longest that a leader holds a long poll for new events. */
@@ -164,7 +164,7 @@ export const JOBS = {
   /** The longest task timeout: the limit of Node's timers. */
   taskTimeoutMaxMs: 2 ** 31 - 1,
   /** The longest that a peer holds a long poll for the end of a detached job. */
-  standingWaitMs: 10_000,
+  statusWaitMs: 10_000,
   /** Out-of-order results that a requester buffers. Further ones stay at their executors until they are pulled. */
   waitingResultBytes: 64 * 1024 * 1024,
 } as const

@@ -9,13 +9,13 @@ export {
   childrenOf,
   everywhere,
   freeVariables,
-  noteCell,
-  noteCellImport,
-  noteColumns,
+  registerCell,
+  recordCellImport,
+  registerColumnMap,
   packageMissing,
   Packages,
   type ColumnOf,
-  type PackageNeed,
+  type PackageDependency,
   type VariableUse,
 } from '../closure/index.ts'
 export { JobTracer } from './events/job-tracer.machine.ts'

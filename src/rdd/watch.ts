@@ -1,5 +1,5 @@
 /** The entry point for tools that observe jobs but run none: job events, their views and related messages. */
-export { tellAtCaller } from './call-site.ts'
+export { useCallerStacks } from './call-site.ts'
 export { JOB_EVENTS } from './config.ts'
 export { finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'
 export {

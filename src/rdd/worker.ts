@@ -3,7 +3,7 @@ export { usePackagesOf } from '../closure/index.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {
   checkFrame,
-  damaged,
+  corruptPartition,
   failedOutcome,
   FRAME_HEAD_BYTES,
   framedChunks,
@@ -14,11 +14,11 @@ export {
 export type { Plan } from './plan/plan.ts'
 export { RateLimit } from './output/rate-limit.ts'
 export { decodePieces, encodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
-export { areWholeBatches, BatchCutter, wholeBatchBytes } from '../rows/codec/index.ts'
+export { areWholeBatches, BatchCutter, wholeBatchBytes } from '../rows/index.ts'
 export { partitionInputs } from './plan/inputs/partition-inputs.ts'
 export { isProgramBlock } from './plan/slices.ts'
 export { decodeValue } from './shared/shared-codec.ts'
 export { TASK_OUTPUT } from './shared/shared-config.ts'
-export type { KeptLevel } from './plan/storage-level.ts'
+export type { CacheLevel } from './plan/storage-level.ts'
 export * from './plan/task.ts'
 export type { OutputLevel, PrintedLine } from './output/task-output.ts'

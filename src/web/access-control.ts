@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { networkInterfaces } from 'node:os'
-import { doorToken, constantTimeEqual, TicketValidator } from './door-token.ts'
+import { accessToken, constantTimeEqual, TicketValidator } from './access-token.ts'
 import { delegatedToken } from './hadoop-token.ts'
 import { hostAndPort } from './http-address.ts'
 import { text, type Reply, type Route } from './route.ts'
@@ -35,7 +35,7 @@ export class AccessControl {
   }
 
   get #token(): string {
-    return doorToken(this.#options.meshKey())
+    return accessToken(this.#options.meshKey())
   }
 
   /** Whether a request carries the token or its cookie. */

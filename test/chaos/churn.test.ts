@@ -7,7 +7,7 @@ import { blockDataPath } from '../../src/dht/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { KnownFiles } from '../support/chaos/known-files.ts'
-import { LocalCluster } from '../support/local-cluster.ts'
+import { LocalCluster } from '../support/cluster/local-cluster.ts'
 import { ClusterLoad } from '../support/chaos/cluster-load.ts'
 import type { PeerProcess } from '../support/cluster/peer-process.ts'
 

@@ -1,8 +1,8 @@
 import { afterAll, expect, test } from 'vitest'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
-import { CliMesh } from '../support/cli-mesh.ts'
-import { shoal } from '../support/cli-process.ts'
-import { LocalCluster } from '../support/local-cluster.ts'
+import { CliMesh } from '../support/cli/cli-mesh.ts'
+import { shoal } from '../support/cli/cli-process.ts'
+import { LocalCluster } from '../support/cluster/local-cluster.ts'
 import type { PeerProcess } from '../support/cluster/peer-process.ts'
 import { waitFor } from '../support/wait-for.ts'
 

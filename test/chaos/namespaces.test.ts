@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { shuffled, sleep } from '../../src/base/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
-import { LocalCluster } from '../support/local-cluster.ts'
+import { LocalCluster } from '../support/cluster/local-cluster.ts'
 import { ClusterLoad } from '../support/chaos/cluster-load.ts'
 import { Namespaces } from '../support/net/namespaces.ts'
 import type { PeerProcess } from '../support/cluster/peer-process.ts'

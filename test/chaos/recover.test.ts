@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, expect, test } from 'vitest'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
-import { LocalCluster } from '../support/local-cluster.ts'
+import { LocalCluster } from '../support/cluster/local-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const SHOAL = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))

@@ -1,7 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Random } from '../../src/base/index.ts'
-import type { LinkFault } from '../support/link-table.ts'
+import type { LinkFault } from '../support/net/link-table.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, percentile, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { sleepSync } from '../support/sleep-sync.ts'

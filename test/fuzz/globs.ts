@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
 import { below, pick, type Random } from '../../src/base/random.ts'
-import { nameMatcher, spellings } from '../../src/base/glob.ts'
+import { nameMatcher, expandBraces } from '../../src/base/glob.ts'
 import { textOf } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 
@@ -50,7 +50,7 @@ export const globs: FuzzTarget = {
   play(random) {
     const [pattern, expression] = patternOf(random, 2)
     const meant = new RegExp(`^${expression}$`, 'u')
-    const fits = spellings(pattern).map(nameMatcher)
+    const fits = expandBraces(pattern).map(nameMatcher)
     for (let times = 0; times < 5; times++) {
       const name = textOf(random, CHARACTERS, 6)
       assert.equal(
@@ -60,7 +60,7 @@ export const globs: FuzzTarget = {
       )
     }
     try {
-      spellings(textOf(random, ['{', '}', ',', '[', ']', '\\', '*', '-', 'a'], 30)).map(nameMatcher)
+      expandBraces(textOf(random, ['{', '}', ',', '[', ']', '\\', '*', '-', 'a'], 30)).map(nameMatcher)
     } catch (error) {
       if (!hasCode(error, 'INVALID_PATH')) throw error
     }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { hasCode } from '../../src/base/errors.ts'
-import { decodeRows, encodeRows } from '../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../src/rows/index.ts'
 import { jsonText } from '../../src/rdd/io/formats/json-text.ts'
 import { JsonLineError, parseJsonLine } from '../../src/rdd/io/formats/json-line.ts'
-import { JSON_VALUE } from '../support/saved-values.ts'
+import { JSON_VALUE } from '../support/rdd/saved-values.ts'
 import { damaged, drawn } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -6,28 +6,60 @@ import { expect, test } from 'vitest'
 /** Who may import whom in `src`, types included. Tests, scripts and examples may import anything. */
 
 /**
- * The rooms of each folder, from the top down: a file imports from its own room and from floors below. Rooms of one floor do not
- * know each other. Behind each room are its faces, the files that others may import; `*` stands for any name: such a room is
- * vocabulary, read file by file. Files that lie beside rooms belong to no floor.
+ * The modules (subfolders) of each folder, in layers from the top down. A module imports only from lower layers, not from its own.
+ * Its value lists its entry points, the files that others may import; `*` allows any. Files beside the modules belong to no layer.
  */
-const FLOORS: Record<string, Record<string, string>[]> = {
+const LAYERS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
-    { web: 'door door-token hadoop-token http-address' },
+    { web: 'access-token hadoop-token http-address http-server' },
     {
       chaos: 'index',
-      node: 'index control invitations config child-processes shorten-error garbage-collection disk/recover files/*',
+      node: 'child-processes config control disk/recover garbage-collection index invitations shorten-error files/*',
     },
+    { sql: 'client duckdb/sql-text index parser/tokens worker' },
     {
-      dht: 'index client worker',
+      dht: 'client index worker',
       gossip: 'index',
-      rdd: 'index client watch worker story/job-entries story/job-view plan/remote-access remote/transfers sql/syntax/tokens duckdb/sql-text',
+      net: 'client config index invitations security/identity security/invitation security/secret-file',
+      rdd: 'client events/job-entries events/job-view index io/remote/transfers plan/remote-access watch worker',
     },
+    { closure: 'index' },
+    { rows: '*' },
     { base: '*' },
+  ],
+  'src/base': [{ content: '*' }],
+  'src/cli': [
+    { commands: '*' },
+    { notebook: 'kernel-process kernel-spec open-notebook' },
+    { repl: 'completion evaluator operator-commands repl snippet-parser snippet-runtime' },
+    { chaos: 'check-history names run-chaos', mesh: '*' },
+    {
+      peer: 'joined-peer listen-address local-peers one-peer peer-process recover',
+      sql: 'list-tables run-sql show-rows',
+    },
+    { files: '*', job: '*', log: '*' },
+    { terminal: '*' },
+  ],
+  'src/cli/commands': [{ fs: '*' }],
+  'src/cli/notebook': [
+    { help: 'code-assist' },
+    { cell: 'cell cell-runner cell-source dot-commands traceback' },
+    { display: 'bundle markup plot rows-table showable', protocol: '*', children: '*' },
+  ],
+  'src/closure': [
+    { modules: 'everywhere job-modules', worker: 'module-runner' },
+    {
+      capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
+      deserialize: 'deserialize parsing-calls preload',
+    },
+    { program: '*' },
+    { syntax: '*' },
+    { packages: '*' },
   ],
   'src/dht': [
     { 'file-client': 'file-client' },
-    { files: 'file-service replication-health' },
+    { files: 'file-service' },
     { writes: '*' },
     { health: 'block-health orphan-collector', repair: 'repair-driver repair.machine' },
     {
@@ -35,121 +67,44 @@ const FLOORS: Record<string, Record<string, string>[]> = {
         'block-reader block-service block-writer hedge-policy replica-batch replica-service small-block-reader',
     },
     {
-      namespace: 'namespace.machine namespace-commands',
-      store: 'block-store disk-block-store store-fs system-fs block-file block-paths running-checksums',
+      namespace: 'namespace-commands namespace.machine',
+      store: 'block-file block-paths block-store disk-block-store running-checksums store-fs system-fs',
     },
     { messages: '*', slots: '*' },
   ],
-  'src/base': [{ content: '*' }],
   'src/dht/namespace': [{ commands: '*' }, { tree: '*' }],
   'src/gossip': [
-    { log: 'raft-driver log-status' },
+    { log: 'log-status raft-driver' },
     {
-      disk: 'disk-log-store log-store log-damage log-salvage disk-space',
-      membership: 'membership-driver members.machine member-table',
+      disk: 'disk-log-store disk-space log-damage log-salvage log-store',
+      membership: 'member-table members.machine membership-driver',
     },
-    { raft: 'raft.machine raft-types voters.machine heir' },
+    { raft: 'raft-types raft.machine voters.machine' },
   ],
-  'src/rdd': [
-    { local: 'local-runner' },
-    { dataset: 'context dataset execute option-names rdd run table table-registry' },
-    { sql: 'index syntax/tokens' },
-    { delta: 'log/* read/* write/*' },
-    {
-      lineage: '*',
-      messages: '*',
-      story: 'job-entries job-event job-tracer.machine job-view stage-label task-outcome',
-    },
-    {
-      engine: 'index task-runner builtins cache/partition-writer builtins/* formats/*',
-      output: '*',
-      scheduler: 'scheduler.machine scheduler-types jobs.machine shuffle-gate.machine shuffle-record',
-    },
-    { duckdb: '*', remote: '*' },
-    { plan: '*' },
-    { shared: '*' },
-    { closure: 'index' },
-    { codec: 'index generated-function batch-format', values: '*' },
-  ],
-  'src/rdd/delta': [{ write: '*' }, { read: '*' }, { log: '*' }],
-  'src/rdd/sql': [
-    { statements: 'run-script session' },
-    { catalog: '*', rewrites: 'pass rewrite' },
-    { rules: '*', sources: 'stored-table table-source text-sample' },
-    { inference: '*', steps: '*', workbook: 'workbook-files' },
-    { syntax: '*' },
-  ],
-  'src/rdd/sql/rewrites': [
-    { subqueries: 'index' },
-    { joins: 'index', random: 'seeded-random', windows: 'index spelled-out' },
-    { expansions: 'index expand-stars' },
-  ],
-  'src/rdd/sql/rules': [{ aggregates: '*', keys: '*', windows: '*' }],
-  'src/rdd/engine': [
-    { sources: '*' },
-    { text: 'text-branch line-chunks' },
-    { cache: '*', codegen: 'fused-loop stage-code', sort: '*' },
-    { sinks: '*' },
-    { formats: '*', tables: '*' },
-    { builtins: '*' },
-    { blocks: '*' },
-    { memory: '*' },
-  ],
-  'src/rdd/engine/formats': [{ csv: 'csv-files csv-options csv-reader csv-text' }],
-  'src/rdd/lineage': [{ operators: '*' }],
-  'src/rdd/plan': [{ inputs: '*' }],
-  'src/rdd/codec': [{ tagged: '*' }],
-  'src/rdd/scheduler': [{ state: '*' }],
-  'src/rdd/dataset': [{ actions: '*' }],
-  'src/rdd/duckdb': [
-    { scan: '*' },
-    {
-      parquet:
-        'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer thrift-reader',
-    },
-  ],
-  'src/rdd/closure': [
-    { modules: 'everywhere job-modules', worker: 'module-runner' },
-    {
-      capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
-      revive: 'revive parsing-calls preload',
-    },
-    { program: '*' },
-    { syntax: '*' },
-    { packages: '*' },
+  'src/net': [
+    { lan: 'lan-discovery' },
+    { client: 'client-dial client-transport invitation-dial', libp2p: 'peer-transport' },
+    { circuit: 'circuits relay-finder' },
+    { rpc: '*', security: '*' },
   ],
   'src/node': [
     { peer: 'create-peer peer peer-meter' },
-    { leader: 'leader-role drain-watch placement-orders session-sweeper' },
+    { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
-        'file-search mesh mesh-control attach connect client-access patient-access find-mesh rotate-key invite accept-invitation',
+        'accept-invitation attach client-access connect file-search find-mesh invite leader-retry mesh mesh-control rotate-key',
     },
-    { status: 'members-view peer-reporter peer-status worries connectivity pair-lines' },
+    { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {
-      executor: 'executor cache/replica-targets results/part-files',
-      jobs:
-        'leader/job-leader leader/job-service leader/deferred-replies requester/job-client requester/program-environment events/* ' +
-        'detached/detached-client detached/detached-ports detached/detached-service version-gate',
+      executor: 'cache/replica-targets executor executor-options results/part-files',
+      jobs: 'detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/*',
     },
     {
       broadcast: 'index messages',
       packages: '*',
-      log: 'mesh-log mesh-version.machine leader-caller election-view output-commits store-failure',
+      log: 'election-view leader-caller mesh-log mesh-version.machine output-commits store-failure',
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
-    { net: 'index client config invitations security/invitation security/identity security/secret-file' },
-  ],
-  'src/node/net': [
-    { lan: 'lan-discovery' },
-    { client: 'client-transport client-dial invitation-dial', libp2p: 'peer-transport' },
-    { circuit: 'circuits relay-finder' },
-    { rpc: '*', security: '*' },
-  ],
-  'src/node/jobs': [
-    { leader: 'job-leader job-service deferred-replies' },
-    { detached: '*', events: '*' },
-    { requester: 'job-client program-environment' },
   ],
   'src/node/executor': [
     { results: '*' },
@@ -157,14 +112,124 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { cache: '*', shuffle: '*' },
     {
       worker:
-        'worker-protocol worker-cells message-line watch-line file-part kept-files memory-grants ' +
-        'partition-cache resident-bytes task-console',
+        'cache-files file-part memory-grants message-pipe partition-cache resident-bytes task-console watchdog-protocol worker-cells worker-protocol',
     },
   ],
+  'src/node/jobs': [
+    { leader: 'deferred-replies job-leader job-service' },
+    { detached: '*', events: '*' },
+    { requester: 'job-client program-environment' },
+  ],
+  'src/rdd': [
+    { local: 'local-files local-runner' },
+    {
+      dataset:
+        'actions/element-actions context dataset environment lazy option-names rdd run saved-columns saving table-sink',
+    },
+    {
+      lineage: '*',
+      messages: '*',
+      events: 'job-entries job-event job-tracer.machine job-view stage-label task-outcome',
+    },
+    {
+      engine:
+        'branch branch-runner builtins cache/partition-writer index sinks/sinks task-context task-runner builtins/*',
+      output: '*',
+      scheduler:
+        'jobs-command jobs.machine scheduler-types scheduler.machine shuffle-gate.machine shuffle-record',
+    },
+    { io: '*' },
+    { task: '*' },
+    { plan: '*' },
+    { shared: '*' },
+  ],
+  'src/rdd/dataset': [{ actions: '*' }],
+  'src/rdd/engine': [
+    { sources: '*' },
+    { text: 'line-chunks text-branch' },
+    { cache: '*', codegen: 'fused-loop', sort: '*' },
+    { sinks: '*' },
+    { tables: '*' },
+    { builtins: '*' },
+  ],
+  'src/rdd/io': [
+    { formats: '*' },
+    {
+      remote: 'remote-blocks remote-files s3-output s3-uploads transfers',
+      untidy: 'classifier date-formats',
+    },
+  ],
+  'src/rdd/io/formats': [
+    {
+      csv: 'csv-files csv-options csv-reader csv-text',
+      parquet: 'parquet-bytes parquet-column parquet-reader parquet-types parquet-values',
+    },
+  ],
+  'src/rdd/lineage': [{ operators: '*' }],
+  'src/rdd/plan': [{ inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema task-schema' }],
+  'src/rdd/scheduler': [{ state: '*' }],
+  'src/rdd/task': [
+    { blocks: 'block block-source iterables line-location line-text row-iterator text-lines' },
+  ],
+  'src/rows': [{ codec: '*', values: '*' }],
+  'src/rows/codec': [{ tagged: 'decode-tagged encode-tagged' }],
+  'src/sql': [
+    { api: 'execute local-datasets query-engine sql-context table table-registry' },
+    { statements: 'run-script select/saved-formats select/sql-options select/sql-query session' },
+    { optimizer: 'optimizer-rule plan-optimized', execution: 'fragment-source row-values run-fragment' },
+    { sources: '*' },
+    { planner: '*', delta: '*' },
+    { parser: '*' },
+    { duckdb: '*' },
+  ],
+  'src/sql/delta': [
+    { write: 'delta-types table-layout table-write vacuum' },
+    { read: 'data-files delta-path parquet-source partition-values statistics vacuumed-files' },
+    { log: 'actions log-files schema snapshot table-files table-log' },
+  ],
+  'src/sql/duckdb': [
+    {
+      parquet:
+        'decompressed-copy file-statistics first-pages parquet-chunks parquet-copy parquet-footer thrift-reader',
+    },
+  ],
+  'src/sql/optimizer': [
+    { quantiles: 'exact-quantiles frequent-groups', random: 'seeded-random' },
+    {
+      expansions: 'expand-stars pivot-cells-first summarize-in-parts union-by-position',
+      joins: 'correlated-aggregates filter-first in-as-exists split-joins split-subqueries',
+      subqueries: 'any-as-extremes exists-over-or join-over-or key-out-of-or subquery-over-groups',
+      windows:
+        'total-window window-aliases window-analysis window-keys window-levels window-over-groups window-over-join',
+    },
+  ],
+  'src/sql/planner': [
+    { windows: 'ranged-windows window-frames window-keys' },
+    {
+      aggregates: 'aggregation grouping merge-formulas moments sketches',
+      keys: 'hash-keys key-ranges key-types shuffle-by-keys',
+    },
+    { steps: '*' },
+  ],
+  'src/sql/sources': [
+    { delta: 'delta-source schema-adapter', json: 'json-keys json-table' },
+    {
+      csv: 'checked-scan csv-dialect csv-table joined-text open-quotes plain-numbers',
+      parquet: 'joined-parquet parquet-table row-groups',
+      workbook: 'workbook-files',
+    },
+    {
+      catalog: 'catalog listing named-tables views',
+      files: '*',
+      inference:
+        'common-columns inference-warnings inferred-column long-fractions nested-types type-mismatch value-checks verify-types',
+    },
+  ],
+  'src/sql/statements': [{ 'row-changes': 'row-change', select: 'saved-formats sql-options sql-query' }],
   'src/web': [
     { page: 'main' },
     {
-      api: 'api-routes api-types file-answers page-routes table-format',
+      api: 'api-routes api-types file-browser page-routes table-format',
       metrics: 'metrics-routes',
       sql: 'query-pool sql-routes stored-tables',
       webhdfs: 'webhdfs-routes',
@@ -179,24 +244,6 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { data: '*' },
     { model: '*' },
   ],
-  'src/cli': [
-    { commands: '*' },
-    { notebook: 'kernel-process kernel-spec open-notebook' },
-    { repl: 'repl completion evaluator operator-commands snippet-parser snippet-runtime' },
-    { chaos: 'run-chaos check-history names', mesh: '*' },
-    {
-      peer: 'local-peers joined-peer listen-address one-peer peer-process recover',
-      sql: 'run-sql show-rows list-tables',
-    },
-    { files: '*', job: '*', log: '*' },
-    { terminal: '*' },
-  ],
-  'src/cli/notebook': [
-    { help: 'typing-help' },
-    { cell: 'cell cell-runner cell-source dot-commands traceback' },
-    { display: 'bundle markup plot rows-table showable', protocol: '*', children: '*' },
-  ],
-  'src/cli/commands': [{ fs: '*' }],
 }
 
 type Graph = ReadonlyMap<string, ReadonlySet<string>>
@@ -221,7 +268,7 @@ function importsOf(folder: string): Graph {
 const IMPORTS = importsOf('src')
 
 /** `a → b → a`, if there is any. */
-function circleIn(graph: Graph): string | undefined {
+function cycleIn(graph: Graph): string | undefined {
   const left = new Map([...graph].map(([from, to]) => [from, new Set([...to].filter(name => name !== from))]))
   for (let before = -1; before !== left.size;) {
     before = left.size
@@ -238,74 +285,100 @@ function circleIn(graph: Graph): string | undefined {
   return undefined
 }
 
-/** The room or file right below the folder in which the path lies; undefined when it lies elsewhere. */
-function boxIn(folder: string, path: string): string | undefined {
+/** The module or file right below the folder in which the path lies; undefined when it lies elsewhere. */
+function childOf(folder: string, path: string): string | undefined {
   return path.startsWith(`${folder}/`) ? path.slice(folder.length + 1).split('/', 1)[0] : undefined
 }
 
-function isFace(faces: string, inner: string): boolean {
-  return faces
+function isEntryPoint(entries: string, inner: string): boolean {
+  return entries
     .split(' ')
     .some(
-      face => face === '*' || face === inner || (face.endsWith('/*') && inner.startsWith(face.slice(0, -1))),
+      entry =>
+        entry === '*' || entry === inner || (entry.endsWith('/*') && inner.startsWith(entry.slice(0, -1))),
     )
 }
 
 test('no file imports itself by way of others', () => {
   expect(IMPORTS.size).toBeGreaterThan(400)
-  expect(circleIn(IMPORTS)).toBeUndefined()
+  expect(cycleIn(IMPORTS)).toBeUndefined()
 })
 
-test('the list of floors has each room once, and no other', () => {
+test('the list of layers has each module once, and no other', () => {
   const folders = new Map<string, Set<string>>()
   for (const path of IMPORTS.keys()) {
-    for (let room = dirname(path); room !== 'src'; room = dirname(room)) {
-      const parent = dirname(room)
-      folders.set(parent, (folders.get(parent) ?? new Set()).add(room.slice(parent.length + 1)))
+    for (let module = dirname(path); module !== 'src'; module = dirname(module)) {
+      const parent = dirname(module)
+      folders.set(parent, (folders.get(parent) ?? new Set()).add(module.slice(parent.length + 1)))
     }
   }
-  const listed = Object.entries(FLOORS).map(([folder, floors]) => [
+  const listed = Object.entries(LAYERS).map(([folder, layers]) => [
     folder,
-    floors.flatMap(Object.keys).toSorted(),
+    layers.flatMap(Object.keys).toSorted(),
   ])
   expect(Object.fromEntries(listed)).toEqual(
-    Object.fromEntries([...folders].map(([folder, rooms]) => [folder, [...rooms].toSorted()])),
+    Object.fromEntries([...folders].map(([folder, modules]) => [folder, [...modules].toSorted()])),
   )
 })
 
-test('docs/architecture.md tells the rooms in this order', () => {
+test('docs/architecture.md lists the modules in this order', () => {
   const page = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8')
-  const told = [...page.matchAll(/^\| `((?:dht|gossip|rdd|node)\/[a-z-]+)` \|/gm)].map(([, room]) => room)
-  const rooms = ['dht', 'gossip', 'rdd', 'node'].flatMap(folder =>
-    FLOORS[`src/${folder}`]!.flatMap(Object.keys).map(room => `${folder}/${room}`),
+  const listed = [...page.matchAll(/^\| `((?:dht|gossip|rows|rdd|sql|node)\/[a-z-]+)` \|/gm)].map(
+    ([, module]) => module,
   )
-  expect(told).toEqual(rooms)
+  const modules = ['dht', 'gossip', 'rows', 'rdd', 'sql', 'node'].flatMap(folder =>
+    LAYERS[`src/${folder}`]!.flatMap(Object.keys).map(module => `${folder}/${module}`),
+  )
+  expect(listed).toEqual(modules)
 })
 
-test.each(Object.entries(FLOORS))('%s: imports go down, and enter a room by its faces', (folder, floors) => {
-  const rooms = new Map(
-    floors.flatMap((floor, depth) => Object.entries(floor).map(([name, faces]) => [name, { depth, faces }])),
-  )
-  const between = new Map<string, Set<string>>()
-  const broken: string[] = []
-  for (const [from, targets] of IMPORTS) {
-    const fromBox = boxIn(folder, from)
-    for (const to of targets) {
-      const toBox = boxIn(folder, to)
-      if (toBox === undefined || toBox === fromBox) continue
-      if (fromBox !== undefined) between.set(fromBox, (between.get(fromBox) ?? new Set()).add(toBox))
-      const room = rooms.get(toBox)
-      if (room === undefined) continue
-      const above = rooms.get(fromBox ?? '')
-      if (above !== undefined && above.depth >= room.depth) {
-        broken.push(`${from} imports ${to}: in ${folder}, ${toBox} is not below ${fromBox}`)
-      }
-      const inner = to.slice(`${folder}/${toBox}/`.length, -'.ts'.length)
-      if (!isFace(room.faces, inner)) {
-        broken.push(`${from} imports ${to}: the faces of ${folder}/${toBox} are ${room.faces}`)
+test.each(Object.entries(LAYERS))(
+  '%s: imports go down, and enter a module by its entry points',
+  (folder, layers) => {
+    const modules = new Map(
+      layers.flatMap((layer, depth) =>
+        Object.entries(layer).map(([name, entries]) => [name, { depth, entries }]),
+      ),
+    )
+    const between = new Map<string, Set<string>>()
+    const broken: string[] = []
+    for (const [from, targets] of IMPORTS) {
+      const fromChild = childOf(folder, from)
+      for (const to of targets) {
+        const toChild = childOf(folder, to)
+        if (toChild === undefined || toChild === fromChild) continue
+        if (fromChild !== undefined)
+          between.set(fromChild, (between.get(fromChild) ?? new Set()).add(toChild))
+        const module = modules.get(toChild)
+        if (module === undefined) continue
+        const above = modules.get(fromChild ?? '')
+        if (above !== undefined && above.depth >= module.depth) {
+          broken.push(`${from} imports ${to}: in ${folder}, ${toChild} is not below ${fromChild}`)
+        }
+        // SQL builds on the modules of rdd, whose own entry points still apply.
+        if (folder === 'src' && fromChild === 'sql' && toChild === 'rdd') continue
+        const inner = to.slice(`${folder}/${toChild}/`.length, -'.ts'.length)
+        if (!isEntryPoint(module.entries, inner)) {
+          broken.push(`${from} imports ${to}: the entry points of ${folder}/${toChild} are ${module.entries}`)
+        }
       }
     }
-  }
-  expect(broken).toEqual([])
-  expect(circleIn(between)).toBeUndefined()
+    expect(broken).toEqual([])
+    expect(cycleIn(between)).toBeUndefined()
+  },
+)
+
+test.each([
+  ['net', 'base'],
+  ['gossip', 'base'],
+  ['dht', 'base'],
+  ['rows', 'base'],
+  ['closure', 'base rows'],
+  ['rdd', 'base closure rows'],
+  ['sql', 'base rdd rows'],
+])('src/%s imports only %s', (folder, expected) => {
+  const targets = [...IMPORTS].flatMap(([from, to]) => (childOf('src', from) === folder ? [...to] : []))
+  expect(new Set(targets.map(path => childOf('src', path)))).toEqual(
+    new Set([folder, ...expected.split(' ')]),
+  )
 })

@@ -1,6 +1,6 @@
 import { deserialize, serialize } from 'node:v8'
 import { Packr } from 'msgpackr'
-import { decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 import { compete } from './contest.ts'
 
 /** Rows there and back. */

@@ -1,4 +1,4 @@
-import { decodeBatches, encodeRows } from '../../../src/rows/codec/index.ts'
+import { decodeBatches, encodeRows } from '../../../src/rows/index.ts'
 import type { Action } from '../../../src/rdd/plan/plan.ts'
 import { compete } from './contest.ts'
 import { stage, type Job } from './stage.ts'

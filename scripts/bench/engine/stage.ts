@@ -1,7 +1,7 @@
 import { capture, encodeClosure } from '../../../src/closure/index.ts'
-import { encodeRows } from '../../../src/rows/codec/index.ts'
+import { encodeRows } from '../../../src/rows/index.ts'
 import { TaskRunner } from '../../../src/rdd/engine/index.ts'
-import { MemoryKept } from '../../../src/rdd/local/memory-kept.ts'
+import { MemoryCache } from '../../../src/rdd/local/memory-cache.ts'
 import type { Action, FunctionRef, Plan, PlanNode, Step } from '../../../src/rdd/plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../../../src/rdd/plan/task.ts'
 
@@ -51,7 +51,7 @@ const ports: TaskPorts = {
     for (let at = start; at < end; at += 1 << 20) yield block.subarray(at, Math.min(at + (1 << 20), end))
   },
   async *fetchBuckets() {},
-  kept: new MemoryKept(),
+  cache: new MemoryCache(),
   async writeOutput() {},
   cancelled: () => false,
   memoryLimitBytes: 2 ** 32,

@@ -1,4 +1,4 @@
-import { decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 import { AggregationTable } from '../../../src/rdd/engine/tables/aggregation-table.ts'
 import { TaskMemory } from '../../../src/rdd/task/task-memory.ts'
 import { compete } from './contest.ts'
@@ -19,7 +19,9 @@ export async function tables(): Promise<void> {
         {
           name: 'table',
           run: () => {
-            const table = new AggregationTable(new TaskMemory(2 ** 40).holding('bench'), { freezes: true })
+            const table = new AggregationTable(new TaskMemory(2 ** 40).reservation('bench'), {
+              freezes: true,
+            })
             for (const keys of fresh()) {
               for (const key of keys) {
                 const at = table.locate(key)

@@ -1,5 +1,5 @@
 import { bytesOf } from '../../../test/support/file-bytes.ts'
-import { LocalCluster } from '../../../test/support/local-cluster.ts'
+import { LocalCluster } from '../../../test/support/cluster/local-cluster.ts'
 import { median, ms, timeMs, type Figures } from '../figures.ts'
 
 const ROUND_TRIP_MS = 150

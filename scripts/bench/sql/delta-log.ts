@@ -7,8 +7,14 @@ import {
   LAST_CHECKPOINT,
   LOG_FOLDER,
 } from '../../../src/sql/delta/log/log-files.ts'
-import { checkpointOf, commitOf, metaData, parquetOf, PROTOCOL } from '../../../test/support/delta-logs.ts'
-import { Duck } from '../../../test/support/duckdb.ts'
+import {
+  checkpointOf,
+  commitOf,
+  metaData,
+  parquetOf,
+  PROTOCOL,
+} from '../../../test/support/sql/delta-logs.ts'
+import { Duck } from '../../../test/support/sql/duckdb.ts'
 import { bytesOf } from '../../../test/support/file-bytes.ts'
 import { BenchMesh, run } from '../bench-mesh.ts'
 import { interleaved, timeMs, type Figures } from '../figures.ts'

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { multiaddr } from '@multiformats/multiaddr'
 import { silentLogger } from '../../../src/base/index.ts'
 import { tuneForStreams } from '../../../src/node/garbage-collection.ts'
-import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 import { createHost, type Host } from '../../../src/net/libp2p/libp2p-host.ts'
 import { streamPort } from '../../../src/net/libp2p/stream-port.ts'
 import { run } from '../bench-mesh.ts'
@@ -16,7 +16,7 @@ const PROTOCOL = '/shoal-bench/stream/1'
 const CHUNK = new Uint8Array(256 * 1024)
 
 async function host(): Promise<Host> {
-  const { key } = passingIdentity()
+  const { key } = ephemeralIdentity()
   const listen = ['/ip4/127.0.0.1/tcp/0']
   return await createHost({ key, listen, secret: new Uint8Array(32), logger: silentLogger })
 }

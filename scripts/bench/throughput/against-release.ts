@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { releasedBuild } from '../../../test/support/released-build.ts'
+import { releasedBuild } from '../../../test/support/releases/released-build.ts'
 import { tempFolder } from '../../../test/support/temp-folder.ts'
 import { CHECKOUT, type BenchMesh, type Build } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'

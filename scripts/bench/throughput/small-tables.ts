@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Duck } from '../../../test/support/duckdb.ts'
+import { Duck } from '../../../test/support/sql/duckdb.ts'
 import { BenchMesh, type Build } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
 import { againstRelease, processorSeconds, type ThroughputOptions } from './against-release.ts'

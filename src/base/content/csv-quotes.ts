@@ -1,4 +1,4 @@
-import { utf8MarkBytes } from './text-bytes.ts'
+import { utf8BomBytes } from './text-bytes.ts'
 
 const NEWLINE = 0x0a
 const RETURN = 0x0d
@@ -47,7 +47,7 @@ export class CsvQuotes {
    * Returns the end of the entirely quoted or entirely unquoted run that starts at `from`. `isQuoted` flips if the run
    * ends within the chunk. The caller must scan each chunk to its end.
    */
-  stretchEnd(chunk: Uint8Array, from: number): number {
+  runEnd(chunk: Uint8Array, from: number): number {
     const end = this.#isQuoted ? this.#afterClosingQuote(chunk, from) : this.#afterOpeningQuote(chunk, from)
     if (end === chunk.length) this.#previousByte = chunk.at(-1)
     return end
@@ -68,7 +68,7 @@ export class CsvQuotes {
     const before = at === 0 ? this.#previousByte : chunk[at - 1]
     if (before === undefined || before === NEWLINE || before === RETURN) return true
     if (this.#bytes.delimiters.includes(before)) return true
-    return this.#previousByte === undefined && at === utf8MarkBytes(chunk)
+    return this.#previousByte === undefined && at === utf8BomBytes(chunk)
   }
 
   #afterClosingQuote(chunk: Uint8Array, from: number): number {

@@ -1,10 +1,10 @@
-import { withHead } from './byte-head.ts'
+import { peekStream } from './peek-stream.ts'
 import { badContent } from './bad-content.ts'
-import { packingOf } from './packings.ts'
-import { unpacked } from './unpacked.ts'
+import { detectCompression } from './compression-formats.ts'
+import { decompressStream } from './decompress-stream.ts'
 
 /** The encoding of a text, and how invalid bytes are handled. */
-export interface TextReading {
+export interface TextDecodingOptions {
   /** A `TextDecoder` label, such as 'windows-1252'. A byte-order mark overrides it. @default 'utf-8' */
   encoding?: string
   /** Reject invalid bytes. @default false: they become U+FFFD, and the job warns once */
@@ -27,14 +27,14 @@ function bomOf(head: Uint8Array): (typeof BOMS)[number] | undefined {
 }
 
 /** The length of a leading UTF-8 byte-order mark, or 0. */
-export function utf8MarkBytes(head: Uint8Array): number {
+export function utf8BomBytes(head: Uint8Array): number {
   return bomOf(head)?.encoding === 'utf-8' ? 3 : 0
 }
 
 /** Whether a file must be read from its start (compressed, UTF-16 or UTF-32), given `COMPRESSION_MAGIC_BYTES` of it. */
-export function isReadWhole(head: Uint8Array): boolean {
+export function isUnsplittable(head: Uint8Array): boolean {
   const encoding = bomOf(head)?.encoding
-  return packingOf(head) !== undefined || (encoding !== undefined && encoding !== 'utf-8')
+  return detectCompression(head) !== undefined || (encoding !== undefined && encoding !== 'utf-8')
 }
 
 /**
@@ -45,9 +45,9 @@ export function isReadWhole(head: Uint8Array): boolean {
 export async function* textBytes(
   path: string,
   source: AsyncIterable<Uint8Array>,
-  { encoding = 'utf-8', strict = false }: TextReading = {},
+  { encoding = 'utf-8', strict = false }: TextDecodingOptions = {},
 ): AsyncGenerator<Uint8Array, void> {
-  const { head, whole, close } = await withHead(unpacked(path, source), BOM_BYTES_MAX)
+  const { head, whole, close } = await peekStream(decompressStream(path, source), BOM_BYTES_MAX)
   const bom = bomOf(head)
   const actualEncoding = bom?.encoding ?? encoding
   if (actualEncoding === 'utf-32') {

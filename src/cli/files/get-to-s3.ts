@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { counted, isOfOneFile } from '../../node/files/download.ts'
+import { counted, isPerFileError } from '../../node/files/download.ts'
 import { walkTree } from '../../node/files/tree.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import { attached } from '../attached.ts'
@@ -64,7 +64,7 @@ export async function getToS3(
         await target.put(key, content, { overwrite, signal: stop })
         summary.add({ bytes })
       } catch (error) {
-        if (files.length === 1 || !isOfOneFile(error)) throw error
+        if (files.length === 1 || !isPerFileError(error)) throw error
         summary.fail(file.path, error)
       }
       progress.fileDone()

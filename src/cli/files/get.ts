@@ -7,7 +7,7 @@ import {
   downloadFiles,
   downloadTree,
   type Downloaded,
-  type Wanted,
+  type DownloadItem,
 } from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
 import type { MeshOperations } from '../../node/control.ts'
@@ -83,7 +83,7 @@ export async function getFiles(
       progress.fileDone()
       summary.add(file)
     }
-    const files: Wanted[] = []
+    const files: DownloadItem[] = []
     // In order, because two of them may have the same name.
     const getNamed = (): Promise<void> =>
       downloadFiles(mesh.fs, files.splice(0), { ...how, parallel: 1, onFile })

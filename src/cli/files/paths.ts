@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { hasCode } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
-import { isPattern, unescaped } from '../../base/glob.ts'
+import { isPattern, unescapeGlob } from '../../base/glob.ts'
 import type { Settings } from '../settings.ts'
 
 /** Allows stale answers with `--stale` and `--no-wait`. */
@@ -32,7 +32,7 @@ export async function expandPaths(
 ): Promise<string[]> {
   const paths: string[] = []
   for (const pattern of patterns) {
-    if (!isPattern(pattern)) paths.push(unescaped(pattern))
+    if (!isPattern(pattern)) paths.push(unescapeGlob(pattern))
     else paths.push(...(await expandAll(mesh, [pattern], signal, settings)).map(({ path }) => path))
   }
   return paths

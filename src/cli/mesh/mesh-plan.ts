@@ -1,4 +1,4 @@
-import type { DeathPlan } from '../../node/control.ts'
+import type { FailureImpact } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
@@ -17,7 +17,7 @@ export async function showFailurePlan(peer: string, settings: Settings): Promise
   })
 }
 
-export function describePlan(plan: DeathPlan): string {
+export function describePlan(plan: FailureImpact): string {
   const { name, blocks, bytes, copies, copyBlocks, copyBytes, graceMs, copyMs, bytesPerSecond } = plan
   const lines = [`${name} holds ${counted(blocks, 'block')}, ${humanBytes(bytes)}. If it failed now:`, '']
   if (copyBlocks === 0) lines.push('nothing could or would be re-replicated')
@@ -46,9 +46,9 @@ export function describePlan(plan: DeathPlan): string {
   return lines.join('\n')
 }
 
-function filesAtRisk({ lost, lostBlocks, single, singleBlocks }: DeathPlan): string[] {
+function filesAtRisk({ lost, lostBlocks, single, singleBlocks }: FailureImpact): string[] {
   const lines: string[] = []
-  const list = (paths: DeathPlan['lost']): string =>
+  const list = (paths: FailureImpact['lost']): string =>
     paths
       .slice(0, SHOWN_MAX)
       .map(({ path, blocks }) => `  ${path} (${counted(blocks, 'block')})`)

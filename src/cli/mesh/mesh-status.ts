@@ -3,14 +3,14 @@ import { amountOf, resourcesText } from '../../base/resources.ts'
 import { byName } from '../../base/units.ts'
 import {
   connectivityOf,
-  copyWorries,
+  replicaWarnings,
   pairLines,
-  peerWorries,
+  peerWarnings,
   type Connectivity,
   type MeshReport,
   type PeerStatus,
   type PeerVitals,
-  type Worry,
+  type HealthWarning,
 } from '../../node/control.ts'
 import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
@@ -172,7 +172,7 @@ export function replicationProblems({ status: { files }, peers }: MeshReport): s
     )
   if (files.lastCopies !== undefined && files.lastCopies > 0 && few > 0)
     parts.push(red(`${files.lastCopies} with one replica left`))
-  return [...parts, ...copyWorries(peers).map(colored)]
+  return [...parts, ...replicaWarnings(peers).map(colored)]
 }
 
 /** Pids of the peers that listen only on loopback, and so must be on the attached peer's machine. */
@@ -189,11 +189,11 @@ function localProcesses({ status: { members }, peers }: MeshReport): string[] {
 }
 
 export function healthWarningLines(report: MeshReport): string[] {
-  const lines = peerWorries(report).map(colored)
+  const lines = peerWarnings(report).map(colored)
   return lines.length === 0 ? [] : ['', ...lines]
 }
 
-function colored({ level, text }: Worry): string {
+function colored({ level, text }: HealthWarning): string {
   return level === 'bad' ? colors.red(text) : colors.yellow(text)
 }
 

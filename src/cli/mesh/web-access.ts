@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { findMesh } from '../../node/control.ts'
-import { loginTicket, doorToken } from '../../web/door-token.ts'
+import { loginTicket, accessToken } from '../../web/access-token.ts'
 import { attached } from '../attached.ts'
 import { writeHadoopToken } from './hadoop-token-file.ts'
 import type { Settings } from '../settings.ts'
@@ -25,19 +25,19 @@ export async function openWebUi(
         : `${wanted} serves no HTTP: it was started with --no-http, or its port is taken (see its log)`
     throw new ShoalError('UNREACHABLE', { peer: wanted }, why)
   })
-  if (settings.json) printJson({ url, token: doorToken(meshKey) })
+  if (settings.json) printJson({ url, token: accessToken(meshKey) })
   else await browse(url, meshKey, isPrinted)
 }
 
 /** Opens a URL of the web UI in the browser, or prints it with the token where there is none. */
 export async function browse(url: string, meshKey: Uint8Array, isPrinted = false): Promise<void> {
   const address = (token: string): string => `${url}?token=${token}`
-  if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
+  if (isPrinted || !hasBrowser()) print(address(accessToken(meshKey)))
   else {
     const { default: open } = await import('open')
     // Other users can read a process's arguments, so the browser gets only a single-use ticket.
     const browser = await open(address(loginTicket(meshKey, Date.now())))
-    browser.on('error', () => note(`no browser could be started; open ${address(doorToken(meshKey))}`))
+    browser.on('error', () => note(`no browser could be started; open ${address(accessToken(meshKey))}`))
     print(`${url} opens in the browser`)
   }
 }
@@ -48,7 +48,7 @@ export async function showToken(
   settings: Settings,
 ): Promise<void> {
   const { meshKey } = await findMesh(connectOptions(settings))
-  const token = doorToken(meshKey)
+  const token = accessToken(meshKey)
   if (file === undefined) {
     if (settings.json) printJson({ token })
     else print(token)

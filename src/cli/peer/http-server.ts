@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { ShoalError, toWire, type Logger } from '../../base/index.ts'
 import type { Peer } from '../../node/index.ts'
-import type { Door, DoorOptions } from '../../web/door.ts'
+import type { HttpServer, HttpServerOptions } from '../../web/http-server.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
 
 /** The HTTP options of `shoal peer`. */
@@ -46,11 +46,11 @@ export async function prepareHttpServer(settings: HttpSettings): Promise<PeerHtt
 
 /** Starts and stops the HTTP server of a peer process. */
 class PeerHttpServer {
-  readonly #options: Pick<DoorOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }
+  readonly #options: Pick<HttpServerOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }
   readonly #closing = new AbortController()
-  #opening: Promise<Door> | undefined
+  #opening: Promise<HttpServer> | undefined
 
-  constructor(options: Pick<DoorOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }) {
+  constructor(options: Pick<HttpServerOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }) {
     this.#options = options
   }
 
@@ -66,12 +66,12 @@ class PeerHttpServer {
     }
   }
 
-  async #open(peer: Peer, data: string, log: Logger): Promise<Door> {
+  async #open(peer: Peer, data: string, log: Logger): Promise<HttpServer> {
     // Loaded lazily, so that it does not delay the peer's start.
-    const { openDoor } = await import('../../web/door.ts')
+    const { startHttpServer } = await import('../../web/http-server.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
-    const server = await openDoor({
+    const server = await startHttpServer({
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,

@@ -15,7 +15,7 @@ import {
   type LocalPeer,
   type MeshDirectory,
   type ProcessRun,
-  type TaskPlace,
+  type TaskIsolation,
 } from '../../node/control.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
@@ -47,7 +47,7 @@ export interface StartOptions {
   /** @default none */
   resources?: Resources
   /** Where its tasks run. @default as PeerOptions */
-  tasks?: TaskPlace
+  tasks?: TaskIsolation
   /** Memory budget in bytes. @default based on system memory */
   memory?: number
   /** Bytes of cached partitions. @default as PeerOptions */

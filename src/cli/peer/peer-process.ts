@@ -18,7 +18,7 @@ import {
   readMeshKeyFile,
   writeMeshKey,
   type Peer,
-  type TaskPlace,
+  type TaskIsolation,
 } from '../../node/index.ts'
 import { openPeerLog } from '../log/peer-log.ts'
 import type { Settings } from '../settings.ts'
@@ -42,7 +42,7 @@ export interface PeerProcessOptions extends HttpSettings {
   copyRate?: number
   workers?: number
   resources?: Resources
-  tasks?: TaskPlace
+  tasks?: TaskIsolation
   /** Bytes. */
   memory?: number
   cacheMemory?: number

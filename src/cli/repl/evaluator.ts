@@ -1,5 +1,5 @@
 import vm from 'node:vm'
-import { noteCell, noteColumns } from '../../rdd/index.ts'
+import { registerCell, registerColumnMap } from '../../rdd/index.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { asSyntaxError } from '../job/job-file.ts'
 import { shadows } from './shadows.ts'
@@ -53,8 +53,8 @@ export class Evaluator {
     let timer: NodeJS.Timeout | undefined
     let isInterrupted = false
     for (const name of shadowed) shadows.declare(name)
-    noteCell(file, () => parseSnippet(source, file).text)
-    noteColumns(file, columnOf)
+    registerCell(file, () => parseSnippet(source, file).text)
+    registerColumnMap(file, columnOf)
     provideRuntime(value => {
       if (!isInterrupted) return value
       interrupted.resolve(INTERRUPTED)

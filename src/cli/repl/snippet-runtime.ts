@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { moduleBeside } from '../../base/module-url.ts'
-import { noteCellImport } from '../../rdd/index.ts'
+import { recordCellImport } from '../../rdd/index.ts'
 import { hookUserModules } from '../job/user-modules.ts'
 import { exportsOf } from './exports-of.ts'
 import { ModuleReloader } from './module-reloader.ts'
@@ -42,7 +42,7 @@ export function provideRuntime(awaited: SnippetRuntime['awaited']): void {
     shadows: shadows.variables,
     awaited,
     exportsOf(namespace, request) {
-      noteCellImport(request.specifier, namespace)
+      recordCellImport(request.specifier, namespace)
       return exportsOf(namespace, request)
     },
   }

@@ -15,7 +15,7 @@ import { withNativeImports } from '../program/vite-imports.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
-import { importDependency, type PackageNeed } from '../packages/packages.ts'
+import { importDependency, type PackageDependency } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
@@ -41,7 +41,7 @@ let functionsSeen = 0
 
 /** Captures functions and classes: their source, free variables and properties. */
 export class FunctionCapturer {
-  readonly packages: PackageNeed[] = []
+  readonly packages: PackageDependency[] = []
   readonly environment: EnvironmentRead[] = []
   readonly #viteFolders = new Map<string, string>()
   readonly #graph: CaptureGraph

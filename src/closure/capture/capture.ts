@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { hasCode, type ShoalError } from '../../base/index.ts'
-import { isForOlderReaders } from '../../rows/codec/index.ts'
+import { isForOlderReaders } from '../../rows/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
 import { CaptureCursor, type Position } from './capture-cursor.ts'
@@ -26,7 +26,7 @@ import {
 } from './own-properties.ts'
 import { textsOf, withInferredNames } from './environment-reads.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
-import { capturedName, distinctNeeds, dependenciesOf } from '../packages/packages.ts'
+import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
 import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
@@ -163,7 +163,7 @@ class Capturer {
     }
     this.#cursor.warnOfSize()
     const { warnings, sizeBytes } = this.#cursor
-    const packages = distinctNeeds(this.#functions.packages)
+    const packages = distinctDependencies(this.#functions.packages)
     return {
       root,
       nodes: this.#nodes,

@@ -1,5 +1,5 @@
 import { hasCode } from '../../base/index.ts'
-import { declaredPrototype } from '../../rows/codec/index.ts'
+import { declaredPrototype } from '../../rows/index.ts'
 import { buildFunction, withCells, type Assign, type Cell } from './build-function.ts'
 import { resolveReference } from '../builtin-references.ts'
 import { badClosure, decodeClosure } from '../closure-codec.ts'
@@ -26,13 +26,13 @@ import { isObject, symbolOf } from '../value-shape.ts'
  * @throws PACKAGE_MISSING
  * @throws BAD_MESSAGE for malformed input, or a reference that this peer cannot resolve
  */
-export function reviveClosure(bytes: Uint8Array, context: ReviveContext = {}): Function {
-  const built = reviveValue(bytes, context)
+export function deserializeClosure(bytes: Uint8Array, context: DeserializeContext = {}): Function {
+  const built = deserializeValue(bytes, context)
   if (typeof built !== 'function') throw badClosure(new TypeError('their root is no function'))
   return built
 }
 
-export interface ReviveContext {
+export interface DeserializeContext {
   /** Resolves broadcasts and accumulators. @default there are none */
   shared?: SharedPort
   /** The state shared with other closures. @default only that shared among its own functions */
@@ -46,7 +46,7 @@ export interface ReviveContext {
 }
 
 /** Rebuilds a value that `captureValue` captured. @throws BAD_MESSAGE */
-export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unknown {
+export function deserializeValue(bytes: Uint8Array, context: DeserializeContext = {}): unknown {
   const { root, nodes, links } = decodeClosure(bytes)
   try {
     return new Deserializer(nodes, root, { ...context, links: context.links ?? links }).deserialize()
@@ -59,7 +59,7 @@ export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unk
 class Deserializer {
   readonly #nodes: readonly Node[]
   readonly #root: Value
-  readonly #context: ReviveContext
+  readonly #context: DeserializeContext
   /**
    * Values by node id. An object is added when it is allocated, before it is filled; a function once it is compiled.
    */
@@ -77,7 +77,7 @@ class Deserializer {
   /** The variables that several functions share. */
   readonly #cells = new Map<Capture, Cell>()
 
-  constructor(nodes: readonly Node[], root: Value, context: ReviveContext) {
+  constructor(nodes: readonly Node[], root: Value, context: DeserializeContext) {
     this.#nodes = nodes
     this.#root = root
     this.#context = context

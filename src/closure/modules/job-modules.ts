@@ -3,7 +3,7 @@ import { environmentWarnings } from '../capture/environment-reads.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
-import { distinctNeeds, dependenciesOf, type PackageNeed } from '../packages/packages.ts'
+import { distinctDependencies, dependenciesOf, type PackageDependency } from '../packages/packages.ts'
 import { indexScopesOf } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import type { SharedHandle } from '../shared-handle.ts'
@@ -26,7 +26,7 @@ import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
 /** What the functions of one action need beside their closures. */
 export interface JobModules {
   workers: WorkerModules
-  packages: PackageNeed[]
+  packages: PackageDependency[]
   files: string[]
   /** The broadcasts and accumulators that copied variables refer to. */
   handles: SharedHandle[]
@@ -59,7 +59,7 @@ export function captureFunction(fn: Function, options: CaptureOptions): TracedCl
 export function captureJob(
   functions: readonly FunctionToCapture[],
   options: CaptureOptions,
-  declared: readonly PackageNeed[],
+  declared: readonly PackageDependency[],
 ): CapturedJob {
   const group = new CaptureGroup()
   const closures = group.captureAll(functions)
@@ -96,7 +96,7 @@ class ModulePlanner {
     group: CaptureGroup,
     closures: readonly TracedClosure[],
     options: CaptureOptions,
-    declared: readonly PackageNeed[],
+    declared: readonly PackageDependency[],
   ) {
     this.#group = group
     this.#closures = closures
@@ -125,7 +125,7 @@ class ModulePlanner {
     const shipments = [...shipped].map(shipmentOf)
     this.#warnings.push(...shipments.flatMap(({ warnings }) => warnings))
     this.#warn(running, roots)
-    const packages = distinctNeeds([
+    const packages = distinctDependencies([
       ...shipments.flatMap(each => each.packages),
       ...this.#others.flatMap(each => each.packages),
       ...steps.flatMap(step => (step.kind === 'package' ? dependenciesOf(step.name) : [])),

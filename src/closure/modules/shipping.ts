@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
-import { dependenciesOf, type PackageNeed } from '../packages/packages.ts'
+import { dependenciesOf, type PackageDependency } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 
@@ -17,7 +17,7 @@ const ENVIRONMENT_FILE = /(^|\.)env(\.|$)/
 
 export interface Shipment {
   module: ShippedModule
-  packages: PackageNeed[]
+  packages: PackageDependency[]
   files: string[]
   warnings: string[]
 }

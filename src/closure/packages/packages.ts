@@ -15,7 +15,7 @@ import {
 import { undeclaredAdvice, undeclaredPackage } from './undeclared-package.ts'
 
 /** A package that closures depend on. */
-export interface PackageNeed {
+export interface PackageDependency {
   name: string
   /** The version of the package where the closure was captured; undefined when the package is not there. */
   version?: string
@@ -62,7 +62,7 @@ export class Packages {
     this.bundleRoot = bundleRoot
   }
 
-  check(needs: readonly PackageNeed[]): PackageCheck {
+  check(needs: readonly PackageDependency[]): PackageCheck {
     const missing: MissingPackage[] = []
     const warnings: string[] = []
     for (const { name, version, root } of needs) {
@@ -223,12 +223,12 @@ export function capturedName(name: PackageReference, value: unknown): PackageRef
 }
 
 /** Every peer has Shoal itself. */
-export function dependenciesOf({ package: name, version, place }: PackageReference): PackageNeed[] {
+export function dependenciesOf({ package: name, version, place }: PackageReference): PackageDependency[] {
   return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
 }
 
 /** The dependency for `import(name)` from a directory. Workspaces are not shipped, so they get no root. */
-export function importDependency(name: string, directory: string): PackageNeed {
+export function importDependency(name: string, directory: string): PackageDependency {
   const found = findPackage(name, directory)
   if (found === undefined) return { name }
   const { version } = found.manifest
@@ -239,13 +239,13 @@ export function importDependency(name: string, directory: string): PackageNeed {
 }
 
 /** Deduplicates by folder, and sorts so that equal plans have equal bytes. */
-export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
-  const distinct = new Map<string, PackageNeed>()
+export function distinctDependencies(needs: Iterable<PackageDependency>): PackageDependency[] {
+  const distinct = new Map<string, PackageDependency>()
   for (const need of needs) {
     const key = need.root ?? need.name
     if (!distinct.has(key) || (need.version !== undefined && need.root === undefined)) distinct.set(key, need)
   }
-  const order = ({ name, root = '' }: PackageNeed): string => `${name} ${root}`
+  const order = ({ name, root = '' }: PackageDependency): string => `${name} ${root}`
   return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 

@@ -7,7 +7,7 @@ const FRAME = /(?<=\(|at (?:async )?)([^\s()]+):(\d+):(\d+)(?=\)?$)/
 
 const cells = new Map<string, ColumnOf>()
 
-export function noteColumns(file: string, columnOf: ColumnOf): void {
+export function registerColumnMap(file: string, columnOf: ColumnOf): void {
   if (cells.size === 0) correctStacks()
   cells.set(file, columnOf)
 }

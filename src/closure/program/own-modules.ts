@@ -221,7 +221,7 @@ export function markEntry(file: string): void {
 }
 
 /** Registers a notebook cell or a REPL line. @param read Lazily returns its JavaScript source. */
-export function noteCell(name: string, read: () => string): void {
+export function registerCell(name: string, read: () => string): void {
   cells.push(new OwnModule(pathToFileURL(resolve('repl')).href, 'cell', read, name))
 }
 

@@ -68,7 +68,7 @@ export function indexCallerScopes(): void {
 }
 
 /** Records an import of the running cell. A cell's variables are globals, so no scope exposes them. */
-export function noteCellImport(specifier: string, namespace: object): void {
+export function recordCellImport(specifier: string, namespace: object): void {
   const [cell] = cellsSoFar()
   if (cell !== undefined) cellImports.push({ cell, specifier, namespace })
 }

@@ -1,12 +1,12 @@
 import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { hasCode, ShoalError } from '../../base/index.ts'
-import { declareClass } from '../../rows/codec/index.ts'
+import { declareClass } from '../../rows/index.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import { importedValue, topLevels } from '../imported-values.ts'
 import { threadPackages } from '../packages/packages.ts'
 import { preloadPackages } from '../deserialize/preload.ts'
-import { reviveClosure, reviveValue, type ReviveContext } from '../deserialize/deserialize.ts'
+import { deserializeClosure, deserializeValue, type DeserializeContext } from '../deserialize/deserialize.ts'
 import { textOf } from '../value-shape.ts'
 import {
   everywhereKey,
@@ -66,9 +66,9 @@ export async function runModules({ modules, steps, copies, classes }: WorkerModu
 }
 
 /** @returns The copies that changed a variable. */
-export function refreshCopies(copies: readonly VariableCopy[], context: ReviveContext): VariableCopy[] {
+export function refreshCopies(copies: readonly VariableCopy[], context: DeserializeContext): VariableCopy[] {
   return copies.filter(({ url, name, isConstant, closure }) =>
-    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, reviveValue(closure, context)),
+    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, deserializeValue(closure, context)),
   )
 }
 
@@ -89,7 +89,7 @@ async function runEverywhere({ id, key, closure, copies }: EverywhereStep): Prom
   await preloadPackages([closure, ...copies.map(copy => copy.closure)])
   refreshCopies(copies, {})
   try {
-    const result = once(key, reviveClosure(closure))
+    const result = once(key, deserializeClosure(closure))
     topLevels.set(id, { result, value: await result })
   } catch (error) {
     // Another attempt may succeed.

@@ -14,7 +14,7 @@ import {
   FileRequests,
   type FileClientOptions,
   type FileClientPort,
-  againIfReplaced,
+  retryIfReplaced,
 } from './file-requests.ts'
 import {
   meshBlockHealth,
@@ -60,7 +60,7 @@ import { readAhead } from './read-ahead.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { AdminClient } from './admin-client.ts'
 
-export { againIfReplaced }
+export { retryIfReplaced }
 
 /** Requests of one `locateSmall` in flight, so that the peer and the client work at the same time. */
 const LOCATES_AT_ONCE = 4
@@ -241,7 +241,7 @@ export class FileClient extends AdminClient {
 
   /** The last `lines` lines. Reads backwards, so the cost is proportional to the result. */
   async tail(path: string, lines = 10, options: ReadOptions = {}): Promise<Uint8Array> {
-    return againIfReplaced(async () => {
+    return retryIfReplaced(async () => {
       const { sizeBytes, fileId } = await this.stat(path, options)
       const version = fileId === undefined ? {} : { fileId }
       return lastLines(

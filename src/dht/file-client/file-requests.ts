@@ -108,7 +108,7 @@ export class FileRequests {
 const REPLACED_TRIES_MAX = 16
 
 /** Retries a read that looks a file up and then requests that version, if the file is replaced in between. */
-export async function againIfReplaced<Result>(read: () => Promise<Result>): Promise<Result> {
+export async function retryIfReplaced<Result>(read: () => Promise<Result>): Promise<Result> {
   for (let tries = 1; ; tries++) {
     try {
       return await read()

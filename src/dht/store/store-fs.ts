@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import type { DiskRoom } from '../../base/index.ts'
+import type { DiskStats } from '../../base/index.ts'
 
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_WRONLY } = constants
 
@@ -28,7 +28,7 @@ export interface StoreFs {
   stat(path: string): Promise<{ size: number; mtimeMs: number }>
   /** Seconds since 1970, as Node has it. The time is a hint (when a block was last verified): a crash may lose it. */
   utimes(path: string, atime: number, mtime: number): Promise<void>
-  statfs(path: string): Promise<DiskRoom>
+  statfs(path: string): Promise<DiskStats>
 }
 
 export interface StoreFile extends AsyncDisposable {

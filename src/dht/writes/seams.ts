@@ -39,5 +39,5 @@ export async function seamAfter(
 }
 
 function follow(quotes: CsvQuotes, chunk: Uint8Array): void {
-  for (let at = 0; at < chunk.length;) at = quotes.stretchEnd(chunk, at)
+  for (let at = 0; at < chunk.length;) at = quotes.runEnd(chunk, at)
 }

@@ -111,7 +111,7 @@ export class Splitter {
     while (from < limit) {
       if (from >= this.#stretch.end) {
         const { isQuoted } = this.#quotes
-        this.#stretch = { end: this.#quotes.stretchEnd(chunk, from), isQuoted }
+        this.#stretch = { end: this.#quotes.runEnd(chunk, from), isQuoted }
       }
       const { isQuoted } = this.#stretch
       const end = Math.min(this.#stretch.end, limit)

@@ -1,7 +1,7 @@
 import { randomFillSync } from 'node:crypto'
 import { open, rm, stat, statfs, unlink } from 'node:fs/promises'
 import path from 'node:path'
-import { countedBytes, freeBytesOf, raceAbort, ShoalError, sleep } from '../../base/index.ts'
+import { statfsBlockBytes, freeBytesOf, raceAbort, ShoalError, sleep } from '../../base/index.ts'
 import { diskSpaceDefaults } from '../config.ts'
 import type { DiskSpaceOptions } from '../config.ts'
 
@@ -107,7 +107,7 @@ export class DiskSpace {
     const { reserveBytes, lowShare, lowBytesMax } = this.#options
     const stats = await statfs(this.#directory)
     const freeBytes = freeBytesOf(stats)
-    const lowBytes = Math.min(stats.blocks * countedBytes(stats) * lowShare, lowBytesMax)
+    const lowBytes = Math.min(stats.blocks * statfsBlockBytes(stats) * lowShare, lowBytesMax)
     if (this.#stopped.signal.aborted || this.#waiting > 0) return
     // Recreate the reserve only when twice its size is free, because the log needs space too.
     if (!this.#holdsReserve && freeBytes > reserveBytes * 2) await this.#fill()

@@ -79,7 +79,7 @@ async function readHardState(directory: string): Promise<HardState | undefined> 
  * The peer must be stopped.
  * @returns the term and index of the new last entry
  */
-export async function seizeLog(
+export async function forceSoleVoter(
   directory: string,
   self: PeerId,
   wallMs: number,

@@ -23,7 +23,7 @@ export interface LogStatus extends LeaderView {
   lastIndex: number
   snapshotIndex: number
   /** Replication progress of each peer; empty except on the leader. */
-  fed: PeerProgress[]
+  progress: PeerProgress[]
   /** Free-space state of the log's disk. */
   space: SpaceState
   /** This peer lost its log. It neither votes nor counts towards a quorum until a config entry settles that. */

@@ -264,14 +264,14 @@ export class ReplicatedLog implements AsyncDisposable {
       appliedIndex: this.#applier.index,
       lastIndex: machine.log.lastIndex,
       snapshotIndex: machine.snapshotMeta?.index ?? 0,
-      fed: machine.progress(),
+      progress: machine.progress(),
       space: this.#voters.space,
       forgot: machine.forgot,
       damages: this.#damages,
     }
   }
 
-  story(): ElectionHistory {
+  electionHistory(): ElectionHistory {
     return {
       ...this.#machine.election(),
       nowMs: this.#clock.nowMs(),
@@ -303,7 +303,7 @@ export class ReplicatedLog implements AsyncDisposable {
   }
 
   /** Transfers leadership to the best other voter before a clean shutdown. False if none took over in time. */
-  async handOver(options: WaitOptions = {}): Promise<boolean> {
+  async transferLeadership(options: WaitOptions = {}): Promise<boolean> {
     if (this.#machine.role !== 'leader') return true
     const transferee = this.#voters.shutdownTransferee
     if (transferee === undefined) return false

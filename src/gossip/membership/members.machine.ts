@@ -100,7 +100,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
       const text = `${peerId} is a member of this mesh with another data directory; remove its identity key to join as a new peer`
       return refused(new ShoalError('PEER_AMNESIA', { peer: peerId }, text))
     }
-    if (isOutForGood(known)) return barred(known)
+    if (isDecommissioned(known)) return barred(known)
     this.#members.set(peerId, { ...known, name, addresses, labels, weight: weight ?? known.weight })
     return {
       ...this.#enter(peerId, 'up', context),
@@ -114,7 +114,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
     const known = this.#members.get(peer)
     if (known === undefined) return notAMember(peer)
     if (known.state === state) return { ok: true, changed: false, member: known }
-    if (state === 'up' && isOutForGood(known)) return barred(known)
+    if (state === 'up' && isDecommissioned(known)) return barred(known)
     // A peer that was drained and is started again is meant to take part again.
     const { draining, mayDegrade, ...rest } = known
     const mark =
@@ -153,7 +153,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
 }
 
 /** True for a member that was drained permanently and has left. */
-export function isOutForGood({ state, forGood }: MemberRecord): boolean {
+export function isDecommissioned({ state, forGood }: MemberRecord): boolean {
   return state === 'left' && forGood === true
 }
 

@@ -30,7 +30,7 @@ export async function dialAsClient(
   address: string,
   dial: ClientDial,
 ): Promise<{ peer: PeerId; socket: TLSSocket }> {
-  return await dialEntrance(address, { ...dial, protocol: CLIENT_PROTOCOL }, async (socket, peer, signal) => {
+  return await dialProtocol(address, { ...dial, protocol: CLIENT_PROTOCOL }, async (socket, peer, signal) => {
     await authenticate(socket, peer, { ...dial, signal })
     return { peer, socket }
   })
@@ -40,7 +40,7 @@ export async function dialAsClient(
  * Negotiates a protocol with a peer, verifies its id by TLS if the address names one, and only then calls `talk`.
  * Closes the connection on any failure.
  */
-export async function dialEntrance<Result>(
+export async function dialProtocol<Result>(
   address: string,
   dial: { protocol: string; identity: Identity; signal: AbortSignal },
   talk: (socket: TLSSocket, peer: PeerId, signal: AbortSignal) => Promise<Result>,

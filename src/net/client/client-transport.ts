@@ -19,7 +19,7 @@ import { dialError } from '../dial-error.ts'
 import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
 import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX, checkRelease } from '../hello.ts'
-import { passingIdentity } from '../security/identity.ts'
+import { ephemeralIdentity } from '../security/identity.ts'
 import { readMeshKeyFile } from '../security/mesh-key.ts'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
 import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts'
@@ -39,7 +39,7 @@ export interface ClientTransportOptions {
  * nowhere and takes no part in gossip. libp2p is not loaded.
  */
 export class ClientTransport implements AsyncDisposable {
-  readonly #identity = passingIdentity()
+  readonly #identity = ephemeralIdentity()
   readonly #options: ClientTransportOptions
   readonly #dispatcher = new Dispatcher()
   readonly #budgets = newBudgets()

@@ -12,7 +12,7 @@ import {
   type InvitationRefusal,
 } from '../security/invitation.ts'
 import { isErrno, textOf } from '../security/secret-file.ts'
-import { dialEntrance, readExactly } from './client-dial.ts'
+import { dialProtocol, readExactly } from './client-dial.ts'
 
 export interface Redeemed {
   meshKey: Uint8Array
@@ -49,7 +49,7 @@ export async function redeemInvitation(
     using deadline = withDeadline('the dial', INVITATIONS.dialMs, ends)
     const dial = { protocol: INVITATION_PROTOCOL, identity, signal: deadline }
     try {
-      return await dialEntrance(address, dial, async (socket, _peer, open) => {
+      return await dialProtocol(address, dial, async (socket, _peer, open) => {
         if (isSent) throw new Error('another address answered first')
         isSent = true
         socket.write(secret)

@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { asPeerId } from '../../base/index.ts'
 import type { Logger, PeerId } from '../../base/index.ts'
 import type { Host } from './libp2p-host.ts'
-import { tooLarge } from '../rpc/refusals.ts'
+import { tooLarge } from '../rpc/rpc-errors.ts'
 
 type Listener = (from: PeerId, data: Uint8Array) => void
 

@@ -28,7 +28,7 @@ import { localCall } from '../rpc/local-call.ts'
 import type { ChannelReply } from '../rpc/outbound-requests.ts'
 import { CHANNEL_STREAMS_MAX, PeerChannels } from './peer-channels.ts'
 import type { ConnectedPeer } from './peer-channels.ts'
-import { tooLarge } from '../rpc/refusals.ts'
+import { tooLarge } from '../rpc/rpc-errors.ts'
 import type { RequestWatcher } from '../rpc/request-watch.ts'
 
 export interface PeerTransportOptions {

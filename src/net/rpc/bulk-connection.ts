@@ -5,7 +5,7 @@ import type { FrameKind } from './frame-codec.ts'
 import { FrameWriter } from './frame-writer.ts'
 import type { DuplexPort } from './frame-writer.ts'
 import type { LinkRate } from './link-meter.ts'
-import { violation } from './refusals.ts'
+import { violation } from './rpc-errors.ts'
 import { LivenessMonitor } from './liveness-monitor.ts'
 
 /** What a bulk connection needs of the channel that it serves. */

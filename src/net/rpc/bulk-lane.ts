@@ -5,7 +5,7 @@ import type { FrameKind } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import type { LinkRate } from './link-meter.ts'
 import type { BodyCarrier } from './outbound-body.ts'
-import { violation } from './refusals.ts'
+import { violation } from './rpc-errors.ts'
 import { encodeError } from './wire-error.ts'
 
 export interface BulkLaneOptions {

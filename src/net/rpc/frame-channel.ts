@@ -22,7 +22,7 @@ import { InboundRequests } from './inbound-requests.ts'
 import type { ChannelRequest } from './inbound-requests.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import type { ChannelCallOptions, ChannelReply } from './outbound-requests.ts'
-import { connectionLost, tooLarge, violation } from './refusals.ts'
+import { connectionLost, tooLarge, violation } from './rpc-errors.ts'
 import { LivenessMonitor } from './liveness-monitor.ts'
 import { decodeError, encodeError } from './wire-error.ts'
 

@@ -1,6 +1,6 @@
 import { encodeFrame, encodeHeader, FRAME } from './frame-codec.ts'
 import { LinkMeter } from './link-meter.ts'
-import { tooLarge } from './refusals.ts'
+import { tooLarge } from './rpc-errors.ts'
 
 /** The duplex byte stream under a channel. */
 export interface DuplexPort {

@@ -9,7 +9,7 @@ import type { FrameMessage } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import type { IncomingBody } from './incoming-bodies.ts'
 import type { OutboundBody } from './outbound-body.ts'
-import { busy, tooLarge, violation } from './refusals.ts'
+import { busy, tooLarge, violation } from './rpc-errors.ts'
 import { encodeError } from './wire-error.ts'
 
 export interface ChannelRequest {

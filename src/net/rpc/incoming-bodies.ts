@@ -4,7 +4,7 @@ import type { BodyBudget } from './body-budget.ts'
 import { encodeCredit } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import { InboundBody } from './inbound-body.ts'
-import { violation } from './refusals.ts'
+import { violation } from './rpc-errors.ts'
 import { compacted } from './tls-records.ts'
 
 export interface IncomingBodiesOptions {

@@ -5,7 +5,7 @@ import type { Dispatcher } from './dispatcher.ts'
 import type { ChannelReply } from './outbound-requests.ts'
 import type { InboundBody } from './inbound-body.ts'
 import { pipedBody } from './piped-body.ts'
-import { abortReason, connectionLost } from './refusals.ts'
+import { abortReason, connectionLost } from './rpc-errors.ts'
 
 export interface LocalCall {
   /** The handlers that answer; undefined when they are gone by the time that the call arrives. */

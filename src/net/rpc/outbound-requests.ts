@@ -8,7 +8,7 @@ import type { FrameMessage } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import type { IncomingBody } from './incoming-bodies.ts'
 import type { OutboundBody } from './outbound-body.ts'
-import { abortReason, busy, violation } from './refusals.ts'
+import { abortReason, busy, violation } from './rpc-errors.ts'
 
 export interface ChannelCallOptions {
   bodyClass: BodyClass

@@ -28,7 +28,7 @@ export async function loadIdentity(directory: string): Promise<Identity> {
 }
 
 /** A key that lives as long as the process: for clients. */
-export function passingIdentity(): Identity {
+export function ephemeralIdentity(): Identity {
   return fromSeed(randomBytes(SECRET_BYTES))
 }
 

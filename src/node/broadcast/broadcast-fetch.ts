@@ -87,12 +87,12 @@ export class BroadcastFetch {
       signal.throwIfAborted()
       if (source !== undefined && source !== this.#transfer?.source) this.#readFrom(source)
       const transfer = this.#transfer
-      if (transfer === undefined) await sleep(BROADCAST.againMs, { signal })
+      if (transfer === undefined) await sleep(BROADCAST.retryMs, { signal })
       else await Promise.race([transfer.done, sleep(BROADCAST.reportMs, { signal })])
       signal.throwIfAborted()
       const bytes = incoming.receivedBytes + this.#movedBytes
       if (bytes !== progress.bytes) progress = { bytes, atMs: systemClock.nowMs() }
-      if (systemClock.nowMs() - progress.atMs > BROADCAST.patienceMs) throw this.#lost()
+      if (systemClock.nowMs() - progress.atMs > BROADCAST.stallTimeoutMs) throw this.#lost()
     }
   }
 

@@ -13,7 +13,7 @@ import {
   BROADCAST,
   isPieceGood,
   isProgramBlock,
-  KEPT_BLOCK,
+  CACHED_BLOCK,
   parseProgramBlock,
   ROWS,
   type Requester,
@@ -94,7 +94,7 @@ export class RowFetcher {
     for (const { holders } of tasks) {
       const blockIds = Object.keys(holders)
       // A task that finds its partition cached reads no rows.
-      if (blockIds.some(id => id.startsWith(KEPT_BLOCK))) continue
+      if (blockIds.some(id => id.startsWith(CACHED_BLOCK))) continue
       for (const blockId of blockIds.filter(isProgramBlock)) {
         const piece = { blockId, piece: 0 }
         const id = idOf(piece)
@@ -140,8 +140,8 @@ export class RowFetcher {
         return await raceAbort(this.#inFlight.get(id)!, signal)
       } catch (error) {
         failedMs ??= systemClock.nowMs()
-        if (systemClock.nowMs() - failedMs > BROADCAST.patienceMs) throw unreachable(error)
-        if (holder === undefined) await sleep(BROADCAST.againMs, { signal })
+        if (systemClock.nowMs() - failedMs > BROADCAST.stallTimeoutMs) throw unreachable(error)
+        if (holder === undefined) await sleep(BROADCAST.retryMs, { signal })
         else holders.delete(holder)
       }
     }

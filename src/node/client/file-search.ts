@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises'
 import { hiddenFrom, isHidden, isPattern } from '../../base/glob.ts'
 import {
   bodyOf,
-  isReadWhole,
-  PACKING_HEAD_BYTES,
+  isUnsplittable,
+  COMPRESSION_MAGIC_BYTES,
   type AbortOptions,
   type FileId,
   type Transport,
@@ -166,11 +166,11 @@ export async function describe(
     const file = files[index]!
     const sample = await sampleOf(file.path, sizeOf(file.blocks), index === 0, bytesAt)
     samples[index] = sample
-    file.packed = isReadWhole(sample.head)
+    file.packed = isUnsplittable(sample.head)
     onProgress?.()
   })
-  await readEach(client, files, probed, { ...read, end: PACKING_HEAD_BYTES }, async (index, bytesAt) => {
-    files[index]!.packed = isReadWhole(await bytesAt(0, PACKING_HEAD_BYTES))
+  await readEach(client, files, probed, { ...read, end: COMPRESSION_MAGIC_BYTES }, async (index, bytesAt) => {
+    files[index]!.packed = isUnsplittable(await bytesAt(0, COMPRESSION_MAGIC_BYTES))
     onProgress?.()
   })
   return { version, files, samples }

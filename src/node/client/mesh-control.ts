@@ -4,8 +4,8 @@ import {
   cancelJob,
   groupJobs,
   isQueryId,
-  listKept,
-  tellAtCaller,
+  listCached,
+  useCallerStacks,
   type CachedDataset,
   type JobEvent,
 } from '../../rdd/watch.ts'
@@ -29,7 +29,7 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { LeaderWaitOptions } from './leader-retry.ts'
-import { markBehind } from './peers-behind.ts'
+import { markLagging } from './lagging-peers.ts'
 import { withFailover } from '../access/failover.ts'
 import {
   drainPeer,
@@ -37,7 +37,7 @@ import {
   forgetPeer,
   planIfPeerDies,
   weighPeer,
-  type DeathPlan,
+  type FailureImpact,
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
@@ -83,7 +83,7 @@ export class MeshControl implements AsyncDisposable {
     const [status, peers] = await Promise.all([this.status(options), this.#vitals(options)])
     const report = {
       status,
-      peers: await markBehind({ status, peers }, () => this.#vitals(options), options),
+      peers: await markLagging({ status, peers }, () => this.#vitals(options), options),
     }
     return { ...report, connectivity: connectivityOf(report) }
   }
@@ -169,7 +169,7 @@ export class MeshControl implements AsyncDisposable {
   }
 
   /** A dry run of a member's failure: what would be re-replicated, and which files would be at risk. */
-  async planIfPeerDies(peer: string, options: AbortOptions = {}): Promise<DeathPlan> {
+  async planIfPeerDies(peer: string, options: AbortOptions = {}): Promise<FailureImpact> {
     return await this.#ask(planIfPeerDies, { peer }, options)
   }
 
@@ -190,7 +190,7 @@ export class MeshControl implements AsyncDisposable {
 
   /** The 100 largest cached datasets of all programs, with their sizes and peers, as the leader knows them. */
   async cachedDatasets(options: AbortOptions = {}): Promise<CachedDataset[]> {
-    return (await this.#access.callLeader(listKept, {}, options)).kept
+    return (await this.#access.callLeader(listCached, {}, options)).kept
   }
 
   /**
@@ -235,4 +235,4 @@ function reportStaleness(reply: unknown, onStale: (asOf: AsOf) => void): void {
   if (asOf.success) onStale(asOf.data)
 }
 
-tellAtCaller(MeshControl.prototype)
+useCallerStacks(MeshControl.prototype)

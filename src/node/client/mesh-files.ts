@@ -20,7 +20,7 @@ import {
   type TextSplit,
 } from '../../rdd/client.ts'
 import { PEER } from '../config.ts'
-import { unescaped } from '../../base/glob.ts'
+import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames } from '../files/local-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
@@ -155,7 +155,7 @@ export class MeshFiles implements FileResolver {
   async #find(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
     const { cut = 'binary', undividedBlocks = 0, isSampled = false, signal } = given
     if (given.areFiles === true && !paths.some(isLocalPath)) {
-      const entries = paths.map(path => ({ path: unescaped(path) }))
+      const entries = paths.map(path => ({ path: unescapeGlob(path) }))
       const lookUp = (): Promise<SearchResult> =>
         describe(this.#files, entries, { undividedBlocks, isSampled }, { signal })
       return (await withFailover(lookUp, { signal })).files
@@ -166,7 +166,7 @@ export class MeshFiles implements FileResolver {
       found[index] = await this.#finder
         .find({ path, undividedBlocks, isSampled }, { signal })
         .catch((error: unknown) => {
-          throw hasCode(error, 'NOT_FOUND') && existsSync(unescaped(path))
+          throw hasCode(error, 'NOT_FOUND') && existsSync(unescapeGlob(path))
             ? existsOnlyLocally(path, error)
             : error
         })

@@ -1,5 +1,5 @@
 import { withDeadline } from '../../base/index.ts'
-import { isFar } from '../far-peers.ts'
+import { isOnOtherHost } from '../peer-location.ts'
 import type { MeshOperations } from './mesh-control.ts'
 import type { WorkersOf } from '../../sql/client.ts'
 
@@ -26,7 +26,7 @@ export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>
     const working = entries.filter(({ workers }) => workers > 0)
     const counts = new Map(working.map(({ peerId, workers }) => [peerId, workers]))
     const taskBytes = Math.min(...working.map(({ workers, tasksBytes }) => tasksBytes / workers))
-    const overNetwork = working.some(other => isFar(working[0], other))
+    const overNetwork = working.some(other => isOnOtherHost(working[0], other))
     known = { workers: Object.assign(counts, { taskBytes, overNetwork }), atMs: performance.now() }
     return known.workers
   }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFile, stat, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { countedBytes } from '../../base/disk-room.ts'
+import { statfsBlockBytes } from '../../base/disk-stats.ts'
 
 /** Identifies the host across its containers. Systems other than Linux use the host name. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id'
@@ -14,5 +14,5 @@ export async function diskId(path: string): Promise<{ disk: string; diskBytes: n
     readFile(BOOT_ID, 'utf8').catch(hostname),
   ])
   const disk = createHash('sha256').update(`${machine} ${dev}`).digest('hex').slice(0, 16)
-  return { disk, diskBytes: Math.min(Number.MAX_SAFE_INTEGER, stats.blocks * countedBytes(stats)) }
+  return { disk, diskBytes: Math.min(Number.MAX_SAFE_INTEGER, stats.blocks * statfsBlockBytes(stats)) }
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ShoalError, type MeshId, type PeerId } from '../../base/index.ts'
-import { markRestored, salvageLog, seizeLog, setAside } from '../../gossip/index.ts'
+import { markRestored, salvageLog, forceSoleVoter, setAside } from '../../gossip/index.ts'
 import { DataDirectory, readMeshRecord, type MeshRecord } from './data-directory.ts'
 import { isSameLineage, loadIdentity, nextGeneration } from '../../net/index.ts'
 import { lockHolder } from './process-lock.ts'
@@ -66,7 +66,7 @@ export async function recoverMesh(
   const meshId = nextGeneration(before.meshId)
   // This comes first. Else a crash could leave a peer that leads alone in the old generation of the mesh.
   await directory.writeMesh({ ...before, meshId, recoveredFrom: before.meshId })
-  await seizeLog(directory.metaPath, id, wallMs)
+  await forceSoleVoter(directory.metaPath, id, wallMs)
   return { meshId, was: before.meshId }
 }
 

@@ -7,7 +7,7 @@ import {
   packageMissing,
   type BroadcastRef,
   type Bundle,
-  type PackageNeed,
+  type PackageDependency,
   type Packages,
   type Requester,
   type runTasks,
@@ -40,7 +40,10 @@ export interface ExecutorJobsPorts {
 }
 
 /** The packages that are not in the bundle, and so must be installed on the peer. */
-export function installedNeeds(needs: readonly PackageNeed[], bundle: Bundle | undefined): PackageNeed[] {
+export function installedNeeds(
+  needs: readonly PackageDependency[],
+  bundle: Bundle | undefined,
+): PackageDependency[] {
   return needs.filter(({ root }) => root === undefined || bundle === undefined)
 }
 
@@ -126,7 +129,7 @@ export class ExecutorJobs {
     return job
   }
 
-  #requirePackages(needs: readonly PackageNeed[]): void {
+  #requirePackages(needs: readonly PackageDependency[]): void {
     const { packages, name, transport } = this.#ports
     const [lack] = packages.check(needs).missing
     if (lack !== undefined) throw packageMissing(lack, packages.directory, { id: transport.self, name })

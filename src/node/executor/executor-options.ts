@@ -1,6 +1,6 @@
 import type { Logger, PeerId, Resources, Transport } from '../../base/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
-import type { TaskPlace } from '../peer-options.ts'
+import type { TaskIsolation } from '../peer-options.ts'
 import type { PutPart } from './results/part-files.ts'
 import type { Piggyback } from './results/result-offers.ts'
 
@@ -45,7 +45,7 @@ export interface ExecutorOptions {
   /** Custom resources that tasks can request. @default none */
   resources?: Resources
   /** Whether workers are processes or threads. */
-  tasks: TaskPlace
+  tasks: TaskIsolation
   dataDirectory: string
   outputDirectory: string
   /** The memory limit for sealed outputs. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { ShoalError, type Resources } from '../../base/index.ts'
-import { Packages, partitionsKept, resultTaken } from '../../rdd/index.ts'
+import { Packages, partitionsCached, resultTaken } from '../../rdd/index.ts'
 import { Broadcasts } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import { BundleCache } from '../packages/bundle-cache.ts'
@@ -169,7 +169,7 @@ export class Executor {
   }
 
   /** The cached partitions on this peer. */
-  get kept(): { partitions: number; memoryBytes: number; diskBytes: number } {
+  get cacheUsage(): { partitions: number; memoryBytes: number; diskBytes: number } {
     const { cache } = this.#cached
     return { partitions: cache.count, memoryBytes: cache.memoryBytes, diskBytes: cache.diskBytes }
   }
@@ -214,14 +214,19 @@ export class Executor {
   async #reportCacheChanges(): Promise<void> {
     const leader = this.#ports.leader()
     if (leader === undefined) return
-    const kept = this.#cached.takeChanges()
-    if (kept.length === 0) return
-    const options = { timeoutMs: EXECUTOR.keptTimeoutMs }
+    const cacheUsage = this.#cached.takeChanges()
+    if (cacheUsage.length === 0) return
+    const options = { timeoutMs: EXECUTOR.cacheReportTimeoutMs }
     try {
-      await this.#ports.transport.call(leader, partitionsKept, { term: this.#endpoint.term, kept }, options)
+      await this.#ports.transport.call(
+        leader,
+        partitionsCached,
+        { term: this.#endpoint.term, cacheUsage },
+        options,
+      )
     } catch {
       // They go with the next task report instead.
-      this.#cached.restoreChanges(kept)
+      this.#cached.restoreChanges(cacheUsage)
     }
   }
 

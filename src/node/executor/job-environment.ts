@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto'
 import { ShoalError } from '../../base/index.ts'
-import { processTimeZone, type PackageNeed, type RuntimeEnv } from '../../rdd/index.ts'
+import { processTimeZone, type PackageDependency, type RuntimeEnv } from '../../rdd/index.ts'
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import type { WorkerEnvironment } from './worker/worker-protocol.ts'
 
 /** The runtime environment of a job on this peer. It holds the job's bundle until it is disposed of. */
 export class JobEnvironment implements Disposable {
   readonly #runtimeEnv: RuntimeEnv | undefined
-  readonly #needs: readonly PackageNeed[]
+  readonly #needs: readonly PackageDependency[]
   readonly #bundles: BundleCache
   #over: AbortController | undefined
   #ready: Promise<WorkerEnvironment | undefined> | undefined
 
-  constructor(runtimeEnv: RuntimeEnv | undefined, needs: readonly PackageNeed[], bundles: BundleCache) {
+  constructor(runtimeEnv: RuntimeEnv | undefined, needs: readonly PackageDependency[], bundles: BundleCache) {
     this.#needs = needs
     this.#runtimeEnv = runtimeEnv
     this.#bundles = bundles

@@ -37,7 +37,7 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
     workers,
     tasksBytes,
     spillDirectory: options.outputDirectory,
-    keptDirectory: parts.cached.files.directory,
+    cacheDirectory: parts.cached.files.directory,
     diskReserveBytes: options.diskReserveBytes,
     packages: parts.packages.directory,
   }
@@ -65,15 +65,15 @@ function workerServices(
         : ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
     readSmallBlocks: (blockIds, signal, onRemote) => ports.readSmallBlocks(blockIds, signal, onRemote),
     fetchBuckets: (locations, reduce, signal) => shuffles.fetch(locations, reduce, signal),
-    keptRoom: (task, place, key, bytes) => cache.reserve(task, place, key, bytes),
-    keepPartition: (task, content) => {
+    reserveCache: (task, place, key, bytes) => cache.reserve(task, place, key, bytes),
+    cachePartition: (task, content) => {
       const job = jobs.get(task.jobId)
       // The partition of a job that has been released would never be dropped.
       if (job === undefined) cached.refuse(content)
       else cached.put(task, { id: task.jobId, session: job.session }, content)
     },
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
-    fetchKept: (key, holders, signal) => cached.fetch(key, holders, signal),
+    fetchCached: (key, holders, signal) => cached.fetch(key, holders, signal),
     taskOver: task => cache.release(task),
     openDrafts: task => parts.openDrafts(task),
     writeOutput: (task, piece) => parts.write(task, piece),
@@ -81,7 +81,7 @@ function workerServices(
       const job = jobs.get(task.jobId)
       if (job !== undefined) output.add(job, task.jobId, task.shownAs ?? task.input.id, lines)
     },
-    onStray: (attempt, text) => {
+    onUncaught: (attempt, text) => {
       const job = attempt && jobs.get(attempt.jobId)
       if (attempt === undefined || job === undefined) {
         ports.log.warn({ from: 'task', jobId: attempt?.jobId }, text)

@@ -136,11 +136,11 @@ export async function downloadTree(
   const localOf = (entry: FileEntry): string => join(local, entry.path.slice(prefix))
   await makeFolder(local)
   const fail = (path: string, error: unknown): void => {
-    if (onFailed === undefined || !isOfOneFile(error)) throw error
+    if (onFailed === undefined || !isPerFileError(error)) throw error
     onFailed(path, error)
   }
   // The mesh lists folders before their entries, so each folder exists before its first file comes.
-  const found = async function* (): AsyncGenerator<Wanted> {
+  const found = async function* (): AsyncGenerator<DownloadItem> {
     /** A directory that could not be created. Its contents follow it directly in the listing. */
     let missing: string | undefined
     for await (const entry of walkTree(files, directory, { signal, ...(consistency && { consistency }) })) {
@@ -158,7 +158,7 @@ export async function downloadTree(
 }
 
 /** A file of the mesh, and its local path. */
-export interface Wanted {
+export interface DownloadItem {
   path: string
   sizeBytes: number
   local: string
@@ -167,7 +167,7 @@ export interface Wanted {
 /** Downloads files into existing directories, small ones in batches. With `parallel: 1` they appear in order. */
 export async function downloadFiles(
   files: FileClient,
-  wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
+  wanted: Iterable<DownloadItem> | AsyncIterable<DownloadItem>,
   options: TreeDownloadOptions,
 ): Promise<void> {
   const { parallel = 8, onFile, onFailed, signal, ...rest } = options
@@ -200,10 +200,10 @@ export async function downloadFiles(
 
 /** Groups small files into batches that fit one request. Each larger file is its own batch. */
 async function* batches(
-  wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
+  wanted: Iterable<DownloadItem> | AsyncIterable<DownloadItem>,
   isOrdered: boolean,
-): AsyncGenerator<Wanted[], void> {
-  const batch: Wanted[] = []
+): AsyncGenerator<DownloadItem[], void> {
+  const batch: DownloadItem[] = []
   let bytes = 0
   for await (const file of wanted) {
     const isSmall = file.sizeBytes <= SMALL_BLOCK_BYTES
@@ -241,7 +241,7 @@ const PER_FILE_CODES: ReadonlySet<string> = new Set([
 ])
 
 /** True when the error concerns this file alone, so that others may succeed. */
-export function isOfOneFile(error: unknown): boolean {
+export function isPerFileError(error: unknown): boolean {
   return error instanceof ShoalError && PER_FILE_CODES.has(error.code)
 }
 

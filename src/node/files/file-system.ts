@@ -1,4 +1,4 @@
-import { textBytes, type TextReading, type FileId } from '../../base/index.ts'
+import { textBytes, type TextDecodingOptions, type FileId } from '../../base/index.ts'
 import {
   FileClient,
   type ClientPutOptions,
@@ -6,7 +6,7 @@ import {
   type PutReply,
   type ReadOptions,
 } from '../../dht/client.ts'
-import { tellAtCaller } from '../../rdd/watch.ts'
+import { useCallerStacks } from '../../rdd/watch.ts'
 import { checksumOf, type FileChecksum } from './checksum.ts'
 import { copyTree, layoutOptionsOf, type TreeCopyOptions } from './copy-tree.ts'
 import {
@@ -44,7 +44,7 @@ export class FileSystem extends FileClient {
   }
 
   /** Yields a file's text as UTF-8. gzip and zstd are detected by content, and decompressed. @throws BAD_CONTENT */
-  text(path: string, options: ReadOptions & TextReading = {}): AsyncGenerator<Uint8Array, void> {
+  text(path: string, options: ReadOptions & TextDecodingOptions = {}): AsyncGenerator<Uint8Array, void> {
     const { encoding, strict, ...reading } = options
     const written = { ...(encoding !== undefined && { encoding }), ...(strict !== undefined && { strict }) }
     return textBytes(path, this.get(path, reading), written)
@@ -114,4 +114,4 @@ export class FileSystem extends FileClient {
   }
 }
 
-for (const { prototype } of [FileClient, FileSystem]) tellAtCaller(prototype)
+for (const { prototype } of [FileClient, FileSystem]) useCallerStacks(prototype)

@@ -1,7 +1,7 @@
 import { glob, readdir, stat } from 'node:fs/promises'
 import { join, resolve, sep } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { hiddenFrom, isHidden, isPattern, unescaped } from '../../base/glob.ts'
+import { hiddenFrom, isHidden, isPattern, unescapeGlob } from '../../base/glob.ts'
 import { localFailure } from './local-file.ts'
 
 /** One version of a local file. */
@@ -25,7 +25,7 @@ export function isLocalPath(path: string): boolean {
  */
 export async function localFiles(path: string): Promise<LocalVersion[]> {
   const pattern = onThisMachine(path)
-  const named = isPattern(pattern) ? await matching(pattern) : [resolve(unescaped(pattern))]
+  const named = isPattern(pattern) ? await matching(pattern) : [resolve(unescapeGlob(pattern))]
   if (named.length === 0) throw refused(path, 'nothing here matches it')
   const files = await Promise.all(named.map(each => filesAt(each)))
   return [...new Map(files.flat().map(file => [file.path, file])).values()]

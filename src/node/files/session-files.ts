@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import {
-  isReadWhole,
+  isUnsplittable,
   raceAbort,
   ShoalError,
   withDeadline,
@@ -173,7 +173,7 @@ export class SessionFiles {
       let offset = 0
       return files.map((file, index) => {
         const content = contents[index]!
-        const within = { offset, bytes: content.length, isUnsplittable: isReadWhole(content) }
+        const within = { offset, bytes: content.length, isUnsplittable: isUnsplittable(content) }
         offset += content.length
         this.#options.onProgress?.({ path: file.path, bytes: content.length, sizeBytes: content.length })
         return { path, within }

@@ -1,6 +1,6 @@
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
-import { escaped, isPattern, nameMatcher, spellings, unescaped } from '../../base/glob.ts'
+import { escapeGlob, isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 
@@ -13,9 +13,9 @@ export async function expandPattern(
   pattern: string,
   options: ReadOptions = {},
 ): Promise<FileEntry[]> {
-  if (!isPattern(pattern)) return [await files.stat(unescaped(pattern), options)]
+  if (!isPattern(pattern)) return [await files.stat(unescapeGlob(pattern), options)]
   const found = new Map<string, FileEntry>()
-  for (const expansion of spellings(pattern)) {
+  for (const expansion of expandBraces(pattern)) {
     for await (const entry of matches(files, expansion, options)) found.set(entry.path, entry)
   }
   if (found.size === 0) throw new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
@@ -26,11 +26,11 @@ async function* matches(files: Reader, pattern: string, options: ReadOptions): A
   const names = pathNames(pattern)
   const first = names.findIndex(isPattern)
   if (first === -1) {
-    const entry = await unlessMissing(files.stat(unescaped(pattern), options))
+    const entry = await unlessMissing(files.stat(unescapeGlob(pattern), options))
     if (entry !== undefined) yield entry
     return
   }
-  const directory = unescaped(`/${names.slice(0, first).join('/')}`)
+  const directory = unescapeGlob(`/${names.slice(0, first).join('/')}`)
   if (names[first] === '**') {
     yield* matchesBelow(files, directory, names.slice(first + 1), options)
     return
@@ -43,7 +43,7 @@ async function* matches(files: Reader, pattern: string, options: ReadOptions): A
     if (!fits(entry.name)) continue
     if (rest.length === 0) yield entry
     else if (entry.type === 'directory')
-      yield* matches(files, `${escaped(entry.path)}/${rest.join('/')}`, options)
+      yield* matches(files, `${escapeGlob(entry.path)}/${rest.join('/')}`, options)
   }
 }
 
@@ -57,7 +57,7 @@ async function* matchesBelow(
   const status = await unlessMissing(files.stat(directory, options))
   if (status?.type !== 'directory') return
   const below = (path: string): AsyncGenerator<FileEntry> =>
-    matches(files, `${escaped(path)}/${rest.join('/')}`, options)
+    matches(files, `${escapeGlob(path)}/${rest.join('/')}`, options)
   if (rest.length > 0) yield* below(directory)
   for await (const entry of walkTree(files, directory, options)) {
     if (rest.length === 0) yield entry

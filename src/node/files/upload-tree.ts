@@ -1,6 +1,6 @@
 import { hasCode, ShoalError, inParallel } from '../../base/index.ts'
 import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient, type FileEntry } from '../../dht/client.ts'
-import { isOfOneFile } from './download.ts'
+import { isPerFileError } from './download.ts'
 import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
 import type { LocalEntry, LocalTree } from './local-tree.ts'
 import { uploadInBatches } from './upload-batches.ts'
@@ -36,7 +36,7 @@ export async function uploadTrees(
   const { parallel = UPLOADS_PARALLEL, onFile, onFailed, ...put } = options
   const { signal } = put
   const fail = (local: string, error: unknown): void => {
-    if (onFailed === undefined || !isOfOneFile(error)) throw error
+    if (onFailed === undefined || !isPerFileError(error)) throw error
     onFailed(local, error)
   }
   for (const { local, error } of trees.flatMap(({ failed }) => failed)) fail(local, error)

@@ -67,7 +67,7 @@ export async function drainProgress(
   peer: PeerId,
   signal?: AbortSignal,
 ): Promise<DrainProgress> {
-  const scan = lookAtDrain(parts, peer)
+  const scan = scanDrain(parts, peer)
   for (;;) {
     const { done, value } = scan.next()
     if (done === true) return value
@@ -77,7 +77,7 @@ export async function drainProgress(
 }
 
 /** `drainProgress` as a generator, one slice per step. The state may change between steps. */
-export function* lookAtDrain(parts: DrainParts, peer: PeerId): Generator<void, DrainProgress, void> {
+export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, DrainProgress, void> {
   const { files } = parts
   const records = parts.records()
   const member = findMember(records, peer)

@@ -9,7 +9,7 @@ import {
   type Plan,
   type RingPeer,
 } from '../../dht/index.ts'
-import type { DeathPlan } from '../messages/placement-messages.ts'
+import type { FailureImpact } from '../messages/placement-messages.ts'
 
 export interface FailureImpactParts {
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive' | 'nameOf'>
@@ -28,13 +28,13 @@ export async function failureImpact(
   parts: FailureImpactParts,
   peer: PeerId,
   signal?: AbortSignal,
-): Promise<DeathPlan> {
+): Promise<FailureImpact> {
   const { files } = parts
   const survivors = parts.peers().filter(each => each.peerId !== peer && files.isAlive(each.peerId))
   const { moves } = await planned(parts, survivors, signal)
   const newOwners = new Map(moves.map(move => [move.slot, move.owners]))
   const alive = (holder: PeerId): boolean => holder !== peer && files.isAlive(holder)
-  const pairs = new Map<string, DeathPlan['copies'][number]>()
+  const pairs = new Map<string, FailureImpact['copies'][number]>()
   const into = new Map<PeerId, number>()
   const lost = new Map<string, number>()
   const single = new Map<string, number>()

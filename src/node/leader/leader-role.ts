@@ -24,7 +24,7 @@ import type { MeshLog } from '../log/mesh-log.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
-import { VersionKeeper, type KnownVersion } from './version-keeper.ts'
+import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 
 export interface LeaderRoleParts {
@@ -49,7 +49,7 @@ export interface LeaderRoleParts {
 export class LeaderRole {
   readonly #parts: LeaderRoleParts
   readonly #reconciler: MemberReconciler
-  readonly #versions: VersionKeeper
+  readonly #versions: VersionMonitor
 
   constructor(parts: LeaderRoleParts) {
     const { meshLog, membership } = parts
@@ -64,7 +64,7 @@ export class LeaderRole {
       propose: command => meshLog.proposeMember(command),
       log: parts.log.child({ part: 'members' }),
     })
-    this.#versions = new VersionKeeper({
+    this.#versions = new VersionMonitor({
       newest: MESH_VERSION,
       current: () => meshLog.state.version.logged,
       known: () => this.#knownVersions(),
@@ -148,7 +148,7 @@ export class LeaderRole {
   }
 
   #former(term: number): JobLeaderPorts['former'] {
-    const { changes, heardLeaderMs, nowMs } = this.#parts.meshLog.log.story()
+    const { changes, heardLeaderMs, nowMs } = this.#parts.meshLog.log.electionHistory()
     const peer = changes.findLast(change => change.term < term && change.leader !== undefined)?.leader
     if (peer === undefined || peer === this.#parts.transport.self || heardLeaderMs === undefined)
       return undefined

@@ -1,5 +1,5 @@
 import { toWire, type Logger, type PeerId } from '../../base/index.ts'
-import { isOutForGood } from '../../gossip/index.ts'
+import { isDecommissioned } from '../../gossip/index.ts'
 import type { Member, MemberCommand, MemberRecord, MemberResult } from '../../gossip/index.ts'
 import { MEMBER_RECONCILER } from '../config.ts'
 
@@ -52,7 +52,7 @@ export class MemberReconciler {
   #commandFor(record: MemberRecord): MemberCommand | undefined {
     const { peerId, state } = record
     // The log would reject every proposal for it.
-    if (isOutForGood(record)) return undefined
+    if (isDecommissioned(record)) return undefined
     if (peerId === this.#ports.self) return state === 'up' ? undefined : { type: 'peer-up', peerId }
     const seen = this.#ports.member(peerId)?.state
     switch (seen) {

@@ -30,8 +30,8 @@ function isMember(meshLog: MeshLog, peer: PeerId): boolean {
 }
 
 function electionView({ transport, meshLog, name }: ElectionViewParts): ElectionView {
-  const { role, term, leader, ready, voters, votersCommitted, fed, ...log } = meshLog.log.status()
-  const { votedFor, heardLeaderMs, candidacy, nowMs, changes } = meshLog.log.story()
+  const { role, term, leader, ready, voters, votersCommitted, progress: fed, ...log } = meshLog.log.status()
+  const { votedFor, heardLeaderMs, candidacy, nowMs, changes } = meshLog.log.electionHistory()
   return {
     peerId: transport.self,
     name,

@@ -87,7 +87,7 @@ const failureImpact = z.object({
   single: z.array(endangeredPath),
   singleBlocks: count,
 })
-export type DeathPlan = z.infer<typeof failureImpact>
+export type FailureImpact = z.infer<typeof failureImpact>
 
 /** A dry run of the repair that this member's failure would cause. */
 export const planIfPeerDies = message({

@@ -18,7 +18,7 @@ const degradedLink = z.object({
   rttMs: count.optional(),
 })
 /** A peer's broken, relayed or slow link to another live member. */
-export type PoorLink = z.infer<typeof degradedLink>
+export type DegradedLink = z.infer<typeof degradedLink>
 
 const peerVitals = z.object({
   version: z.string(),

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import { collect, raceAbort, ShoalError, sleep, withProgress, withStallTimeout } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
-import { findPackage, type Bundle, type PackageNeed, type Packages } from '../../rdd/index.ts'
+import { findPackage, type Bundle, type PackageDependency, type Packages } from '../../rdd/index.ts'
 import {
   BundleDisk,
   readFailure,
@@ -56,14 +56,18 @@ export class BundleCache {
    */
   async check(
     bundle: Bundle,
-    needs: readonly PackageNeed[],
+    needs: readonly PackageDependency[],
   ): Promise<{ warnings: string[]; usesOwn: boolean }> {
     const { fitted, warnings } = this.#fit(await this.#manifestOf(bundle), needs)
     return { warnings, usesOwn: fitted.ownCopies.size > 0 }
   }
 
   /** Downloads and unpacks what is missing. The bundle is not evicted until the signal aborts. */
-  async acquire(bundle: Bundle, needs: readonly PackageNeed[], signal: AbortSignal): Promise<UnpackedBundle> {
+  async acquire(
+    bundle: Bundle,
+    needs: readonly PackageDependency[],
+    signal: AbortSignal,
+  ): Promise<UnpackedBundle> {
     const manifest = await raceAbort(this.#manifestOf(bundle), signal)
     const { fitted, archives } = this.#fit(manifest, needs)
     const key = JSON.stringify([bundle.hash, ...fitted.ownCopies])
@@ -101,7 +105,7 @@ export class BundleCache {
 
   #fit(
     manifest: Manifest,
-    needs: readonly PackageNeed[],
+    needs: readonly PackageDependency[],
   ): { fitted: FittedBundle; archives: Map<string, number>; warnings: string[] } {
     const { packages, peer } = this.#options
     const warnings: string[] = []

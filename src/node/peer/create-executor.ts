@@ -2,7 +2,7 @@ import { asBlockId, hasLabels } from '../../base/index.ts'
 import { type FileService, BLOCK_STORE_DEFAULTS } from '../../dht/index.ts'
 import { PEER } from '../config.ts'
 import { replicaTargets } from '../executor/cache/replica-targets.ts'
-import { isFar } from '../far-peers.ts'
+import { isOnOtherHost } from '../peer-location.ts'
 import { Executor } from '../executor/executor.ts'
 import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import type { MembersView } from '../status/members-view.ts'
@@ -43,7 +43,7 @@ export function createExecutor(
     {
       transport,
       leader: () => meshLog.log.leader()?.peerId,
-      isFar: peer => isFar(meshLog.state.members.member(self), meshLog.state.members.member(peer)),
+      isFar: peer => isOnOtherHost(meshLog.state.members.member(self), meshLog.state.members.member(peer)),
       readSmallBlocks: (blockIds, signal, onRemote) =>
         files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
       readBlock: (blockId, range, _holders, signal) =>

@@ -180,7 +180,7 @@ class RunningPeer implements Peer {
       }),
       readBarrier: barrier => meshLog.readBarrier(barrier),
       leads: () => meshLog.log.status().role === 'leader',
-      handOver: () => meshLog.log.handOver({ timeoutMs: 1_000 }),
+      handOver: () => meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
       onDrained: () => {
         void this.#membership.leave().then(() => this.#drained.resolve())
       },
@@ -303,7 +303,7 @@ class RunningPeer implements Peer {
   async stop(): Promise<void> {
     if (this.#closing.signal.aborted) return
     this.#meshLog.log.retire()
-    await this.#meshLog.log.handOver({ timeoutMs: 1_000 })
+    await this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 })
     // Announce the stop, so that the new leader need not wait for this peer to time out.
     this.#membership.gossip.stop()
     await this.close()

@@ -35,7 +35,7 @@ export function reporterParts(
     resourcesInUse: () => executor.resourcesInUse,
     spilledBytes: () => executor.spilledBytes,
     shuffleTraffic: () => executor.shuffleTraffic,
-    cacheUsage: () => executor.kept,
+    cacheUsage: () => executor.cacheUsage,
     memoryBytes: options.memoryBytes,
     diskId: () => diskId(options.dataDirectory),
   }

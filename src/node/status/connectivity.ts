@@ -1,8 +1,8 @@
 import { byName } from '../../base/units.ts'
-import type { MeshReport, PoorLink } from '../messages/report-messages.ts'
+import type { MeshReport, DegradedLink } from '../messages/report-messages.ts'
 
 /** Two live members without a good direct link. Peers are identified by name. */
-export interface DegradedPair extends Omit<PoorLink, 'peer'> {
+export interface DegradedPair extends Omit<DegradedLink, 'peer'> {
   peers: [string, string]
 }
 
@@ -19,7 +19,7 @@ export interface Connectivity {
   indispensable: string[]
 }
 
-interface Edge extends Omit<PoorLink, 'peer'> {
+interface Edge extends Omit<DegradedLink, 'peer'> {
   ends: [string, string]
 }
 

@@ -1,6 +1,6 @@
 import type { Link, PeerId } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
-import type { PoorLink } from '../messages/report-messages.ts'
+import type { DegradedLink } from '../messages/report-messages.ts'
 
 export interface LinkSource {
   linkTo(peer: PeerId): Link | undefined
@@ -13,12 +13,12 @@ export interface LinkSource {
  * reported by the others, and a uniform mesh has no slow links.
  * @param peers In order of importance, as the result may be truncated.
  */
-export function degradedLinks(source: LinkSource, peers: readonly PeerId[]): PoorLink[] {
+export function degradedLinks(source: LinkSource, peers: readonly PeerId[]): DegradedLink[] {
   const links = peers.map(peer => ({ peer, link: source.linkTo(peer) }))
   const direct = links.flatMap(({ peer, link }) =>
     link === undefined || link.relay !== undefined ? [] : [{ peer, ...link }],
   )
-  const indirect = links.flatMap(({ peer, link }): PoorLink[] => {
+  const indirect = links.flatMap(({ peer, link }): DegradedLink[] => {
     if (link === undefined) return source.isUnreachable(peer) ? [{ peer, state: 'broken' }] : []
     return link.relay === undefined ? [] : [{ peer, state: 'relayed', relay: link.relay }]
   })
@@ -26,7 +26,7 @@ export function degradedLinks(source: LinkSource, peers: readonly PeerId[]): Poo
   const rtts = direct.flatMap(({ rttMs }) => rttMs ?? [])
   const slowRate = Math.min(REPORT.slowBytesPerSecond, median(rates, (a, b) => b - a) / REPORT.slowFactor)
   const slowRttMs = Math.max(REPORT.slowRttMs, median(rtts, (a, b) => a - b) * REPORT.slowFactor)
-  const slow = direct.flatMap(({ peer, bytesPerSecond = Infinity, rttMs = 0 }): PoorLink[] => {
+  const slow = direct.flatMap(({ peer, bytesPerSecond = Infinity, rttMs = 0 }): DegradedLink[] => {
     const figures = {
       ...(bytesPerSecond < slowRate && { bytesPerSecond: Math.round(bytesPerSecond) }),
       ...(rttMs > slowRttMs && { rttMs: Math.round(rttMs) }),

@@ -4,17 +4,17 @@ import { connectivityOf } from './connectivity.ts'
 import { pairLines, someNames } from './pair-lines.ts'
 
 /** A one-line description of a problem, shared by the command line and the web UI. */
-export interface Worry {
+export interface HealthWarning {
   level: 'warn' | 'bad'
   text: string
 }
 
-const warn = (text: string): Worry => ({ level: 'warn', text })
-const bad = (text: string): Worry => ({ level: 'bad', text })
+const warn = (text: string): HealthWarning => ({ level: 'warn', text })
+const bad = (text: string): HealthWarning => ({ level: 'bad', text })
 
 /** Warnings about peers and the links between them. */
-export function peerWorries({ status, peers }: MeshReport): Worry[] {
-  const found: Worry[] = []
+export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
+  const found: HealthWarning[] = []
   for (const { name, peerId, vitals, behind } of peers) {
     if (behind !== undefined)
       found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
@@ -31,7 +31,7 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
 }
 
 /** Slow links are omitted, because they put nothing at risk. */
-function linkWarnings(report: MeshReport): Worry[] {
+function linkWarnings(report: MeshReport): HealthWarning[] {
   const { pairs } = connectivityOf(report)
   // A missing leader has its own warning.
   const cutOff = report.peers.filter(
@@ -46,12 +46,12 @@ function linkWarnings(report: MeshReport): Worry[] {
 }
 
 /** Replicas that their holders found damaged, or did not find. */
-export function copyWorries(peers: MeshReport['peers']): Worry[] {
+export function replicaWarnings(peers: MeshReport['peers']): HealthWarning[] {
   const sum = (key: 'corrupt' | 'missing'): number =>
     peers.reduce((total, { vitals }) => total + (vitals?.store[key] ?? 0), 0)
   const corrupt = sum('corrupt')
   const lost = sum('missing')
-  const found: Worry[] = []
+  const found: HealthWarning[] = []
   if (corrupt > 0)
     found.push(bad(`${corrupt} corrupt ${corrupt === 1 ? 'replica' : 'replicas'}, being repaired`))
   if (lost > 0)
@@ -60,7 +60,11 @@ export function copyWorries(peers: MeshReport['peers']): Worry[] {
 }
 
 /** Detects an incomplete rolling upgrade. */
-function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', meaning: string): Worry[] {
+function mixedVersions(
+  peers: MeshReport['peers'],
+  key: 'version' | 'duckdb',
+  meaning: string,
+): HealthWarning[] {
   const names = new Map<string, string[]>()
   for (const { name, vitals } of peers) {
     const version = vitals?.[key] ?? 'none'
@@ -71,8 +75,11 @@ function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', me
   return [warn(`${meaning}: ${each.join('; ')}`)]
 }
 
-function ofPeer(name: string, { space, forgot, damagedLog, damagedLogs, store }: PeerVitals): Worry[] {
-  const lines: Worry[] = []
+function ofPeer(
+  name: string,
+  { space, forgot, damagedLog, damagedLogs, store }: PeerVitals,
+): HealthWarning[] {
+  const lines: HealthWarning[] = []
   if (store.failure !== undefined)
     lines.push(bad(`${name}: its data disk failed and is no longer used: ${store.failure}`))
   if (space === 'low') lines.push(warn(`${name}: its disk is nearly full`))

@@ -2,7 +2,7 @@ import { HISTORY } from '../config.ts'
 import { peerHistory, type MeshEvent, type PeerSample } from '../messages/history-messages.ts'
 import type { PeerStatus } from '../messages/log-messages.ts'
 import { processorMs } from './cpu-meter.ts'
-import { MeshDiary } from './mesh-diary.machine.ts'
+import { MeshEventHistory } from './mesh-event-history.machine.ts'
 import { replicaCounts, memberStatus, type StatusParts } from './peer-status.ts'
 
 type RecorderParts = StatusParts & { runningTasks(): number }
@@ -10,7 +10,7 @@ type RecorderParts = StatusParts & { runningTasks(): number }
 /** Records this peer's recent samples and the mesh events that it observes, in memory only. */
 export class HistoryRecorder implements Disposable {
   readonly #parts: RecorderParts
-  readonly #events = new MeshDiary()
+  readonly #events = new MeshEventHistory()
   readonly #samples: PeerSample[] = []
   #spent = { atMs: 0, processorMs: 0 }
   #usedBytes = 0
@@ -101,7 +101,7 @@ export class HistoryRecorder implements Disposable {
     const { short, ...copies } = replicaCounts(this.#parts.files)
     const timeMs = Date.now()
     this.#observedIndex = status.appliedIndex
-    this.#events.note([
+    this.#events.record([
       ...state.members.members().map((member): MeshEvent => {
         const { peerId, name } = member
         return {

@@ -9,7 +9,7 @@ import {
   meshVitals,
   vitals,
   type PeerVitals,
-  type PoorLink,
+  type DegradedLink,
   type ReportedPeer,
 } from '../messages/report-messages.ts'
 import { duckdbVersion } from '../../sql/client.ts'
@@ -93,7 +93,7 @@ export class PeerReporter implements Disposable {
   }
 
   /** Voters come first, as the quorum is computed from their links. */
-  #degradedLinks(): PoorLink[] {
+  #degradedLinks(): DegradedLink[] {
     const { transport, meshLog } = this.#parts
     const { voters } = meshLog.log.status()
     const others = this.#liveMembers()

@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import { withHead } from '../../base/content/byte-head.ts'
+import { peekStream } from '../../base/content/peek-stream.ts'
 import { cannotAppend } from '../../base/output-layout.ts'
-import { unpacked } from '../../base/content/unpacked.ts'
+import { decompressStream } from '../../base/content/decompress-stream.ts'
 import { HEADER_BYTES, MAGIC } from '../../rows/codec/batch-format.ts'
 import { sizeOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
@@ -23,8 +23,8 @@ export async function checkPlainAppend(
       options,
     )
     if (file === undefined) continue
-    const bytes = unpacked(file.path, files.readStored(file, 0, sizeOf(file.blocks), options))
-    const { head, close } = await withHead(bytes, HEADER_BYTES)
+    const bytes = decompressStream(file.path, files.readStored(file, 0, sizeOf(file.blocks), options))
+    const { head, close } = await peekStream(bytes, HEADER_BYTES)
     await close()
     if (head.length === 0) continue
     // Text may begin with the same two bytes, but has no zero among its first ones.

@@ -3,7 +3,7 @@ import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import { givenPartitioner, type GivenPartitioner } from '../lineage/lineage.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import { partials } from '../lineage/requester.ts'
-import type { KeptLevel } from '../plan/storage-level.ts'
+import type { CacheLevel } from '../plan/storage-level.ts'
 
 /** Runs of the job before an incomplete cache is accepted. A rerun is needed only if a peer dies. */
 const TRIES_MAX = 3
@@ -14,7 +14,7 @@ const TRIES_MAX = 3
  */
 export async function cacheAll(
   { labels, ...plan }: LabelledPlan,
-  level: KeptLevel,
+  level: CacheLevel,
   runner: JobRunner,
   options: Omit<RunOptions, 'labels' | 'ordered'>,
 ): Promise<{ fingerprint: string; partitions: number; partitioner?: GivenPartitioner }> {
@@ -38,7 +38,7 @@ export async function cacheAll(
       // The job runs only to fill the cache.
     }
     // A peer may have died with what it had finished.
-    const [report] = (await runner.kept?.([fingerprint], { signal: options.signal })) ?? []
+    const [report] = (await runner.cacheReports?.([fingerprint], { signal: options.signal })) ?? []
     if (report === undefined || report.partitions === partitions) break
   }
   const given = givenPartitioner(plan)

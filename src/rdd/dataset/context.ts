@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
-import { takeUndeclared } from '../../rows/codec/index.ts'
+import { takeUndeclared } from '../../rows/index.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
@@ -93,7 +93,7 @@ export class DatasetContext {
       onWarning = emitWarning,
     } = options
     this.#variables = new SharedVariables({
-      onWarning: onWarning,
+      onWarning,
       globals,
       drop: (ref, generation, isDestroyed) => runner.dropBroadcast?.(ref, generation, isDestroyed),
     })

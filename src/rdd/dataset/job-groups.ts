@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { AbortOptions } from '../../base/deadline.ts'
 import { actionSite } from '../call-site.ts'
-import type { JobLabels, JobRunner, KeptReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
+import type { JobLabels, JobRunner, CacheReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
 import { resultPartitions } from '../lineage/requester.ts'
@@ -101,9 +101,9 @@ export class JobGroups implements JobRunner {
     this.#runner.forget(fingerprints)
   }
 
-  async kept(fingerprints: readonly string[], options: AbortOptions = {}): Promise<KeptReport[]> {
+  async cacheReports(fingerprints: readonly string[], options: AbortOptions = {}): Promise<CacheReport[]> {
     if (fingerprints.length === 0) return []
-    return (await this.#runner.kept?.(fingerprints, options)) ?? []
+    return (await this.#runner.cacheReports?.(fingerprints, options)) ?? []
   }
 
   /** Returns the number of cancelled jobs. */

@@ -1,12 +1,12 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import type { TextReading } from '../../base/content/text-bytes.ts'
+import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
 import type { AsyncOptions, BatchOptions } from '../lineage/operators/external.ts'
-import type { PackedOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
+import type { CompressionOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
 import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
 import type { AccumulatorParam } from '../shared/accumulator.ts'
@@ -20,7 +20,7 @@ const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as 
 export const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
-const COMPRESSED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
+const COMPRESSED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & CompressionOptions>
 export const CSV_TEXT = {
   header: true,
   columns: true,
@@ -37,7 +37,7 @@ const PARQUET_SAVE = {
   rowGroupRows: true,
   partitionBy: true,
 } satisfies OptionNames<ParquetSaveOptions & PartitionOptions>
-const READING = { encoding: true, strict: true } satisfies OptionNames<TextReading>
+const READING = { encoding: true, strict: true } satisfies OptionNames<TextDecodingOptions>
 export const CORRUPT = { ignoreCorruptFiles: true } satisfies OptionNames<CorruptFileOptions>
 const BAD_RECORDS = { ...CORRUPT, mode: true, maxErrors: true } satisfies OptionNames<BadRecordOptions>
 const TEXT_FILE = { ...READING, ...CORRUPT, minPartitions: true } satisfies OptionNames<TextFileOptions>

@@ -6,10 +6,10 @@ import { builtin, givenPartitioner, type Lineage } from '../lineage/lineage.ts'
 import { objectSink } from '../lineage/saved-lineage.ts'
 import { releaseSnapshot } from '../lineage/snapshots.ts'
 import {
-  keptLevel,
+  cacheLevelOf,
   withDisk,
   StorageLevel,
-  type KeptLevel,
+  type CacheLevel,
   type StorageLevelName,
 } from '../plan/storage-level.ts'
 import type { Dataset } from './dataset.ts'
@@ -40,8 +40,8 @@ export function persist({ lineage }: Dataset, level: StorageLevel | StorageLevel
 export function unpersist({ lineage: { marks }, environment }: Dataset): void {
   delete marks.level
   releaseSnapshot(marks)
-  if (marks.keptAs.size > 0) environment.runner.forget([...marks.keptAs])
-  marks.keptAs.clear()
+  if (marks.cachedAs.size > 0) environment.runner.forget([...marks.cachedAs])
+  marks.cachedAs.clear()
 }
 
 export async function checkpoint(
@@ -73,7 +73,7 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   const { marks } = dataset.lineage
   if (marks.checkpoint !== undefined) return
   const wanted = marks.level ?? StorageLevel.MEMORY_AND_DISK
-  const level: KeptLevel = { ...keptLevel(wanted), disk: true, pinned: true }
+  const level: CacheLevel = { ...cacheLevelOf(wanted), disk: true, pinned: true }
   const plan = await frozen(dataset, { kind: 'count' }, options)
   const { signal, name = 'localCheckpoint' } = options
   const cached = await cacheAll(plan, level, dataset.environment.runner, { name, signal })
@@ -81,8 +81,8 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   if (marks.snapshot !== undefined)
     await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
   unpersist(dataset)
-  marks.keptAs.add(cached.fingerprint)
+  marks.cachedAs.add(cached.fingerprint)
   marks.level = withDisk(wanted)
-  lineage.marks.keptAs.add(cached.fingerprint)
+  lineage.marks.cachedAs.add(cached.fingerprint)
   marks.checkpoint = { lineage }
 }

@@ -3,7 +3,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { tellAtCaller } from '../call-site.ts'
+import { useCallerStacks } from '../call-site.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
 import * as byKey from '../lineage/operators/by-key.ts'
@@ -45,7 +45,7 @@ import * as pairs from './actions/pair-actions.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
 import { saveWithColumns } from './saved-columns.ts'
-import { save, type FileContent, type PackedSaveOptions, type SaveOptions } from './saving.ts'
+import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
 import type { TableSaveOptions, TypedColumns } from './table-sink.ts'
 
 type PartitionFunc<K> = (key: K) => number
@@ -904,24 +904,24 @@ export class RDD<T> implements AsyncIterable<T> {
   // runs, unless `mode` says otherwise.
 
   /** `String(element)` and a newline for each element. Objects without a text of their own are refused. */
-  async saveAsTextFile(path: string, options?: PackedSaveOptions): Promise<void> {
+  async saveAsTextFile(path: string, options?: CompressedSaveOptions): Promise<void> {
     return save(this.#dataset, path, textSink(options), options)
   }
 
   /** What objectFile reads: every value that can be collected, Date, Map, Set, BigInt and typed arrays too. */
-  async saveAsObjectFile(path: string, options?: PackedSaveOptions): Promise<void> {
+  async saveAsObjectFile(path: string, options?: CompressedSaveOptions): Promise<void> {
     return save(this.#dataset, path, objectSink(options), options)
   }
 
   /** The JSON of each element and a newline; bigints, NaN, maps and sets too. */
-  async saveAsJsonLines(path: string, options?: PackedSaveOptions & PartitionOptions): Promise<void> {
+  async saveAsJsonLines(path: string, options?: CompressedSaveOptions & PartitionOptions): Promise<void> {
     return save(this.#dataset, path, jsonLinesSink(options), options)
   }
 
   /** Writes arrays or objects as RFC 4180 records. */
   async saveAsCsv(
     path: string,
-    options?: PackedSaveOptions & PartitionOptions & CsvSaveOptions,
+    options?: CompressedSaveOptions & PartitionOptions & CsvSaveOptions,
   ): Promise<void> {
     return saveWithColumns(this.#dataset, path, csvSink(options), options)
   }
@@ -1092,5 +1092,5 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 }
 
-tellAtCaller(RDD.prototype)
+useCallerStacks(RDD.prototype)
 checkOptionsOf(RDD.prototype, RDD_OPTIONS, rdd => insideOf(rdd).environment.onWarning)

@@ -1,4 +1,4 @@
-import { RowsLook, type RowsSeen } from '../io/formats/rows-seen.ts'
+import { SchemaInferrer, type RowSchema } from '../io/formats/row-schema.ts'
 import type { RowFormat } from '../io/formats/packed-rows.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
@@ -18,7 +18,7 @@ type JobOptions = Probe['options']
 
 /** Rows whose columns are known. */
 export interface InferredRows extends Disposable {
-  seen: RowsSeen
+  seen: RowSchema
   /** The rows to write. */
   dataset: Dataset
   /** All rows are computed and cached until this is disposed, and accumulators have counted them. */
@@ -63,13 +63,13 @@ export async function inferColumns(
   const cache = stack.use(
     new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format, partitionBy)), name),
   )
-  const summary = new RowsLook()
+  const summary = new SchemaInferrer()
   await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
   await cache.registered(options)
   const rows = steps(cache.dataset.lineage, name, [{ op: 'flatMap', fn: builtin('unpackRows') }])
   const held = stack.move()
   return {
-    seen: summary.seen(),
+    seen: summary.schema(),
     dataset: derived(dataset, rows),
     isCached: true,
     [Symbol.dispose]: () => held.dispose(),
@@ -82,16 +82,16 @@ export async function sampleColumns(
   name: string,
   format: RowFormat,
   options: JobOptions,
-): Promise<RowsSeen> {
-  const summary = new RowsLook()
+): Promise<RowSchema> {
+  const summary = new SchemaInferrer()
   const sample = (open: readonly string[]): Promise<void> => {
     const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open])
     return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
   }
   await sample([])
-  const open = summary.seen().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
+  const open = summary.schema().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
   if (format === 'parquet' && open.length > 0) await sample(open)
-  return summary.seen()
+  return summary.schema()
 }
 
 /** Runs a job whose last step summarizes the columns of each partition. */
@@ -99,7 +99,7 @@ async function gather(
   { lineage, environment }: Dataset,
   name: string,
   step: LineageStep,
-  summary: RowsLook,
+  summary: SchemaInferrer,
   { signal, labels, taskTimeoutMs }: JobOptions,
   isHelper: boolean,
 ): Promise<void> {
@@ -108,6 +108,6 @@ async function gather(
   const plan = await freeze(sampling, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
   const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
   await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
-    for (const row of rows) summary.merge(row as RowsSeen)
+    for (const row of rows) summary.merge(row as RowSchema)
   })
 }

@@ -3,7 +3,12 @@ import { cannotAppend, SAVE_MODES, type SaveMode } from '../../base/output-layou
 import { invalid } from '../lineage/arguments.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
-import { savedLineage, type ModeOptions, type PackedOptions, type Sink } from '../lineage/saved-lineage.ts'
+import {
+  savedLineage,
+  type ModeOptions,
+  type CompressionOptions,
+  type Sink,
+} from '../lineage/saved-lineage.ts'
 import type { JobLabels, OutputPart } from '../plan/job-runner.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
@@ -24,7 +29,7 @@ export type FileContent = ArrayBufferView | ArrayBuffer | string
 
 export interface SaveOptions extends ActionOptions, OutputOptions {}
 
-export interface PackedSaveOptions extends SaveOptions, PackedOptions {}
+export interface CompressedSaveOptions extends SaveOptions, CompressionOptions {}
 
 /** @param more Modes that only this operator has. @throws PLAN_INVALID */
 export function modeOf<More extends string = never>(

@@ -39,7 +39,7 @@ export class TemporaryCache implements Disposable {
   async registered({ signal }: AbortOptions): Promise<void> {
     const { fingerprint, partitions } = (await sketch(this.dataset, { signal })).nodes.at(-1)!
     for (const pauseMs of PAUSES_MS) {
-      const [report] = await this.dataset.environment.runner.kept([fingerprint], { signal })
+      const [report] = await this.dataset.environment.runner.cacheReports([fingerprint], { signal })
       if ((report?.partitions ?? 0) >= partitions) return
       await sleep(pauseMs, { signal })
     }
@@ -47,7 +47,7 @@ export class TemporaryCache implements Disposable {
 
   [Symbol.dispose](): void {
     const { lineage, environment } = this.dataset
-    const fingerprints = [...lineage.marks.keptAs]
+    const fingerprints = [...lineage.marks.cachedAs]
     unpersist(this.dataset)
     if (fingerprints.length > 0)
       setTimeout(() => environment.runner.forget(fingerprints), RELEASE_AGAIN_MS).unref()

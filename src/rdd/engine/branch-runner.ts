@@ -1,11 +1,11 @@
 import { ShoalError } from '../../base/errors.ts'
 import { onlyKeys, tokeniserOf } from '../../closure/index.ts'
-import { RowEncoder } from '../../rows/codec/index.ts'
-import { keptVersion } from '../plan/kept-version.ts'
+import { RowEncoder } from '../../rows/index.ts'
+import { cacheVersion } from '../plan/cache-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
 import type { NodeId, PlanNode } from '../plan/plan.ts'
 import { MEMORY_LEVEL } from '../plan/storage-level.ts'
-import { keptBlockId } from '../plan/task.ts'
+import { cachedBlockId } from '../plan/task.ts'
 import {
   cachedBlocks,
   pairDecoder,
@@ -119,7 +119,7 @@ export class BranchRunner {
     const [first, ...rest] = branch.steps
     if (node.op !== 'shuffle' || node.combine.kind !== 'none' || first?.step.op !== 'sort') return false
     const check = (): void => this.#task.checkCancelled()
-    const memory = this.#task.holding(first.operator)
+    const memory = this.#task.reservation(first.operator)
     const chunks = this.#buckets(branch.leaf, branch.partition)
     const sorted = await sortTexts(chunks, memory, first.step.ascending, check)
     if (sorted.kind === 'values') {
@@ -231,7 +231,7 @@ export class BranchRunner {
           nothing(),
           this.#task,
         )
-        return { kind: 'stream', blocks, memory: this.#task.holding(operatorName(node)) }
+        return { kind: 'stream', blocks, memory: this.#task.reservation(operatorName(node)) }
       }
       case 'shuffle':
         return this.#shuffled(leaf, node, partition, fillsTable)
@@ -262,14 +262,14 @@ export class BranchRunner {
    */
   async #cached(id: NodeId, node: PlanNode, partition: number): Promise<BlockSource> {
     const { input, plan, ports } = this.#task
-    const { kept } = ports
-    const version = keptVersion(plan, { node: id, partition }, input.shuffles)
+    const { cache: kept } = ports
+    const version = cacheVersion(plan, { node: id, partition }, input.shuffles)
     const key = { fingerprint: node.fingerprint, partition, version }
-    const known = await kept.read(key, input.holders[keptBlockId(key)] ?? [])
+    const known = await kept.read(key, input.holders[cachedBlockId(key)] ?? [])
     if (known !== undefined) {
       this.#task.metrics.cacheHits++
       if (Symbol.iterator in known) return { kind: 'blocks', blocks: cachedBlocks(known) }
-      const memory = this.#task.holding(operatorName(node))
+      const memory = this.#task.reservation(operatorName(node))
       return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
     }
     if (node.op === 'kept') throw checkpointLost(node, partition)
@@ -293,15 +293,15 @@ export class BranchRunner {
     operator: string,
   ): Promise<Iterable<Uint8Array>> {
     const encoder = new RowEncoder()
-    const reservation = this.#task.holding(operator)
+    const reservation = this.#task.reservation(operator)
     // Encoded rows are drained after each slice, which bounds their size.
-    const measure = (): void => reservation.hold(encoder.heldBytes - reservation.bytes)
+    const measure = (): void => reservation.forceGrow(encoder.heldBytes - reservation.bytes)
     const slice = (): Promise<void> | undefined => writer.take(encoder)
     const hooks = { slice, block: this.blockHook(branch, () => encoder.flush(), measure) }
     const state: EncoderState = { encoder }
     await this.drive(branch, { name: 'cache', signature: 'cache', sink: () => encoderSink, state, hooks })
     const chunks = await writer.finish(encoder)
-    reservation.hold(-reservation.bytes)
+    reservation.forceGrow(-reservation.bytes)
     return chunks
   }
 
@@ -313,7 +313,7 @@ export class BranchRunner {
     const open: StreamFunction = (_none, _partition, signal) =>
       fileRows(this.#task, node, partition, read, signal)
     const blocks = streamedBlocks(open, nothing(), this.#task)
-    return { kind: 'stream', blocks, memory: this.#task.holding(operator) }
+    return { kind: 'stream', blocks, memory: this.#task.reservation(operator) }
   }
 
   async #shuffled(
@@ -324,7 +324,7 @@ export class BranchRunner {
   ): Promise<BlockSource> {
     const operator = operatorName(node)
     const chunks = this.#buckets(id, partition)
-    const memory = this.#task.holding(operator)
+    const memory = this.#task.reservation(operator)
     const combine = reduceSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
     const decoder = combine !== null || fillsTable ? coalescingDecoder : pairDecoder
     const source: BlockSource = { kind: 'chunks', chunks, decoder, memory }
@@ -403,7 +403,7 @@ export class BranchRunner {
 
   async #cartesian(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
-    const memory = this.#task.holding(operatorName(node))
+    const memory = this.#task.reservation(operatorName(node))
     return await cartesianSource(() => this.#rows(left), await this.#rows(right), memory)
   }
 
@@ -412,7 +412,7 @@ export class BranchRunner {
     fill: (state: GroupState, hooks: SinkHooks) => Promise<void>,
   ): Promise<BlockSource> {
     const task = this.#task
-    const reservations = { keys: task.holding(operator), values: task.holding(operator) }
+    const reservations = { keys: task.reservation(operator), values: task.reservation(operator) }
     const spilling = new SpillingTable(aggregator, reservations, () => task.checkCancelled())
     const state: GroupState = { table: spilling.table, spilling, valueBytes: 0, seen: 0, isClosed: false }
     await fill(state, { block: () => spilling.measure(state) })

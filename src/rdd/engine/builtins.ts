@@ -8,7 +8,7 @@ import { SAMPLING_BUILTINS } from './builtins/sampling-builtins.ts'
 import { SHARED_BUILTINS } from './builtins/shared-builtins.ts'
 import { SKETCH_BUILTINS } from './builtins/sketch-builtins.ts'
 import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
-import type { BuiltinMaker } from '../task/stream-step.ts'
+import type { BuiltinFactory } from '../task/stream-step.ts'
 
 /**
  * The built-in functions, by the names that plans use. Add the factory of a new one here, or in `builtins/` if it takes
@@ -20,14 +20,14 @@ import type { BuiltinMaker } from '../task/stream-step.ts'
  * function may serve several stages (stage-functions.ts), so it must hold no state between partitions.
  */
 
-type Fn = ReturnType<BuiltinMaker>
+type Fn = ReturnType<BuiltinFactory>
 type Unary = (value: unknown) => unknown
 type Binary = (left: unknown, right: unknown) => unknown
 type Pair = readonly [unknown, unknown]
 /** A row of a cogroup: the key and the values of each parent. */
 type Grouped = readonly [unknown, readonly (readonly unknown[])[]]
 
-const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
+const RECORD_BUILTINS: Record<string, BuiltinFactory> = {
   identity: () => (value: unknown) => value,
   first: () => (left: unknown) => left,
   second: () => (_left: unknown, right: unknown) => right,
@@ -106,7 +106,7 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
   },
 }
 
-const SHARED: Record<string, BuiltinMaker> = {
+const SHARED: Record<string, BuiltinFactory> = {
   ...SHARED_BUILTINS,
   ...SAMPLING_BUILTINS,
   ...SKETCH_BUILTINS,
@@ -134,11 +134,11 @@ export function resolveFunction(ref: FunctionRef, deserialize: (ref: ClosureRef)
   throw new ShoalError('PLAN_INVALID', { reason }, `${reason}: it was made by another version of Shoal`)
 }
 
-function recompiled(factory: BuiltinMaker, name: string): BuiltinMaker {
+function recompiled(factory: BuiltinFactory, name: string): BuiltinFactory {
   const text = `'use strict'\nreturn (${String(factory)})`
-  return (generateFunction([], text, name) as () => BuiltinMaker)()
+  return (generateFunction([], text, name) as () => BuiltinFactory)()
 }
 
-function call(factory: BuiltinMaker, parts: readonly unknown[]): Fn {
+function call(factory: BuiltinFactory, parts: readonly unknown[]): Fn {
   return (factory as (...parts: readonly unknown[]) => Fn)(...parts)
 }

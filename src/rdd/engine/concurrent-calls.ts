@@ -29,8 +29,8 @@ export class ConcurrentCalls {
   /** Calls the function with each element as the limit allows. The last calls may still be in flight on return. */
   async each(fn: Each, elements: Iterable<unknown>, signal?: AbortSignal): Promise<void> {
     for (const element of elements) {
-      if (this.#isBlocked(ASYNC_CALLS.atOnce)) {
-        await this.#fewerThan(ASYNC_CALLS.atOnce)
+      if (this.#isBlocked(ASYNC_CALLS.concurrency)) {
+        await this.#fewerThan(ASYNC_CALLS.concurrency)
         signal?.throwIfAborted()
       }
       try {

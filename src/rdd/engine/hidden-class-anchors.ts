@@ -1,4 +1,4 @@
-import { decodeBatches, encodeRows, RowEncoder, TextSlices } from '../../rows/codec/index.ts'
+import { decodeBatches, encodeRows, RowEncoder, TextSlices } from '../../rows/index.ts'
 import { invalid } from './branch.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import type { BucketState, EncoderState, FoldState } from './sinks/sinks.ts'
@@ -13,7 +13,7 @@ import { SpillingTable } from './tables/spilling-table.ts'
  * first.
  */
 export function hiddenClassAnchors(): unknown[] {
-  const memory = new TaskMemory(0).holding('')
+  const memory = new TaskMemory(0).reservation('')
   const spilling = new SpillingTable(cogrouping(2), { keys: memory, values: memory }, () => {})
   const output = new ShuffleWriter(1, null, memory, () => {
     throw invalid('an anchor has no files')

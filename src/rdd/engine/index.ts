@@ -1,6 +1,6 @@
 export {
   checkFrame,
-  damaged,
+  corruptPartition,
   framedChunks,
   frameHead,
   FRAME_HEAD_BYTES,

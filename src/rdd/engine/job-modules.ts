@@ -1,4 +1,4 @@
-import { moduleRunner, preloadPackages, THIS_THREAD, type ReviveContext } from '../../closure/index.ts'
+import { moduleRunner, preloadPackages, THIS_THREAD, type DeserializeContext } from '../../closure/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { ModuleVariables } from './builtins/setup-cache.ts'
 
@@ -8,7 +8,7 @@ export interface LoadedModules {
   /** The values that the variables of these modules had when the job's action was called. */
   variables: ModuleVariables
   /** Assigns those values to the variables. @returns The variables that changed. */
-  refresh(context: ReviveContext): Set<string>
+  refresh(context: DeserializeContext): Set<string>
 }
 
 /** Runs the modules of a plan, and loads its packages. Local tasks have all that already. */

@@ -22,7 +22,7 @@ import {
 import { failedWith } from '../task/failed-element.ts'
 import { isPromise } from '../../rows/values/awaited.ts'
 import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks/sinks.ts'
-import type { MemoryHolding } from '../task/task-memory.ts'
+import type { MemoryReservation } from '../task/task-memory.ts'
 
 /** A step with callable functions. A step over a whole partition separates two fused loops. */
 export type ResolvedStep =
@@ -44,7 +44,7 @@ export interface PipelineContext extends StreamContext {
   countRead(elements: number): void
   /** A loop over text threw at `block.failedAt`. */
   failedIn(block: Block): void
-  holding(operator: string): MemoryHolding
+  reservation(operator: string): MemoryReservation
 }
 
 /** The pipeline calls these while its last loop runs. */
@@ -124,14 +124,18 @@ export class Pipeline<State, Result = number> {
     for (const breaker of this.#breakers) {
       const isSource = current === source && isInput(source)
       if (breaker.op === 'sort') {
-        const sort = new ExternalSort(context.holding(breaker.operator), breaker.keysOf, breaker.ascending)
+        const sort = new ExternalSort(
+          context.reservation(breaker.operator),
+          breaker.keysOf,
+          breaker.ascending,
+        )
         const slice = (): undefined => sort.measure()
         await drive(breaker.loop, current, sort.state, context, isSource, { slice })
         current = { kind: 'blocks', blocks: sort.sorted(() => context.checkCancelled()) }
       } else if (breaker.op === 'stream') {
         const input = streamedSlices(breaker.loop, current, context, isSource)
         const blocks = streamedBlocks(breaker.fn as StreamFunction, input, context, partitions.next().value)
-        current = { kind: 'stream', blocks, memory: context.holding(breaker.operator) }
+        current = { kind: 'stream', blocks, memory: context.reservation(breaker.operator) }
       } else {
         const input = new RowIterator(slices(breaker.loop, await syncBlocksOf(current), context, isSource))
         try {
@@ -165,7 +169,7 @@ export async function returnedSource(
   if (isIterable(output) || !isAsyncIterable(output))
     return { kind: 'blocks', blocks: returnedBlocks(output, operator, input), made: true }
   const blocks = awaitedBlocks(output, context, error => failedAt(input, error))
-  return { kind: 'stream', blocks, memory: context.holding(operator), made: true }
+  return { kind: 'stream', blocks, memory: context.reservation(operator), made: true }
 }
 
 function failedAt(input: RowIterator | undefined, error: unknown): void {

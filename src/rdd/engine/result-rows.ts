@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
-import { joined, RowEncoder } from '../../rows/codec/index.ts'
+import { joined, RowEncoder } from '../../rows/index.ts'
 import type { SpillFile } from '../plan/task.ts'
-import type { MemoryHolding } from '../task/task-memory.ts'
+import type { MemoryReservation } from '../task/task-memory.ts'
 
 const NO_BYTES = new Uint8Array()
 
@@ -19,7 +19,7 @@ export interface FinishedRows {
  */
 export class ResultRows {
   readonly encoder = new RowEncoder()
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #openOutput: () => SpillFile
   readonly #fileBytesMin: number
   #file: SpillFile | undefined
@@ -29,7 +29,7 @@ export class ResultRows {
   #checksum = 0
 
   /** @param fileBytesMin Results of at least this size go to a file, unless the disk is full. */
-  constructor(memory: MemoryHolding, openOutput: () => SpillFile, fileBytesMin = Infinity) {
+  constructor(memory: MemoryReservation, openOutput: () => SpillFile, fileBytesMin = Infinity) {
     this.#memory = memory
     this.#openOutput = openOutput
     this.#fileBytesMin = fileBytesMin
@@ -42,7 +42,7 @@ export class ResultRows {
     this.#memory.spill.bytes += this.#write()
     // The open batch stays in memory. It is at most a megabyte, except with huge rows.
     this.#memory.tryResize(0)
-    this.#memory.hold(this.encoder.heldBytes)
+    this.#memory.forceGrow(this.encoder.heldBytes)
   }
 
   /** @returns how many bytes it wrote */

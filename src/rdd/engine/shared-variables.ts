@@ -6,17 +6,17 @@ import {
   type AccumulatorUpdates,
 } from '../shared/accumulator.ts'
 import type { SharedPort, ShippedHandle } from '../../closure/index.ts'
-import { takeUndeclared } from '../../rows/codec/index.ts'
+import { takeUndeclared } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { DROPS_ID, type DropReport } from '../shared/drop-report.ts'
 import {
-  describeNotices,
-  NoticeBook,
-  NOTICES_ID,
+  describeUndecodable,
+  EncodingWarnings,
+  ENCODING_WARNINGS_ID,
   TaskWarnings,
   UNDECLARED_ID,
   WARNINGS_ID,
-} from '../shared/notices.ts'
+} from '../shared/task-warnings.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { TaskPorts } from '../plan/task.ts'
 
@@ -31,7 +31,7 @@ export class SharedVariables implements SharedPort {
   /** False for a detached job, which has no requester to receive updates and warnings. */
   readonly #hasRequester: boolean
   /** Reset for each attempt. */
-  readonly notices = new NoticeBook()
+  readonly notices = new EncodingWarnings()
   readonly warnings = new TaskWarnings()
   readonly #printed = new Set<string>()
   readonly drops: DropReport[] = []
@@ -58,8 +58,8 @@ export class SharedVariables implements SharedPort {
     for (const [id, share] of this.#shares) if (share.begun) updates.push([id, share.take()])
     if (!this.notices.isEmpty) {
       const notices = this.notices.take()
-      if (this.#hasRequester) updates.push([NOTICES_ID, notices])
-      else console.warn(describeNotices(notices))
+      if (this.#hasRequester) updates.push([ENCODING_WARNINGS_ID, notices])
+      else console.warn(describeUndecodable(notices))
     }
     const warnings = this.warnings.take()
     if (!this.#hasRequester) this.#print(warnings)

@@ -1,5 +1,5 @@
 import { serialize } from 'node:v8'
-import { statelessFunction, type CapturedState, type ReviveContext } from '../../closure/index.ts'
+import { statelessFunction, type CapturedState, type DeserializeContext } from '../../closure/index.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
 import { invalid } from './branch.ts'
@@ -14,7 +14,7 @@ export interface JobCode {
   /** By the name of a StageFunctions. */
   states: Map<string, CapturedState>
   /** Deserializes a closure into a new function. */
-  deserialize: (closure: Uint8Array, context: ReviveContext) => Function
+  deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
 }
 
 /** The functions of one stage in one worker, which share what they captured, and the code that is compiled around them. */

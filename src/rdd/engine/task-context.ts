@@ -1,20 +1,20 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
 import type { Block } from '../task/blocks/block.ts'
-import { failedLine, type LineLocation } from '../task/blocks/text-place.ts'
+import { failedLine, type LineLocation } from '../task/blocks/line-location.ts'
 import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
 import { emptyReport, PieceDrops, type DropReport } from '../shared/drop-report.ts'
-import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
+import type { EncodingWarnings, TaskWarnings } from '../shared/task-warnings.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import { TaskSpill } from '../task/task-spill.ts'
 
 /** What the `TaskRunner` provides to each task. */
 export interface TaskEnvironment {
   ports: TaskPorts
-  notices: NoticeBook
+  notices: EncodingWarnings
   warnings: TaskWarnings
   drops: DropReport[]
 }
@@ -103,8 +103,8 @@ export class TaskContext implements PipelineContext {
     this.#largestKey = key
   }
 
-  holding(operator: string): ReturnType<TaskMemory['holding']> {
-    return this.#memory.holding(operator)
+  reservation(operator: string): ReturnType<TaskMemory['reservation']> {
+    return this.#memory.reservation(operator)
   }
 
   get spill(): TaskSpill {

@@ -5,9 +5,9 @@ import { withoutHelperNames } from '../../closure/index.ts'
 import { GENERATED_FILE } from '../../rows/codec/generated-function.ts'
 import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
 import { JsonLineError } from '../io/formats/json-line.ts'
-import { failedElement, shortly } from '../task/failed-element.ts'
+import { failedElement, abbreviate } from '../task/failed-element.ts'
 import { errorHint } from './error-hints.ts'
-import type { LineLocation } from '../task/blocks/text-place.ts'
+import type { LineLocation } from '../task/blocks/line-location.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
 /** Stack frames of the engine and of Node, which are hidden from the user. */
@@ -63,7 +63,7 @@ function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | unde
       ? `, ${line.line} of ${line.path}`
       : failed === undefined
         ? ''
-        : `, element ${shortly(failed.element)}`
+        : `, element ${abbreviate(failed.element)}`
   return toWire(
     new ShoalError(
       'TASK_FAILED',

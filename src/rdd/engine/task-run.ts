@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { decodeRows } from '../../rows/codec/index.ts'
+import { decodeRows } from '../../rows/index.ts'
 import { partName } from '../plan/detached-job.ts'
 import { encodePieces } from '../plan/inputs/file-pieces.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
@@ -55,7 +55,7 @@ export class TaskRun {
   async #result(branch: Branch): Promise<TaskOutcome> {
     const { ports } = this.#task
     const openOutput = (): SpillFile => ports.openSpill('kept')
-    const result = new ResultRows(this.#task.holding('the result'), openOutput, ports.resultFileBytesMin)
+    const result = new ResultRows(this.#task.reservation('the result'), openOutput, ports.resultFileBytesMin)
     try {
       await this.#resultRows(branch, result)
       const { rows, sizeBytes, checksum, content } = result.finish()
@@ -117,7 +117,7 @@ export class TaskRun {
   /** Counts how often each element occurs. A table at the end of the loop does that faster than the builtin. */
   async #occurrences(branch: Branch): Promise<[element: unknown, count: unknown][]> {
     const name = 'countByValue'
-    const table = new AggregationTable(this.#task.holding(name), { freezes: false })
+    const table = new AggregationTable(this.#task.reservation(name), { freezes: false })
     const state: TableState = { table, spilling: null }
     await this.#runner.drive(branch, { name, sink: () => occurrenceSink, state })
     return table.keys.map((key, i) => [key, table.values[i]])
@@ -197,7 +197,7 @@ export class TaskRun {
     const { partitions } = node.by
     const partitionOf = this.#functions.partitionOf(node)
     const openOutput = (): SpillFile => this.#task.ports.openSpill('kept')
-    const output = new ShuffleWriter(partitions, partitionOf, this.#task.holding(operator), openOutput)
+    const output = new ShuffleWriter(partitions, partitionOf, this.#task.reservation(operator), openOutput)
     const combine = mapSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
     const signature = ['shuffle', operator, node.by, node.combine]
     if (combine === null) {
@@ -232,7 +232,7 @@ export class TaskRun {
     output: ShuffleWriter,
     operator: string,
   ): Promise<void> {
-    const reservation = this.#task.holding(operator)
+    const reservation = this.#task.reservation(operator)
     const table = new AggregationTable(reservation, { freezes: false })
     const slice = (): undefined => {
       if (isFull(table, reservation)) output.take(table)

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { reviveClosure, type ReviveContext } from '../../closure/index.ts'
-import { declareClass, isDeclared, writeForOlderReaders } from '../../rows/codec/index.ts'
+import { deserializeClosure, type DeserializeContext } from '../../closure/index.ts'
+import { declareClass, isDeclared, writeForOlderReaders } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
@@ -16,7 +16,7 @@ import type { FragmentSource } from './branch-runner.ts'
 
 export interface TaskRunnerOptions {
   /** Deserializes a closure into a new function. Tests replace it. */
-  deserialize?: (closure: Uint8Array, context: ReviveContext) => Function
+  deserialize?: (closure: Uint8Array, context: DeserializeContext) => Function
   /** Computes the SQL fragments of plans. @default none: their tasks fail */
   fragmentSource?: FragmentSource | undefined
 }
@@ -33,7 +33,7 @@ let runners = 0
 export class TaskRunner {
   /** Never read. These objects only have to stay alive. */
   static readonly hiddenClassAnchors = hiddenClassAnchors()
-  readonly #deserialize: (closure: Uint8Array, context: ReviveContext) => Function
+  readonly #deserialize: (closure: Uint8Array, context: DeserializeContext) => Function
   readonly #fragmentSource: FragmentSource | undefined
   readonly #jobs = new Map<string, Job>()
   readonly #setups = new SetupCache()
@@ -43,7 +43,7 @@ export class TaskRunner {
   readonly #number = runners++
 
   constructor(options: TaskRunnerOptions = {}) {
-    this.#deserialize = options.deserialize ?? reviveClosure
+    this.#deserialize = options.deserialize ?? deserializeClosure
     this.#fragmentSource = options.fragmentSource
   }
 

@@ -190,7 +190,7 @@ export class JobTracer {
   }
 
   /** The end of a job that was over before this leader got its plan. */
-  endedUnled(jobId: string, status: 'done' | 'cancelled', epochMs: number): JobEvent {
+  endedBeforeSubmission(jobId: string, status: 'done' | 'cancelled', epochMs: number): JobEvent {
     const stamp = {
       v: JOB_EVENT_VERSION,
       jobId,

@@ -9,7 +9,7 @@ import type { JobSpec } from '../scheduler/scheduler-types.ts'
 const OPERATORS_MAX = 6
 
 /** Describes the stages of a job for its `job-started` event. */
-export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'keptAt'>): PlannedStage[] {
+export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'cachedAt'>): PlannedStage[] {
   let readsLeft: number = JOB_EVENTS.readsMax
   return spec.stages.map(stage => {
     const nodes = stageNodes(plan, stage).map(id => plan.nodes[id]!)
@@ -24,7 +24,7 @@ export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'keptAt
       tasks: stage.partitions.length,
       parents: stage.parents,
       sink: stage.sink.kind,
-      kept: Object.keys(spec.keptAt[stage.id] ?? {}).length,
+      kept: Object.keys(spec.cachedAt[stage.id] ?? {}).length,
       ...(reads.length > 0 && { reads }),
     }
   })

@@ -1,9 +1,14 @@
-import { distinctNeeds, mergeModules, type ClosureLinks, type SharedHandle } from '../../closure/index.ts'
+import {
+  distinctDependencies,
+  mergeModules,
+  type ClosureLinks,
+  type SharedHandle,
+} from '../../closure/index.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { encodeModules } from '../plan/modules-codec.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { Action, ClosureRef, Plan, PlanNode } from '../plan/plan.ts'
-import { keptLevel, strongerLevel } from '../plan/storage-level.ts'
+import { cacheLevelOf, strongerLevel } from '../plan/storage-level.ts'
 import { Accumulator } from '../shared/accumulator.ts'
 import { Broadcast } from '../shared/broadcast.ts'
 import {
@@ -53,7 +58,7 @@ export function assemblePlan(
   const numbered = closures.numbered(action, [action])
   const modules = [...new Set([...closures.used].flatMap(closure => closure.modules ?? []))]
   const users = [...closures.used, ...modules]
-  const needed = distinctNeeds(users.flatMap(each => each.packages).concat(packages))
+  const needed = distinctDependencies(users.flatMap(each => each.packages).concat(packages))
   const plan: Plan = {
     version: 2,
     nodes,
@@ -86,9 +91,9 @@ function mark(node: PlanNode, frozen: FrozenNode, marks: RddMarks, untried: Map<
   // The RDD may have been persisted again, with other captured values, since a descendant took this node.
   if (level === undefined || (snapshot !== undefined && snapshot.node.fingerprint !== frozen.fingerprint))
     return
-  node.level = node.level === undefined ? keptLevel(level) : strongerLevel(node.level, keptLevel(level))
+  node.level = node.level === undefined ? cacheLevelOf(level) : strongerLevel(node.level, cacheLevelOf(level))
   node.cached = true
-  marks.keptAs.add(node.fingerprint)
+  marks.cachedAs.add(node.fingerprint)
   if (snapshot?.state === 'untried') untried.set(snapshot, marks)
 }
 

@@ -15,7 +15,7 @@ import {
 /** The fields that every new node has: its label, its call site and empty marks. */
 export function origin(label: string): Pick<Lineage, 'label' | 'at' | 'marks'> {
   const at = callSite()
-  return { label, ...(at !== undefined && { at }), marks: { keptAs: new Set() } }
+  return { label, ...(at !== undefined && { at }), marks: { cachedAs: new Set() } }
 }
 
 /** Lets an internal node merge with others of equal content and parents, such as the same step of two queries. */

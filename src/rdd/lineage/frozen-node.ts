@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { pack } from '../../base/wire.ts'
-import type { ClosureLinks, JobModules, PackageNeed, SharedHandle } from '../../closure/index.ts'
+import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
 import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
@@ -18,7 +18,7 @@ export interface RddMarks {
   /** Where computed partitions are cached; not at all when absent. */
   level?: StorageLevel
   /** Fingerprints under which peers may cache it, for unpersist. */
-  keptAs: Set<string>
+  cachedAs: Set<string>
   /** For a persisted RDD: the node that its first action froze. */
   snapshot?: Snapshot
 }
@@ -47,7 +47,7 @@ export class FrozenClosure implements ClosureRef {
   readonly id = -1
   readonly bytes: Uint8Array
   readonly hash: string
-  readonly packages: readonly PackageNeed[]
+  readonly packages: readonly PackageDependency[]
   readonly handles: readonly SharedHandle[]
   /** The keys of `shares` mean the same in all closures of one group. */
   readonly group: symbol
@@ -58,7 +58,7 @@ export class FrozenClosure implements ClosureRef {
   constructor(
     bytes: Uint8Array,
     group: symbol,
-    packages: readonly PackageNeed[],
+    packages: readonly PackageDependency[],
     handles: readonly SharedHandle[] = [],
     { modules, state = [] }: ClosureModules = {},
   ) {

@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
-import type { TextReading } from '../../base/content/text-bytes.ts'
-import type { ClosureLinks, PackageNeed, TracedClosure } from '../../closure/index.ts'
+import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
+import type { ClosureLinks, PackageDependency, TracedClosure } from '../../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { Fragment, TableVersion } from '../plan/fragment.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
@@ -42,7 +42,7 @@ export type LineageFn =
       kind: 'captured'
       closure: Uint8Array
       links: ClosureLinks | undefined
-      packages: readonly PackageNeed[]
+      packages: readonly PackageDependency[]
     }
 
 export type LineageStep = Step<LineageFn>
@@ -118,7 +118,7 @@ export type Lineage = LineageBase &
         minPartitions: number
         /** The specified encoding makes files unsplittable. */
         isWhole?: boolean
-      } & TextReading &
+      } & TextDecodingOptions &
         TolerantText)
     | {
         op: 'files'

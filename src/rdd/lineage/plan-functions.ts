@@ -2,7 +2,7 @@ import {
   captureJob,
   encodeClosure,
   linkClosures,
-  type PackageNeed,
+  type PackageDependency,
   type TracedClosure,
 } from '../../closure/index.ts'
 import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
@@ -17,7 +17,7 @@ const warned = new WeakMap<CaptureEnvironment['capture'], Set<string>>()
 let serials = 0
 
 type UserFn = Extract<LineageFn, { kind: 'user' }>
-type Environment = CaptureEnvironment & { classes: { packages: readonly PackageNeed[] } }
+type Environment = CaptureEnvironment & { classes: { packages: readonly PackageDependency[] } }
 
 /** The functions of one action. Each is captured once, and knows what it shares with the others. */
 export class PlanFunctions {

@@ -1,4 +1,4 @@
-import { encodeRows } from '../../rows/codec/index.ts'
+import { encodeRows } from '../../rows/index.ts'
 import type { KeySample } from '../engine/builtins/shared-builtins.ts'
 import { compareValues } from '../../rows/values/ordering.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { atCaller } from '../call-site.ts'
-import { decodeRows, wholeBatches } from '../../rows/codec/index.ts'
+import { decodeRows, wholeBatches } from '../../rows/index.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { settleSnapshots } from './snapshots.ts'

@@ -6,7 +6,7 @@ import { storedColumns } from '../io/formats/named-files.ts'
 import type { RowFormat } from '../io/formats/packed-rows.ts'
 import { parquetColumns, type ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { checkedColumns } from '../io/formats/parquet/parquet-types.ts'
-import type { RowsSeen } from '../io/formats/rows-seen.ts'
+import type { RowSchema } from '../io/formats/row-schema.ts'
 import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
@@ -28,13 +28,13 @@ export interface Sink {
   inferred?: {
     format: RowFormat
     /** The same sink with the columns inferred from all partitions. */
-    sinkOf(seen: RowsSeen): Sink
+    sinkOf(seen: RowSchema): Sink
     /** The same sink for the elements of `withSummary`. */
     packedSink: Sink
   }
 }
 
-export interface PackedOptions {
+export interface CompressionOptions {
   /**
    * Compresses each part file, and names it `….gz` or `….zst`. Readers detect the codec from the content. @default not
    * compressed
@@ -62,7 +62,7 @@ interface PartSink extends Pick<Sink, 'name' | 'suffix'> {
   layout: OutputLayout
 }
 
-export function textSink(options: PackedOptions & ModeOptions = {}): Sink {
+export function textSink(options: CompressionOptions & ModeOptions = {}): Sink {
   const { codec, mode } = options
   const sink = laidOut(
     {
@@ -77,7 +77,7 @@ export function textSink(options: PackedOptions & ModeOptions = {}): Sink {
   return codec === undefined && !sink.isNamed ? { ...sink, action: 'saveText' } : sink
 }
 
-export function objectSink({ codec, mode }: PackedOptions & ModeOptions = {}): Sink {
+export function objectSink({ codec, mode }: CompressionOptions & ModeOptions = {}): Sink {
   const writer = builtin('objectBytes', [], [codec ?? null])
   const layout: OutputLayout = { format: 'plain', partitionBy: [] }
   return laidOut(
@@ -96,7 +96,7 @@ export function binarySink(): Sink {
   }
 }
 
-export function jsonLinesSink(options: PackedOptions & ModeOptions & PartitionOptions = {}): Sink {
+export function jsonLinesSink(options: CompressionOptions & ModeOptions & PartitionOptions = {}): Sink {
   const { codec, mode } = options
   const name = 'saveAsJsonLines'
   const partitionBy = partitionColumns(name, options)
@@ -113,7 +113,9 @@ export function jsonLinesSink(options: PackedOptions & ModeOptions & PartitionOp
   )
 }
 
-export function csvSink(options: PackedOptions & ModeOptions & PartitionOptions & CsvSaveOptions = {}): Sink {
+export function csvSink(
+  options: CompressionOptions & ModeOptions & PartitionOptions & CsvSaveOptions = {},
+): Sink {
   const { codec, mode, header, columns, delimiter, quote, escapeFormulas } = options
   const name = 'saveAsCsv'
   const partitionBy = partitionColumns(name, options)

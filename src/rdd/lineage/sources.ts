@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import { isWideEncoding, type TextReading } from '../../base/content/text-bytes.ts'
-import { encodeRows } from '../../rows/codec/index.ts'
+import { isWideEncoding, type TextDecodingOptions } from '../../base/content/text-bytes.ts'
+import { encodeRows } from '../../rows/index.ts'
 import {
   isDropping,
   type BadRecordOptions,
@@ -61,7 +61,7 @@ export function range(start: number, end: number, step: number, numSlices: numbe
   return { op: 'range', ...origin(label), start, step, count, partitions }
 }
 
-export interface TextFileOptions extends TextReading, CorruptFileOptions {
+export interface TextFileOptions extends TextDecodingOptions, CorruptFileOptions {
   /** Blocks are split further to reach this number of partitions. @default 2 */
   minPartitions?: number
 }

@@ -1,5 +1,5 @@
 import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
-import { encodeRows, estimateBytes } from '../../rows/codec/index.ts'
+import { encodeRows, estimateBytes } from '../../rows/index.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { FileRange } from '../plan/plan.ts'

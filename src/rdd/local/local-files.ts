@@ -8,7 +8,7 @@ import {
   SUCCESS_NAME,
   type OutputMerge,
 } from '../../base/output-layout.ts'
-import { isReadWhole } from '../../base/content/text-bytes.ts'
+import { isUnsplittable } from '../../base/content/text-bytes.ts'
 import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
 import { decodePieces } from '../plan/inputs/file-pieces.ts'
 import type {
@@ -84,7 +84,7 @@ export class LocalFiles implements FileResolver {
         const blockId = blockIdOf(fileId)
         this.#blocks.set(blockId, content)
         const blocks = [{ blockId, bytes: content.byteLength }]
-        return { path: file, fileId, blocks, cut: 'lines', packed: isReadWhole(content) }
+        return { path: file, fileId, blocks, cut: 'lines', packed: isUnsplittable(content) }
       })
     })
   }

@@ -1,18 +1,18 @@
 import { crc32 } from 'node:zlib'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
-import { decodeRows } from '../../rows/codec/index.ts'
+import { decodeRows } from '../../rows/index.ts'
 import { TaskRunner } from '../engine/task-runner.ts'
 import {
   partialOf,
   type JobRunner,
-  type KeptReport,
+  type CacheReport,
   type OutputPart,
   type PartialResult,
   type RunOptions,
 } from '../plan/job-runner.ts'
 import { LocalFiles } from './local-files.ts'
-import { MemoryKept } from './memory-kept.ts'
+import { MemoryCache } from './memory-cache.ts'
 import { MemorySpill } from './memory-spill.ts'
 import { setVariables } from './task-variables.ts'
 import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
@@ -51,7 +51,7 @@ export class LocalRunner implements JobRunner {
   readonly #memoryLimitBytes: number
   readonly #envVars: Readonly<Record<string, string>>
   readonly #spill = new MemorySpill()
-  readonly #cache = new MemoryKept()
+  readonly #cache = new MemoryCache()
   /** Decoded once, as a worker does. */
   readonly #broadcasts = new Map<string, { is: unknown }>()
   /** Finished shuffles by fingerprint. Later jobs reuse them, as they do on a mesh. */
@@ -61,7 +61,7 @@ export class LocalRunner implements JobRunner {
   #jobs = 0
 
   /** The cache's capacity. Tests may lower it. */
-  get keptMax(): { memory: number; disk: number } {
+  get cacheBytesMax(): { memory: number; disk: number } {
     return this.#cache.bytesMax
   }
 
@@ -137,7 +137,7 @@ export class LocalRunner implements JobRunner {
     this.#engine.close()
   }
 
-  async kept(fingerprints: readonly string[]): Promise<KeptReport[]> {
+  async cacheReports(fingerprints: readonly string[]): Promise<CacheReport[]> {
     return fingerprints.flatMap(fingerprint => this.#cache.report(fingerprint) ?? [])
   }
 
@@ -207,7 +207,7 @@ export class LocalRunner implements JobRunner {
           if (start < end) yield new Uint8Array(bytes.subarray(start, end))
         }
       },
-      kept: this.#cache,
+      cache: this.#cache,
       broadcast: id => this.#broadcast(id),
       writeOutput: async chunk => void written.push(chunk.slice()),
       cancelled: () => options.signal?.aborted === true,

@@ -1,4 +1,4 @@
-import { joined } from '../../rows/codec/index.ts'
+import { joined } from '../../rows/index.ts'
 import type { SpillFile } from '../plan/task.ts'
 
 /** Spill files of a runner that has no disk of its own: bytes in memory. */

@@ -23,7 +23,7 @@ const cachedDataset = z.object({
 export type CachedDataset = z.infer<typeof cachedDataset>
 
 /** Lists the leader's view of the cache: the named RDDs, or else the largest. */
-export const listKept = message({
+export const listCached = message({
   name: 'rdd.cache.list',
   from: 'everyone',
   request: z.object({ fingerprints: z.array(z.string()).exactOptional() }),

@@ -51,7 +51,7 @@ export const takeResult = message({
 export const detachedStatus = message({
   name: 'rdd.job.standing',
   from: 'everyone',
-  request: z.object({ jobId: z.string(), waitMs: count.max(JOBS.standingWaitMs) }),
+  request: z.object({ jobId: z.string(), waitMs: count.max(JOBS.statusWaitMs) }),
   reply: z.object({
     jobId: z.string(),
     name: z.string(),

@@ -117,7 +117,7 @@ export const tasksEnded = message({
 })
 
 /** Reports changes to this peer's cached partitions, ahead of the result of the task that computed them. */
-export const partitionsKept = message({
+export const partitionsCached = message({
   name: 'rdd.cache.kept',
   from: 'peers',
   request: z.object({ term: count, kept: z.array(cacheChange) }),

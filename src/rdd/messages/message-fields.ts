@@ -35,4 +35,4 @@ export const cacheChange = z.object({
   /** The executor no longer caches it. */
   isGone: z.boolean(),
 })
-export type KeptChange = z.infer<typeof cacheChange>
+export type CacheChange = z.infer<typeof cacheChange>

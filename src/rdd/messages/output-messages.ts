@@ -22,7 +22,7 @@ export const fetchBuckets = message({
 })
 
 /** Fetches a cached partition. The body has its chunks, each with a checksum. */
-export const fetchKept = message({
+export const fetchCached = message({
   name: 'rdd.cache.fetch',
   from: 'peers',
   request: z.object({ fingerprint: z.string(), partition: count, version: z.string().optional() }),
@@ -30,7 +30,7 @@ export const fetchKept = message({
 })
 
 /** Replicates a cached partition, with the body as above. The reply has `kept: false` if the receiver has no space. */
-export const copyKept = message({
+export const replicateCached = message({
   name: 'rdd.cache.copy',
   from: 'peers',
   bodyClass: 'replica',

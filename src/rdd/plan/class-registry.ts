@@ -4,9 +4,9 @@ import {
   encodeClosure,
   checkSerializableClass,
   type CaptureOptions,
-  type PackageNeed,
+  type PackageDependency,
 } from '../../closure/index.ts'
-import { declareClass } from '../../rows/codec/index.ts'
+import { declareClass } from '../../rows/index.ts'
 
 /** A registered class, serialized for plans. */
 export interface DeclaredClass {
@@ -20,7 +20,7 @@ const ID_DIGITS = 16
 /** The classes registered with a context. Their instances keep their class when rows are serialized. */
 export class ClassRegistry {
   readonly classes: DeclaredClass[] = []
-  readonly packages: PackageNeed[] = []
+  readonly packages: PackageDependency[] = []
   /** Closures refer to a registered class by id, so that all functions and rows of a job share one class object. */
   readonly ids = new Map<Function, string>()
 

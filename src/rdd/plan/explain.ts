@@ -5,13 +5,13 @@ import { decodeModules } from './modules-codec.ts'
 import { parentIds } from './plan-graph.ts'
 import { planStages } from './planner.ts'
 import type { NodeId, PartitionerSpec, Plan, PlanNode } from './plan.ts'
-import type { KeptReport } from './job-runner.ts'
+import type { CacheReport } from './job-runner.ts'
 import { levelText, MEMORY_LEVEL } from './storage-level.ts'
 import type { Stage } from './task.ts'
 import { sliceBytes } from './slices.ts'
 
 /** By fingerprint. */
-type CacheReports = ReadonlyMap<string, KeptReport>
+type CacheReports = ReadonlyMap<string, CacheReport>
 const NO_REPORTS: CacheReports = new Map()
 type Annotations = ReadonlyMap<NodeId, string>
 const NO_ANNOTATIONS: Annotations = new Map()
@@ -175,7 +175,7 @@ export function stageNodes(plan: Plan, stage: Stage): NodeId[] {
 /** `cached in memory and on disk, 2 replicas: 3 of 8 partitions are (1.5 MiB in memory)`. */
 function describeCache(
   { level = MEMORY_LEVEL, partitions }: PlanNode,
-  report: KeptReport | undefined,
+  report: CacheReport | undefined,
 ): string {
   const places = [...(level.memory ? ['in memory'] : []), ...(level.disk ? ['on disk'] : [])].join(' and ')
   const copies = level.copies === 1 ? '' : `, ${level.copies} replicas`
@@ -364,7 +364,7 @@ class LineageDrawing {
 }
 
 /** The line that Spark prints below a cached RDD. */
-function storageText({ partitions, memoryBytes, diskBytes }: KeptReport): string {
+function storageText({ partitions, memoryBytes, diskBytes }: CacheReport): string {
   return `    CachedPartitions: ${partitions}; MemorySize: ${sizeText(memoryBytes)}; DiskSize: ${sizeText(diskBytes)}`
 }
 

@@ -46,7 +46,7 @@ export interface RunOptions extends AbortOptions {
 }
 
 /** The cache usage of one RDD. */
-export interface KeptReport {
+export interface CacheReport {
   fingerprint: string
   /** Partitions with at least one replica. */
   partitions: number
@@ -91,7 +91,7 @@ export interface JobRunner {
   /** Forgets cached partitions with these fingerprints, wherever they are; best effort, does not wait. */
   forget(fingerprints: readonly string[]): void
   /** The leader's view of the cache for these fingerprints. Omits those with no cached partition. */
-  kept?(fingerprints: readonly string[], options?: AbortOptions): Promise<KeptReport[]>
+  cacheReports?(fingerprints: readonly string[], options?: AbortOptions): Promise<CacheReport[]>
 }
 
 /** One part file of a saved dataset, as its task reported it. */

@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type * as schema from './schema/plan-schema.ts'
 
 /** A storage level as plain data, for plans. */
-export type KeptLevel = z.infer<typeof schema.cacheLevel>
+export type CacheLevel = z.infer<typeof schema.cacheLevel>
 
 /** PySpark's level names. Rows are always cached in a serialized columnar form, like Spark's `_SER` levels. */
 export type StorageLevelName =
@@ -67,9 +67,9 @@ const LEVELS: readonly StorageLevelName[] = [
 ]
 
 /** The default for a cached plan node. */
-export const MEMORY_LEVEL: KeptLevel = { memory: true, disk: false, copies: 1 }
+export const MEMORY_LEVEL: CacheLevel = { memory: true, disk: false, copies: 1 }
 
-export function keptLevel({ useMemory, useDisk, replication }: StorageLevel): KeptLevel {
+export function cacheLevelOf({ useMemory, useDisk, replication }: StorageLevel): CacheLevel {
   return { memory: useMemory, disk: useDisk, copies: replication }
 }
 
@@ -80,7 +80,7 @@ export function withDisk(level: StorageLevel): StorageLevel {
 }
 
 /** The level that satisfies two RDDs which share their cached data. */
-export function strongerLevel(a: KeptLevel, b: KeptLevel): KeptLevel {
+export function strongerLevel(a: CacheLevel, b: CacheLevel): CacheLevel {
   return {
     memory: a.memory || b.memory,
     disk: a.disk || b.disk,
@@ -89,7 +89,7 @@ export function strongerLevel(a: KeptLevel, b: KeptLevel): KeptLevel {
   }
 }
 
-export function levelText({ memory, disk, copies }: KeptLevel): string {
+export function levelText({ memory, disk, copies }: CacheLevel): string {
   const places = `${disk ? 'Disk ' : ''}${memory ? 'Memory ' : ''}`
   return `${places}Serialized ${copies}x Replicated`
 }

@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import type { WireError } from '../../base/errors.ts'
 import type { NodeId } from './plan.ts'
 import type * as schema from './schema/task-schema.ts'
-import type { KeptLevel } from './storage-level.ts'
+import type { CacheLevel } from './storage-level.ts'
 
 /** Types shared by planner, scheduler, executor and worker. Job → stage → task → attempt. */
 
@@ -120,7 +120,7 @@ export interface TaskPorts {
    */
   fetchBuckets(shuffle: ShuffleInput, reduce: number): AsyncIterable<Uint8Array>
   /** Partitions of cached RDDs. */
-  kept: KeptPorts
+  cache: CachePorts
   /** The value of a broadcast that the plan names, decoded once in the thread. Absent where plans have none. */
   broadcast?(id: string): unknown
   /** Writes the next bytes of a saved part, or its encoded `FilePiece`s if it is named. Resolves when more may come, and the chunk may be overwritten. */
@@ -165,7 +165,7 @@ export interface NativePorts {
   blocks?: { pathOf(blockId: string): string; read(blockId: string): Iterable<Uint8Array> }
 }
 
-export interface KeptKey {
+export interface CacheKey {
   fingerprint: string
   partition: number
   /** See `cacheVersion`. Undefined if the inputs cannot change, or if the reader accepts any version. */
@@ -173,42 +173,42 @@ export interface KeptKey {
 }
 
 /** Whether the cached partition was computed from the wanted inputs. */
-export function isOfVersion(cached: Pick<KeptKey, 'version'>, wanted: Pick<KeptKey, 'version'>): boolean {
+export function isOfVersion(cached: Pick<CacheKey, 'version'>, wanted: Pick<CacheKey, 'version'>): boolean {
   return wanted.version === undefined || wanted.version === cached.version
 }
 
 /** A cached partition, as chunks of whole batches: in shared memory, or in a file with a checksum per chunk. */
-export type KeptContent = KeptKey & { level: KeptLevel; sizeBytes: number } & (
+export type CacheContent = CacheKey & { level: CacheLevel; sizeBytes: number } & (
     | { chunks: readonly Uint8Array[] }
     | { file: string; fileBytes: number }
   )
 
 /** Chunks of whole batches in the row codec. */
-export type KeptRows = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+export type CachedRows = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
-export interface KeptPorts {
+export interface CachePorts {
   /**
    * Reads from this peer, else from the first holder that has it; undefined on a miss. Iteration may throw
    * KEPT_DAMAGED.
    */
-  read(key: KeptKey, holders: readonly string[]): KeptRows | undefined | Promise<KeptRows | undefined>
+  read(key: CacheKey, holders: readonly string[]): CachedRows | undefined | Promise<CachedRows | undefined>
   /**
    * Reserves `bytes` more for a partition; 0 releases its reservation. Evicts the least recently used partitions, but
    * none of the same RDD, which would be needed next. Returns false if that frees too little.
    */
-  room(place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
+  reserve(place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>
   /** Stores a complete partition whose space is reserved. */
-  keep(content: KeptContent): void
+  put(content: CacheContent): void
   /** Creates a file for a partition, to be sealed and stored. */
   openFile(): SpillFile
   readFile(content: { file: string; fileBytes: number }): Iterable<Uint8Array>
 }
 
-export const KEPT_BLOCK = 'kept/'
+export const CACHED_BLOCK = 'kept/'
 
 /** The id of a cached partition among the blocks that a task reads. */
-export function keptBlockId({ fingerprint, partition }: KeptKey): string {
-  return `${KEPT_BLOCK}${fingerprint}/${partition}`
+export function cachedBlockId({ fingerprint, partition }: CacheKey): string {
+  return `${CACHED_BLOCK}${fingerprint}/${partition}`
 }
 
 /** A file of one attempt, with synchronous I/O. All methods but `close` may throw DISK_FULL or DISK_FAILED. */

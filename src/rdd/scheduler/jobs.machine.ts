@@ -55,8 +55,8 @@ export type JobsCommand = z.infer<typeof jobsCommand>
 type CommandOf<Type> = Extract<JobsCommand, { type: Type }>
 export type DetachJob = CommandOf<'detach'>
 export type ResumeJob = CommandOf<'resume'>
-export type GatheredChanges = CommandOf<'jobs'>
-export type JobChange = GatheredChanges['changes'][number]
+export type JobChangeBatch = CommandOf<'jobs'>
+export type JobChange = JobChangeBatch['changes'][number]
 
 type Aged = Pick<ApplyContext, 'term' | 'timeMs'>
 

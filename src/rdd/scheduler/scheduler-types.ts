@@ -21,7 +21,7 @@ export interface JobSpec {
   /** Stage id → partition → peers that hold its input or its cached partition, best first. */
   preferred: Record<number, Record<number, string[]>>
   /** Stage id → partition → peers that cache its input. Tasks wait briefly for them. */
-  keptAt: Record<number, Record<number, string[]>>
+  cachedAt: Record<number, Record<number, string[]>>
   /** Likewise, the peers that the SQL planner chose. Tasks wait for them in the same way. */
   plannedAt?: Record<number, Record<number, string[]>>
   /** Stage id → partition → blockId → holders, passed on to the task. */

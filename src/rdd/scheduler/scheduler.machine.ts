@@ -187,7 +187,7 @@ export class Scheduler {
     return this.#state.jobs.has(jobId)
   }
 
-  isNear(jobId: string): boolean {
+  isLeaderLocal(jobId: string): boolean {
     return this.#state.jobs.get(jobId)?.leaderLocal !== undefined
   }
 

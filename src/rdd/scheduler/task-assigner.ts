@@ -212,7 +212,7 @@ export class TaskAssigner {
 
   /** Peers that have the task's cached input, or else that the SQL planner has chosen without knowing of slow links. */
   #firstChoice(job: JobState, { stage, task }: PendingTask, nowMs: number): readonly string[] {
-    const cachedAt = job.spec.keptAt[stage.id]?.[task.partition]
+    const cachedAt = job.spec.cachedAt[stage.id]?.[task.partition]
     return cachedAt ?? withoutSlowPeers(this.#ports, job.cachedAt(task), { job, stage, nowMs })
   }
 }

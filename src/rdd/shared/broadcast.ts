@@ -1,6 +1,11 @@
 import { createHash } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
-import { packagesInBytes, SharedHandle, type PackageNeed, type ShippedHandle } from '../../closure/index.ts'
+import {
+  packagesInBytes,
+  SharedHandle,
+  type PackageDependency,
+  type ShippedHandle,
+} from '../../closure/index.ts'
 import { BROADCAST } from './shared-config.ts'
 
 /** A plan's reference to a broadcast. */
@@ -88,7 +93,7 @@ export class Broadcast<T> extends SharedHandle {
     return { what: 'broadcast', of: undefined }
   }
 
-  override get packages(): readonly PackageNeed[] {
+  override get packages(): readonly PackageDependency[] {
     return packagesInBytes.get(this.#source().bytes) ?? []
   }
 

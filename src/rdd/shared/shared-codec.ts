@@ -5,7 +5,7 @@ import {
   encodeClosure,
   isPlainData,
   packagesInBytes,
-  reviveValue,
+  deserializeValue,
   type CapturedClosure,
   type CaptureOptions,
 } from '../../closure/index.ts'
@@ -47,7 +47,7 @@ export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
 export function decodeValue(bytes: Uint8Array): unknown {
   // Views of memory that other threads read, too, must not reach the user's code.
   const own = new Uint8Array(bytes.subarray(1))
-  if (bytes[0] === GRAPH) return reviveValue(own)
+  if (bytes[0] === GRAPH) return deserializeValue(own)
   if (bytes[0] === PLAIN) return v8.deserialize(own)
   throw new ShoalError('BAD_MESSAGE', { type: 'shared value', reason: `a value of kind ${bytes[0]}` })
 }

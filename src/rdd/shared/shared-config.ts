@@ -22,9 +22,9 @@ export const BROADCAST = {
   /** Longest wait for the upload of a 0.2.0 client to begin or continue. Then the client is asked for it. */
   arrivalWaitMs: 2_000,
   /** Pause before sources that have failed, or are busy, are tried again. */
-  againMs: 100,
+  retryMs: 100,
   /** Tasks that need a value fail when no peer has received any of it for this long. */
-  patienceMs: 30_000,
+  stallTimeoutMs: 30_000,
   /** Ids of destroyed broadcasts that a peer remembers, to give late tasks a clear error. The oldest are evicted. */
   destroyedMax: 10_000,
 } as const
@@ -58,7 +58,7 @@ export const TASK_OUTPUT = {
   /** Characters of one line; the rest is cut. */
   lineCharsMax: 4_096,
   /** The longest that a line waits for its batch to fill. */
-  gatherMs: 100,
+  lingerMs: 100,
   /** Lines per batch. */
   batchLines: 50,
   /** Lines of one job that wait at a peer for the requester; more are counted and left out. */
@@ -85,9 +85,9 @@ export const ACCUMULATOR = {
   /** The largest piece of them in one message. */
   pieceBytes: 256 * 1024,
   /** The initial backoff when the requester is unreachable. It doubles with each retry. */
-  againMs: 100,
+  retryMs: 100,
   /** The maximum of that backoff. */
-  againMaxMs: 2_000,
+  retryMaxMs: 2_000,
   /** Shuffles whose map updates are deduplicated. The oldest are evicted, and would count again. */
   shufflesMax: 10_000,
 } as const

@@ -10,14 +10,14 @@ import {
 import { AccumulatorMerge } from './accumulator-merge.ts'
 import { Broadcast, type BroadcastRef, type BroadcastSource } from './broadcast.ts'
 import {
-  describeNotices,
+  describeUndecodable,
   describeUndeclared,
-  NoticeBook,
-  NOTICES_ID,
+  EncodingWarnings,
+  ENCODING_WARNINGS_ID,
   TaskWarnings,
   UNDECLARED_ID,
   WARNINGS_ID,
-} from './notices.ts'
+} from './task-warnings.ts'
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR, BROADCAST } from './shared-config.ts'
 
@@ -42,7 +42,7 @@ export class SharedVariables implements SharedAtRequester {
   /** By shuffle; the oldest first. */
   readonly #maps = new Map<string, AccumulatorMerge>()
   /** Reported by the tasks of running jobs. */
-  readonly #encodingWarnings = new NoticeBook()
+  readonly #encodingWarnings = new EncodingWarnings()
   readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
   readonly #mapWatchers = new Set<(updates: Uint8Array) => void>()
@@ -151,7 +151,7 @@ export class SharedVariables implements SharedAtRequester {
   /** Call when a job ends. Merges buffered updates and emits warnings. @throws what a user's `merge` threw */
   settle(): void {
     for (const merge of this.#maps.values()) merge.flush()
-    if (!this.#encodingWarnings.isEmpty) this.#onWarning(describeNotices(this.#encodingWarnings.take()))
+    if (!this.#encodingWarnings.isEmpty) this.#onWarning(describeUndecodable(this.#encodingWarnings.take()))
     for (const [, text] of this.#warnings.take()) this.#onWarning(text)
     const failure = this.#failure
     this.#failure = undefined
@@ -168,7 +168,7 @@ export class SharedVariables implements SharedAtRequester {
 
   #merge(updates: Uint8Array): void {
     for (const [id, share] of decodeUpdates(updates)) {
-      if (id === NOTICES_ID) this.#encodingWarnings.merge(share)
+      if (id === ENCODING_WARNINGS_ID) this.#encodingWarnings.merge(share)
       else if (id === WARNINGS_ID) this.#warnings.merge(share)
       else if (id === UNDECLARED_ID && Array.isArray(share)) this.warnOfUndeclared(share.map(String))
       else this.#accumulators.get(id)?.merge(share)

@@ -1,13 +1,13 @@
-import type { MemoryHolding } from './task-memory.ts'
+import type { MemoryReservation } from './task-memory.ts'
 import { SpilledChunks } from './task-spill.ts'
 
 /** Buffers chunks in memory until the task is refused more, and spills the rest. It can be read repeatedly. */
 export class ChunkBuffer implements Iterable<Uint8Array> {
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #inMemory: Uint8Array[] = []
   #spilled: SpilledChunks | undefined
 
-  constructor(memory: MemoryHolding) {
+  constructor(memory: MemoryReservation) {
     this.#memory = memory
   }
 

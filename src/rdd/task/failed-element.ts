@@ -16,7 +16,7 @@ export function failedElement(error: unknown): { element: unknown } | undefined 
   return typeof error === 'object' && error !== null ? elements.get(error) : undefined
 }
 
-export function shortly(element: unknown): string {
+export function abbreviate(element: unknown): string {
   let text: string
   try {
     text = inspect(element, {

@@ -12,7 +12,7 @@ export type StreamFunction = (
 ) => AsyncIterable<readonly unknown[]>
 
 /** Receives the functions that a builtin wraps, then its plain arguments, and returns the function to run. */
-export type BuiltinMaker = (...parts: never[]) => (...values: never[]) => unknown
+export type BuiltinFactory = (...parts: never[]) => (...values: never[]) => unknown
 
 /** How often a task checks for cancellation while it awaits a user function. */
 const CANCEL_POLL_MS = 50

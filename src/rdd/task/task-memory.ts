@@ -46,8 +46,8 @@ export class TaskMemory {
   }
 
   /** Creates an operator's empty reservation. @param operator For errors: "reduceByKey (job.ts:12)". */
-  holding(operator: string): MemoryHolding {
-    return new MemoryHolding(operator, this, this.#spill)
+  reservation(operator: string): MemoryReservation {
+    return new MemoryReservation(operator, this, this.#spill)
   }
 
   /** Adds bytes if the peer grants them. Otherwise returns false and changes nothing. */
@@ -75,7 +75,7 @@ export class TaskMemory {
 }
 
 /** One operator's part of a task's memory. */
-export class MemoryHolding {
+export class MemoryReservation {
   readonly operator: string
   readonly #memory: TaskMemory
   readonly #spill: TaskSpill | undefined
@@ -121,7 +121,7 @@ export class MemoryHolding {
   }
 
   /** Reserves memory regardless of the limits: the minimum needed for progress, or data that is bounded otherwise. */
-  hold(bytes: number): void {
+  forceGrow(bytes: number): void {
     this.#memory.add(bytes)
     this.#bytes += bytes
   }

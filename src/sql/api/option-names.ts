@@ -42,8 +42,7 @@ const QUERY = {
   asText: true,
 } satisfies OptionNames<Omit<QueryOptions, 'values' | 'columns'>>
 
-export const SQL_CONTEXT_OPTIONS = {
-  ...CONTEXT_OPTIONS,
+const OWN_OPTIONS = {
   parquet: [1, PARQUET],
   sql: [1, { values: true, columns: true, ...QUERY, tables: true }],
   table: [1, { columns: true, ...QUERY, version: true }],
@@ -51,6 +50,11 @@ export const SQL_CONTEXT_OPTIONS = {
   storedTables: [0, ABORT],
   registerTable: [2, {}],
 } as const
+
+export const SQL_CONTEXT_OPTIONS: typeof CONTEXT_OPTIONS & typeof OWN_OPTIONS = {
+  ...CONTEXT_OPTIONS,
+  ...OWN_OPTIONS,
+}
 
 export const TABLE_OPTIONS = {
   ...RDD_OPTIONS,

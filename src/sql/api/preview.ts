@@ -1,6 +1,6 @@
 import { bodyOf } from '../../base/body.ts'
 import { hasCode, invariant } from '../../base/errors.ts'
-import { escaped } from '../../base/glob.ts'
+import { escapeGlob } from '../../base/glob.ts'
 import { Database } from '../duckdb/database.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { loadLibrary } from '../duckdb/library.ts'
@@ -10,7 +10,7 @@ import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
 import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
 import { sizeOf } from '../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../rdd/plan/job-runner.ts'
-import { filesSource } from '../sources/stored-table.ts'
+import { filesSource } from '../sources/files-source.ts'
 import { firstRecords } from '../sources/files/text-sample.ts'
 import { plainSettings } from '../statements/select/sql-query.ts'
 import { fragmentOf } from '../planner/steps/fragment-of.ts'
@@ -110,7 +110,7 @@ async function tableAt(
   await using database = await Database.open(loadLibrary(), { signal })
   try {
     await database.applySettings(plainSettings())
-    const source = await filesSource({ paths: [escaped(path)] }, { resolver, database, signal, warn })
+    const source = await filesSource({ paths: [escapeGlob(path)] }, { resolver, database, signal, warn })
     const { relation } = await source.relation({ runsJobs: false, options: { signal } })
     invariant(relation.kind === 'stored', 'files are a stored table')
     return relation

@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import { tellAtCaller } from '../../rdd/call-site.ts'
+import { useCallerStacks } from '../../rdd/call-site.ts'
 import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import type { CsvSaveOptions } from '../../rdd/io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
@@ -26,7 +26,7 @@ import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
-import { save, type PackedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
+import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
 import type { TableSaveOptions, TypedColumns } from '../../rdd/dataset/table-sink.ts'
 
@@ -153,14 +153,14 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   /** Each part file has a header, unless `header` is false. */
   override async saveAsCsv(
     path: string,
-    options?: PackedSaveOptions & PartitionOptions & CsvSaveOptions,
+    options?: CompressedSaveOptions & PartitionOptions & CsvSaveOptions,
   ): Promise<void> {
     await this.#save(path, { ...options, format: 'csv' }, csvSink(options), options)
   }
 
   override async saveAsJsonLines(
     path: string,
-    options?: PackedSaveOptions & PartitionOptions,
+    options?: CompressedSaveOptions & PartitionOptions,
   ): Promise<void> {
     await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
   }
@@ -284,5 +284,5 @@ async function* withFirstHeld(chunks: AsyncGenerator<Uint8Array, void>): AsyncGe
   yield* held
 }
 
-tellAtCaller(Table.prototype)
+useCallerStacks(Table.prototype)
 checkOptionsOf<Table<object>>(Table.prototype, TABLE_OPTIONS, table => insideOf(table).environment.onWarning)

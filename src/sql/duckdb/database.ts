@@ -14,7 +14,7 @@ import type {
 } from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/deadline.ts'
 import { invariant } from '../../base/errors.ts'
-import { decodeRows } from '../../rows/codec/index.ts'
+import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
 import type { Library } from './library.ts'
 import { boundValue } from './parameters.ts'

@@ -26,7 +26,7 @@ export function fragmentSource(
 ): StreamFunction {
   const { ports, plan, metrics } = task
   const operator = operatorName(node)
-  const held = task.holding(operator)
+  const held = task.reservation(operator)
   let isEconomizing = false
   let garbageBytes = 0
   const passed = (bytes: number): void => {
@@ -58,7 +58,7 @@ export function fragmentSource(
       isEconomizing = true
       // Rows may feed a user function, which cannot spill.
       if (node.fragment.output.kind !== 'rows')
-        held.hold(Math.min(totalBytes, CHARGED_FRACTION_MAX * held.limitBytes) - held.bytes)
+        held.forceGrow(Math.min(totalBytes, CHARGED_FRACTION_MAX * held.limitBytes) - held.bytes)
     },
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),

@@ -78,7 +78,7 @@ export class InputViews {
   /** Attributes a DuckDB error to a stored file. Undefined if no file caused it. */
   async asFileError(error: DuckError): Promise<ShoalError | undefined> {
     for (const scan of this.#scans) {
-      const fault = await scan.blame(error, this.#database)
+      const fault = await scan.diagnose(error, this.#database)
       if (fault !== undefined) return fault
     }
     return undefined

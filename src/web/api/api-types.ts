@@ -1,5 +1,12 @@
 import type { FileEntry, Located, TrashEntry, Usage } from '../../dht/client.ts'
-import type { Connectivity, JobEvent, JobListing, MeshReport, PeerStatus, Worry } from '../../node/control.ts'
+import type {
+  Connectivity,
+  JobEvent,
+  JobListing,
+  MeshReport,
+  PeerStatus,
+  HealthWarning,
+} from '../../node/control.ts'
 import type { CachedDataset, MeshHistory, Placement } from '../../node/index.ts'
 
 /** Response types of `/api/v1`. The browser code imports nothing else from this folder. */
@@ -21,7 +28,7 @@ export type { CachedDataset, MeshEvent, MeshHistory, PeerSample, Placement } fro
 export interface MeshState extends PeerStatus {
   peers: MeshReport['peers']
   connectivity: Connectivity
-  worries: Worry[]
+  worries: HealthWarning[]
 }
 
 /** A job's progress, and the times of its stages in epoch milliseconds. */

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { copyWorries, peerWorries } from '../../node/control.ts'
+import { replicaWarnings, peerWarnings } from '../../node/control.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { LiveEvents, MeshState, OtherServers } from './api-types.ts'
 import { PAGE } from './config.ts'
@@ -8,7 +8,7 @@ import { JobOutlines } from './job-outlines.ts'
 export async function meshState(mesh: Mesh, signal: AbortSignal): Promise<MeshState> {
   const report = await mesh.report({ signal })
   const { status, peers, connectivity } = report
-  return { ...status, peers, connectivity, worries: [...copyWorries(peers), ...peerWorries(report)] }
+  return { ...status, peers, connectivity, worries: [...replicaWarnings(peers), ...peerWarnings(report)] }
 }
 
 /** Formats a server-sent event. JSON contains no raw newlines, so the data is one line. */

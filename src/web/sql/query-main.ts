@@ -8,7 +8,7 @@ import {
   withDeadline,
   type WireError,
 } from '../../base/index.ts'
-import { preferAsVictim } from '../../node/child-processes.ts'
+import { raiseOomScore } from '../../node/child-processes.ts'
 import { attach, previewOf, type Mesh } from '../../node/index.ts'
 import { shortened, shortenedText } from '../../node/shorten-error.ts'
 import { SQL_API } from '../config.ts'
@@ -123,7 +123,7 @@ function send(message: FromQueryProcess): void {
   process.send?.(message)
 }
 
-preferAsVictim()
+raiseOomScore()
 new Worker(moduleBeside(import.meta.url, 'watch-thread'), {
   workerData: process.argv[2],
   execArgv: [],

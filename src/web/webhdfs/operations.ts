@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/index.ts'
-import { againIfReplaced } from '../../dht/client.ts'
+import { retryIfReplaced } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import { WEBHDFS } from '../config.ts'
 import type { Reply, RequestContext, Route } from '../route.ts'
@@ -69,7 +69,7 @@ export class Operations {
     if (operation === undefined) return unknown(method, op)
     if (isDataRequest(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', context.signal)
     // A retry is safe, because nothing is sent before the operation returns.
-    return await (method === 'GET' ? againIfReplaced(async () => operation(call)) : operation(call))
+    return await (method === 'GET' ? retryIfReplaced(async () => operation(call)) : operation(call))
   }
 
   /** @throws BUSY */

@@ -7,9 +7,9 @@ import type { BadReplica, VerifySums } from '../../../src/cli/files/verify.ts'
 import { connect, type PeerStatus } from '../../../src/node/index.ts'
 import type { MeshReport } from '../../../src/node/messages/report-messages.ts'
 import { bytesOf, textOf as textOfFile } from '../../support/file-bytes.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { startShoal, type Ran } from '../../support/cli-process.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { KEYS, TerminalSession } from '../../support/cli/terminal-session.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -33,7 +33,7 @@ interface FsckJson {
   files: CheckedFile[]
 }
 
-const run = (...args: string[]): Promise<Ran> => mesh.run(...args)
+const run = (...args: string[]): Promise<CommandResult> => mesh.run(...args)
 
 /** Does not mind that something is wrong. */
 async function fsck(path: string, ...peer: string[]): Promise<FsckJson & { code: number | null }> {
@@ -148,11 +148,11 @@ test('with all holders of a file dead, the others are read and written as before
     for (const { path } of kept)
       expect(await textOfFile(client.fs.get(path)), path).toBe(textOf(Number(path.split('/').at(-1))))
   }
-  const written = ownPath('written')
-  const put = await mesh.fed('written meanwhile\n', 'fs', 'put', '-', written, ...via)
+  const written = uniquePath('written')
+  const put = await mesh.runWithInput('written meanwhile\n', 'fs', 'put', '-', written, ...via)
   expect(put, put.stderr).toMatchObject({ code: 0 })
   expect((await run('fs', 'cat', written, ...via)).stdout).toBe('written meanwhile\n')
-  const moved = ownPath('moved')
+  const moved = uniquePath('moved')
   const moving = await run('fs', 'mv', lost.path, moved, ...via)
   expect(moving, moving.stderr).toMatchObject({ code: 0 })
 

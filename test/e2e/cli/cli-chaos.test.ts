@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { shoal } from '../../support/cli-process.ts'
-import { runs } from '../../support/thorough.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
+import { runs } from '../../support/test-mode.ts'
 
 const ROUNDS = runs(2, 10)
 

@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { shoal, type Ran } from '../../support/cli-process.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { shoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { TerminalSession } from '../../support/cli/terminal-session.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.ts'
 const mesh = new CliMesh('habits')
 const { cwd } = mesh
 
-async function run(...args: string[]): Promise<Ran> {
+async function run(...args: string[]): Promise<CommandResult> {
   return await shoal(args, { cwd })
 }
 

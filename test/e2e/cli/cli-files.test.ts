@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect, type Mesh } from '../../../src/node/index.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { startShoal, type Ran } from '../../support/cli-process.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /**
  * The file commands on one local mesh of three peers. Those that read, wait for signals or are killed are processes of their
@@ -18,7 +18,7 @@ const mesh = new CliMesh('cli-files')
 const { cwd } = mesh
 let client: Mesh
 
-function run(...args: string[]): Promise<Ran> {
+function run(...args: string[]): Promise<CommandResult> {
   return mesh.run('fs', ...args)
 }
 
@@ -55,7 +55,7 @@ async function localTree(name: string): Promise<string> {
 
 /** The same in the mesh. */
 async function storedTree(): Promise<string> {
-  const path = ownPath('tree')
+  const path = uniquePath('tree')
   await localTree('stored')
   await ok('put', 'stored', path)
   return path
@@ -73,7 +73,7 @@ afterAll(async () => {
 describe('trees', () => {
   test('a folder goes in and comes back; what is no file is named', async () => {
     const tree = await localTree('tree')
-    const path = ownPath('tree')
+    const path = uniquePath('tree')
 
     const put = await run('put', 'tree', path)
     expect(put, put.stderr).toMatchObject({ code: 0 })
@@ -116,7 +116,7 @@ describe('trees', () => {
   })
 
   test('copies, merges, moves and removals take several paths', async () => {
-    const [tree, copy, moved] = [await storedTree(), ownPath('copy'), ownPath('moved')]
+    const [tree, copy, moved] = [await storedTree(), uniquePath('copy'), uniquePath('moved')]
     await ok('cp', tree, copy)
     expect(await json('count', copy)).toMatchObject({ directories: 3, files: 41 })
     await rm(join(cwd, 'merged.csv'), { force: true })
@@ -134,7 +134,7 @@ describe('trees', () => {
 
 describe('what is in files', () => {
   test('checksum is that of sha256sum; text unpacks; head and tail count lines and bytes', async () => {
-    const [noise, log, lines] = [ownPath('noise'), ownPath('log'), ownPath('lines')]
+    const [noise, log, lines] = [uniquePath('noise'), uniquePath('log'), uniquePath('lines')]
     const bytes = randomBytes(300_000)
     await writeFile(join(cwd, 'noise.bin'), bytes)
     await ok('put', 'noise.bin', noise, '--format', 'binary', '--partition-bytes', '100000')
@@ -148,12 +148,12 @@ describe('what is in files', () => {
     expect(await ok('head', '-n', '1', lines, log)).toMatch(
       /^==> \/lines-\w+ <==\none\n\n==> \/log-\w+ <==\n/,
     )
-    const cat = await mesh.fed('zero\n', 'fs', 'cat', '-', lines)
+    const cat = await mesh.runWithInput('zero\n', 'fs', 'cat', '-', lines)
     expect(cat.stdout).toBe('zero\none\ntwo\nthree\n')
   })
 
   test('test answers by its exit code', async () => {
-    const [empty, folder] = [ownPath('empty'), ownPath('folder')]
+    const [empty, folder] = [uniquePath('empty'), uniquePath('folder')]
     await write(empty)
     await write(`${folder}/file`, 'text\n', { parents: true })
     const codes = await Promise.all(
@@ -173,7 +173,7 @@ describe('what is in files', () => {
   })
 
   test('tail -f shows another file of that name, and ends with Ctrl-C', async () => {
-    const path = ownPath('followed')
+    const path = uniquePath('followed')
     await write(path, 'one\ntwo\n')
     const tail = startShoal(['fs', 'tail', '-n', '1', '-f', path], { cwd })
     await waitFor('the last line', () => tail.output().includes('two\n'))
@@ -188,13 +188,13 @@ describe('what is in files', () => {
 
 describe('additions', () => {
   test('append adds files and standard input; tail -f shows it as it comes', async () => {
-    const path = ownPath('app')
+    const path = uniquePath('app')
     await writeFile(join(cwd, 'two'), 'two\n')
     await write(path, 'one\n')
     const tail = startShoal(['fs', 'tail', '-f', path], { cwd })
     await waitFor('what is there', () => tail.output() === 'one\n')
     expect(await ok('append', 'two', path)).toMatch(/^\/app-\w+: 4 B more, 8 B now/)
-    const piped = await mesh.fed('three\n', 'fs', 'append', '-', path, '--json')
+    const piped = await mesh.runWithInput('three\n', 'fs', 'append', '-', path, '--json')
     expect(JSON.parse(piped.stdout)).toMatchObject({ appended: 6, bytes: 14, partitions: 1 })
     await waitFor('what was added', () => tail.output() === 'one\ntwo\nthree\n')
     tail.kill('SIGINT')
@@ -204,7 +204,7 @@ describe('additions', () => {
   })
 
   test('concat joins files in order, and changes nothing when it refuses', async () => {
-    const logs = ownPath('logs')
+    const logs = uniquePath('logs')
     const all = `${logs}/all`
     for (const name of ['all', 'piece-1', 'piece-2', 'last', 'sub/far'])
       await write(`${logs}/${name}`, `${name}\n`, { parents: true })
@@ -235,7 +235,7 @@ describe('additions', () => {
   })
 
   test('truncate shortens files, and keeps their old versions in the trash unless told not to', async () => {
-    const logs = ownPath('cut')
+    const logs = uniquePath('cut')
     const [a, b] = [`${logs}/a`, `${logs}/b`]
     for (const path of [a, b]) await write(path, 'one\ntwo\n', { parents: true })
     for (const [length, path, error] of [
@@ -259,7 +259,7 @@ describe('additions', () => {
 describe('care', () => {
   test('what is removed comes back, unless the trash is left out or emptied', async () => {
     await ok('expunge')
-    const bin = ownPath('bin')
+    const bin = uniquePath('bin')
     for (const name of ['a', 'b', 'c']) await write(`${bin}/${name}`, name, { parents: true })
     expect(await ok('rm', `${bin}/a`)).toMatch(/undelete/)
     expect(await json('trash')).toMatchObject([{ path: `${bin}/a` }])
@@ -273,7 +273,7 @@ describe('care', () => {
   })
 
   test('quotas refuse what is too much, snapshots keep what was, metadata is noted', async () => {
-    const care = ownPath('care')
+    const care = uniquePath('care')
     await ok('mkdir', care)
     await write(`${care}/f`, 'before')
     expect(await ok('snapshot', 'create', care, 's1')).toBe(`${care}/.snapshot/s1\n`)
@@ -284,7 +284,7 @@ describe('care', () => {
     await ok('snapshot', 'delete', care, 's2')
 
     expect(await ok('quota', care, '--names', '2')).toMatch(/2 names, of 2/)
-    const refused = await mesh.fed('x', 'fs', 'put', '-', `${care}/g`)
+    const refused = await mesh.runWithInput('x', 'fs', 'put', '-', `${care}/g`)
     expect(refused.stderr).toMatch(/^error QUOTA_EXCEEDED: .*\/care-/)
     expect(await ok('count', '-q', care)).toMatch(/^ +2 +0 +none +inf +1 +1 +5 \/care-\w+\n$/)
     await ok('quota', care, '--names', 'none')
@@ -330,7 +330,7 @@ describe('uploads that are interrupted', () => {
   }
 
   test('by the death of their client go on from what is stored, when the same command is given again', async () => {
-    const path = ownPath('big')
+    const path = uniquePath('big')
     const put = putTo(path)
     const first = startShoal(['fs', ...put, '--resume'], { cwd })
     await stored(path, 3)
@@ -350,13 +350,13 @@ describe('uploads that are interrupted', () => {
     'by the death of the peer that takes them go on at another one (%s)',
     async flag => {
       await mesh.up('--peers', '3', '--workers', '1')
-      const path = ownPath('big')
+      const path = uniquePath('big')
       const putting = startShoal(['fs', ...putTo(path), '--peer', 'p2', flag], { cwd })
       await stored(path, 3)
       mesh.kill('p2')
       const ended = await putting.ended
       expect(ended, ended.stderr).toMatchObject({ code: 0 })
-      expect(ended.stderr).toMatch(/going on/)
+      expect(ended.stderr).toMatch(/; retrying/)
       expect(await ok('checksum', path)).toBe(`${sha256(bytes)}  ${path}\n`)
       await ok('rm', '--skip-trash', path)
     },
@@ -366,7 +366,7 @@ describe('uploads that are interrupted', () => {
 test('wrong on purpose: each is one line that says what to do', async () => {
   await mkdir(join(cwd, 'afolder'), { recursive: true })
   await writeFile(join(cwd, 'small'), 'small\n')
-  const folder = ownPath('folder')
+  const folder = uniquePath('folder')
   await write(`${folder}/file`, 'text\n', { parents: true })
   const cases: [args: string[], code: number, stderr: RegExp][] = [
     [

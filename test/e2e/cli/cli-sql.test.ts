@@ -4,13 +4,13 @@ import { parse } from 'csv-parse/sync'
 import { parquetReadObjects } from 'hyparquet'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { JobListing } from '../../../src/node/control.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { startShoal } from '../../support/cli-process.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { startShoal } from '../../support/cli/cli-process.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { KEYS, TerminalSession } from '../../support/cli/terminal-session.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { workbook } from '../../support/workbooks.ts'
+import { workbook } from '../../support/sql/workbooks.ts'
 
 /** `shoal sql`, and SQL in the REPL. The mesh has one worker, so a query that outlives its interrupt holds up the next. */
 
@@ -108,7 +108,7 @@ test('other programs read each format', async () => {
   expect(parse(await sql(SUMS, '--format', 'csv'), { columns: true, cast: true })).toEqual(
     ROWS.with(2, { city: '', total: 1 }),
   )
-  const { stdoutBytes } = await mesh.fed(SUMS, 'sql', '--format', 'parquet')
+  const { stdoutBytes } = await mesh.runWithInput(SUMS, 'sql', '--format', 'parquet')
   expect(await parquetReadObjects({ file: new Uint8Array(stdoutBytes).buffer })).toEqual(ROWS)
   expect(await sql(`select 9007199254740993 as n, 'nan'::double as x`, '--format', 'jsonl')).toBe(
     '{"n":9007199254740993,"x":"NaN"}\n',
@@ -118,7 +118,7 @@ test('other programs read each format', async () => {
 test('--escape-formulas keeps formulas text in CSV and TSV, printed or saved', async () => {
   const query = `select '=1+1' as "@a", -5 as b`
   expect(await sql(query, '--format', 'csv', '--escape-formulas')).toBe(`'@a,b\n'=1+1,-5\n`)
-  const out = ownPath('escaped')
+  const out = uniquePath('escaped')
   await sql(query, '--format', 'tsv', '--escape-formulas', '--out', out)
   expect((await mesh.run('fs', 'cat', `${out}/part-00000.csv`)).stdout).toBe(`'@a\tb\n'=1+1\t-5\n`)
 })
@@ -126,7 +126,7 @@ test('--escape-formulas keeps formulas text in CSV and TSV, printed or saved', a
 test.for(['parquet', 'csv', 'jsonl'])(
   '--out saves %s by its ending, and replaces nothing unasked',
   async ending => {
-    const out = `${ownPath('sums')}.${ending}`
+    const out = `${uniquePath('sums')}.${ending}`
     await sql('select 1', '--out', out)
     expect((await mesh.run('sql', SUMS, '--out', out)).stderr).toContain('ALREADY_EXISTS')
     await sql(SUMS, '--out', out, '--overwrite')
@@ -216,7 +216,7 @@ test('the REPL answers .sql of one line or several, lists tables, and outlives e
 
 test.runIf(isFull)('a script that is piped into the REPL has the same commands', async () => {
   const script = `mesh.registerTable('t', mesh.range(4).map(n => ({ n })))\n.tables\n.sql select count(*) c from t\n.sql\nselect max(n)::int m\nfrom t;\n1 + 1\n`
-  expect(await mesh.fed(script, 'repl')).toMatchObject({
+  expect(await mesh.runWithInput(script, 'repl')).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/n DOUBLE\nc\n4\nm\n3\n2\n$/),
   })
@@ -224,12 +224,12 @@ test.runIf(isFull)('a script that is piped into the REPL has the same commands',
 
 test.runIf(isFull)('a query is followed, cancelled and shown by its id', async () => {
   const text = `${ENDLESS} where range <> 31`
-  const running = mesh.fed('', 'sql', text)
+  const running = mesh.runWithInput('', 'sql', text)
   const id = await waitFor('the query is listed', async () => {
     const jobs = await mesh.json<JobListing[]>('jobs')
     return jobs.find(({ query }) => query?.text === text)?.query?.id
   })
-  const followed = mesh.fed('', 'job', id, '--follow')
+  const followed = mesh.runWithInput('', 'job', id, '--follow')
   expect((await mesh.run('cancel', id)).stdout).toBe(`query ${id} is cancelled\n`)
   expect((await running).code).toBe(1)
   expect((await followed).stdout).toContain(`query ${id}  cancelled in `)

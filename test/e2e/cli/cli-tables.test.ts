@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { isFull } from '../../support/thorough.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 describe.runIf(isFull)('stored tables at the terminal', () => {
   let mesh: CliMesh
@@ -33,7 +33,7 @@ describe.runIf(isFull)('stored tables at the terminal', () => {
     expect(await mesh.run('sql', 'create table t (a int)', '--out', '/o')).toMatchObject({ code: 2 })
     expect(await mesh.run('sql', 'create table t (a int)', '--explain')).toMatchObject({ code: 1 })
     expect(await mesh.json('sql', 'create table t (a int)')).toMatchObject({ path: '/tables/t', version: 0 })
-    expect((await mesh.fed('.sql insert into t values (1)\n.tables\n', 'repl')).stdout).toMatch(
+    expect((await mesh.runWithInput('.sql insert into t values (1)\n.tables\n', 'repl')).stdout).toMatch(
       /t +\/tables\/t +a INTEGER/,
     )
   })

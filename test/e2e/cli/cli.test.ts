@@ -10,12 +10,12 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { PeerStatus } from '../../../src/node/index.ts'
 import type { JobListing } from '../../../src/node/messages/log-messages.ts'
-import { CliMesh, isShoal } from '../../support/cli-mesh.ts'
-import { PROGRAM, shoal, startShoal, type Ran } from '../../support/cli-process.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { CliMesh, isShoal } from '../../support/cli/cli-mesh.ts'
+import { PROGRAM, shoal, startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /**
  * One local mesh, used as a person would. Commands that start peers, load programs of the user, read, or wait for signals are
@@ -28,7 +28,7 @@ const mesh = new CliMesh('cli')
 const { cwd } = mesh
 
 /** As a process of its own, as a person runs it. */
-function run(...args: string[]): Promise<Ran> {
+function run(...args: string[]): Promise<CommandResult> {
   return shoal(args, { cwd })
 }
 
@@ -76,7 +76,7 @@ test('status tells programs and people who is here and who leads', async () => {
 
 test('what is put comes back byte for byte, is listed, and is where locate says', async () => {
   const bytes = randomBytes(3_000_000)
-  const path = `${ownPath('data')}/noise.bin`
+  const path = `${uniquePath('data')}/noise.bin`
   await writeFile(join(cwd, 'noise.bin'), bytes)
   const put = await mesh.json<{ partitions: number }>(
     'fs',
@@ -107,7 +107,7 @@ test('what is put comes back byte for byte, is listed, and is where locate says'
 })
 
 test('standard input becomes a file; its ends are shown; it moves and goes', async () => {
-  const [path, folder] = [ownPath('text'), ownPath('a')]
+  const [path, folder] = [uniquePath('text'), uniquePath('a')]
   const text = Array.from({ length: 1000 }, (_, i) => `line ${i + 1}\n`).join('')
   const put = await shoal(['fs', 'put', '-', path], { cwd, input: text })
   expect(put, put.stderr).toMatchObject({ code: 0 })
@@ -413,7 +413,7 @@ test.runIf(isFull)(
 test.runIf(isFull)(
   'up starts only what is missing; down stops all; up again brings the files back',
   async () => {
-    const path = ownPath('kept')
+    const path = uniquePath('kept')
     const bytes = Buffer.from('one\ntwo\n'.repeat(1000))
     expect((await shoal(['fs', 'put', '-', path], { cwd, input: bytes })).code).toBe(0)
     const again = await ranJson<{ started: string[] }>('up')

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { shoal, startShoal } from '../../support/cli-process.ts'
-import { isFull } from '../../support/thorough.ts'
+import { shoal, startShoal } from '../../support/cli/cli-process.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 test.runIf(isFull)('a command uses the code that a peer has compiled', async () => {

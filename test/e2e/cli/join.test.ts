@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { MeshDirectory } from '../../../src/node/control.ts'
-import { shoal, type Ran } from '../../support/cli-process.ts'
+import { shoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /** Each machine is a home directory, and a working directory outside of it. All peers listen on loopback. */
 
@@ -17,7 +17,7 @@ let root: Awaited<ReturnType<typeof tempFolder>>
 const homeOf = (machine: string): string => join(root.path, machine, 'home')
 const workOf = (machine: string): string => join(root.path, machine, 'work')
 
-async function on(machine: string, ...args: string[]): Promise<Ran> {
+async function on(machine: string, ...args: string[]): Promise<CommandResult> {
   for (const path of [homeOf(machine), workOf(machine)]) mkdirSync(path, { recursive: true })
   return await shoal(args, { cwd: workOf(machine), env: { HOME: homeOf(machine), SHOAL_HOME: '' } })
 }

@@ -6,10 +6,10 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { jupyterEnvironment } from '../../../scripts/lecture/run-notebook.ts'
 import { requiresTools } from '../../support/ci-tools.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { PROGRAM, shoal, startShoal } from '../../support/cli-process.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { PROGRAM, shoal, startShoal } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../fixtures/jupyter/kernel_samples.py', import.meta.url))

@@ -9,10 +9,10 @@ import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
 import { linkModules, localEnvironment, runInKernel } from '../../../scripts/lecture/run-notebook.ts'
 import { KERNEL_SPEC } from '../../../src/cli/notebook/kernel-spec.ts'
 import { begin, heldJob, textOf } from '../../support/cli/notebook-cells.ts'
-import { CliMesh, isShoal } from '../../support/cli-mesh.ts'
+import { CliMesh, isShoal } from '../../support/cli/cli-mesh.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
-import { SNIPPET_CASES } from '../../support/snippet-cases.ts'
-import { isFull } from '../../support/thorough.ts'
+import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const place = new CliMesh('notebook')

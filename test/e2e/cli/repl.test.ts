@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { shoal } from '../../support/cli-process.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
 import { KEYS, TerminalSession } from '../../support/cli/terminal-session.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'

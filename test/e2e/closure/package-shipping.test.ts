@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { BUNDLES } from '../../../src/node/packages/config.ts'
-import { PackageFolder } from '../../support/package-folder.ts'
-import { isFull } from '../../support/thorough.ts'
+import { PackageFolder } from '../../support/closure/package-folder.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 /** The peers' own packages. */

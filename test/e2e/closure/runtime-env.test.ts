@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
-import { shoal } from '../../support/cli-process.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 const cluster = useCluster(1, { workers: 1 })

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { checkProgram, type Hooks } from '../../support/programs/check-program.ts'
 import { FAMILIES, generatePrograms } from '../../support/programs/generate-program.ts'
 import { firstSeed } from '../../support/programs/first-seed.ts'
-import { releasedBuild } from '../../support/released-build.ts'
+import { releasedBuild } from '../../support/releases/released-build.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 

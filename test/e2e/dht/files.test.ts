@@ -3,8 +3,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { bytesOf, gatherBytes, textOf } from '../../support/file-bytes.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { useUniquePaths } from '../../support/own-path.ts'
-import { isFull } from '../../support/thorough.ts'
+import { useUniquePaths } from '../../support/unique-path.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB

@@ -2,9 +2,9 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { connect } from '../../../src/index.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { PROGRAM, shoal } from '../../support/cli-process.ts'
-import { releasedBuild } from '../../support/released-build.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
+import { releasedBuild } from '../../support/releases/released-build.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
 const UP = ['up', '--workers', '1', '--no-http']

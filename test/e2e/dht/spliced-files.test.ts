@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, seededRandom } from '../../../src/base/random.ts'
 import { blockDataPath, type FileFormat } from '../../../src/dht/index.ts'
 import type { Mesh, RDD } from '../../../src/index.ts'
-import { InProcessMesh } from '../../support/in-process-mesh.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 /** Files that are built by appends, `concat` and `truncate`, at any byte, read as their bytes do in a plain buffer. */
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Screen } from '../../../scripts/demo/screen.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const DEMO = fileURLToPath(new URL('../../../scripts/demo/demo.ts', import.meta.url))
@@ -48,8 +48,8 @@ test.runIf(isFull)(
     expect(code, output).toBe(0)
     expect(output).toMatch(/SIGKILL for p\d .*, the leader/)
     expect(output).toMatch(/p\d leads now/)
-    expect(output).toMatch(/SIGKILL for p\d .*: its tasks go/)
-    expect(output).toMatch(/✓ 13 of 13 checks hold/)
+    expect(output).toMatch(/SIGKILL for p\d .*: its tasks are rescheduled/)
+    expect(output).toMatch(/✓ 13 of 13 checks passed/)
     expect(output).not.toContain('✗')
     expect(readdirSync(folder)).toEqual([])
     expect(await leftovers()).toEqual([])
@@ -63,7 +63,7 @@ test.runIf(isFull)('the demo interrupted among its questions ends with 130 and l
   child.stdout.on('data', chunk => (output += String(chunk)))
   await waitFor(
     'the questions to begin',
-    () => output.includes('Questions') || child.exitCode !== null,
+    () => output.includes('Run jobs') || child.exitCode !== null,
     DEMO_TIMEOUT_MS,
   )
   expect((await leftovers()).length).toBeGreaterThan(4)
@@ -85,5 +85,5 @@ test('an answer that differs is shown with both sides and counted', () => {
     write.mockRestore()
   }
   expect([screen.checks, screen.differences]).toEqual([2, 1])
-  expect(lines.join('')).toMatch(/✓.* same\n[^]*✗.* other: NOT SO\n[^]*\["the",3\][^]*\["the",4\]/)
+  expect(lines.join('')).toMatch(/✓.* same\n[^]*✗.* other: FAILED\n[^]*\["the",3\][^]*\["the",4\]/)
 })

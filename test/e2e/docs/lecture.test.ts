@@ -6,8 +6,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { brokenClaims } from '../../../scripts/lecture/claims.ts'
 import { KernelClient } from '../../../scripts/lecture/kernel-client.ts'
 import { LECTURE, localEnvironment, runInKernel } from '../../../scripts/lecture/run-notebook.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { commandEnvironment, PROGRAM, shoal } from '../../support/cli-process.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { commandEnvironment, PROGRAM, shoal } from '../../support/cli/cli-process.ts'
 
 const ONE_PEER = ['--peers', '1', '--workers', '1', '--no-http']
 

@@ -3,7 +3,7 @@ import os from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createPeer } from '../../../src/node/index.ts'
-import { InProcessMesh } from '../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 
 /** Replaces the machine's interfaces, for peers that listen on all of them. Every 127.x address leads here. */
 function setInterfaces(addresses: readonly string[]): void {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import type { PeerStatus } from '../../../src/node/index.ts'
-import { commandEnvironment, PROGRAM } from '../../support/cli-process.ts'
+import { commandEnvironment, PROGRAM } from '../../support/cli/cli-process.ts'
 import { PrivateLan } from '../../support/net/private-lan.ts'
 import { waitFor } from '../../support/wait-for.ts'
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { checkOf } from '../../../src/cli/mesh/mesh-check.ts'
 import { sleepSync } from '../../support/sleep-sync.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -19,7 +19,7 @@ test('a peer that is cut from the leader is named by the others, and its client 
   const [cutOff, witness] = await cluster().followers()
   const [stranded, watching] = await Promise.all([cluster().connect(cutOff), cluster().connect(witness)])
   cluster().links.between([leader.name], [cutOff!.name], { cut: true })
-  await stranded.fs.mkdir(ownPath('made'))
+  await stranded.fs.mkdir(uniquePath('made'))
   expect((await stranded.status()).name).not.toBe(cutOff!.name)
   const report = await waitFor('the pair to be reported', async () => {
     const now = await watching.report()

@@ -2,10 +2,10 @@ import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { createPeer } from '../../../src/node/index.ts'
 import { gatherBytes } from '../../support/file-bytes.ts'
-import { InProcessMesh } from '../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 const BYTES = new Uint8Array(200_000).map((_, i) => (i * 31) >> 3)
 const SOON = {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, pick, seededRandom, type Random } from '../../../src/base/index.ts'
 import type { RDD } from '../../../src/rdd/index.ts'
-import { InProcessMesh } from '../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { createLocal, type SqlContext } from '../../../src/sql/index.ts'
 
 let started: InProcessMesh

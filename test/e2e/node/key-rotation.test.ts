@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { connectControl, MeshDirectory, rotateKey, type PeerStatus } from '../../../src/node/control.ts'
 import { connect } from '../../../src/node/index.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { isFull } from '../../support/thorough.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const NAMES = ['p1', 'p2', 'p3']

@@ -7,10 +7,10 @@ import { sleepSync } from '../../support/sleep-sync.ts'
 import { bytesOf, textOf } from '../../support/file-bytes.ts'
 import { PeerStartError } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { useUniquePaths } from '../../support/own-path.ts'
+import { useUniquePaths } from '../../support/unique-path.ts'
 
 const own = useUniquePaths()
 const cluster = useCluster(3)

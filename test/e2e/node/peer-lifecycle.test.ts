@@ -6,11 +6,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { asMeshId, silentLogger, type PeerId } from '../../../src/base/index.ts'
 import { newMeshKey } from '../../../src/net/client.ts'
 import { PeerTransport } from '../../../src/net/index.ts'
-import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 import { createPeer, readMeshKey, type Peer, type PeerOptions } from '../../../src/node/index.ts'
-import { startShoal } from '../../support/cli-process.ts'
+import { startShoal } from '../../support/cli/cli-process.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /** Peers in this process: what happens to them between two starts, at moments that a kill rarely hits. */
 
@@ -108,7 +108,7 @@ test.runIf(isFull)(
 test('a peer that was stopped before the log of its mesh had come finds the mesh again at its next start', async () => {
   const secret = newMeshKey()
   // All that a joiner meets: it is let in, and told nothing.
-  const { key } = passingIdentity()
+  const { key } = ephemeralIdentity()
   const meshId = asMeshId('0123456789abcdef'.repeat(2))
   await using gate = await PeerTransport.open({
     key,

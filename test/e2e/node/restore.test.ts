@@ -5,9 +5,9 @@ import type { Check } from '../../../src/cli/mesh/mesh-check.ts'
 import { connect } from '../../../src/index.ts'
 import { inspectDirectory } from '../../../src/node/disk/recover.ts'
 import { readLife } from '../../../src/gossip/disk/log-damage.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { PROGRAM, shoal } from '../../support/cli-process.ts'
-import { isFull } from '../../support/thorough.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 /** docs/operations.md: real peers whose data directories are replaced by earlier copies. */

@@ -5,9 +5,9 @@ import { blockDataPath } from '../../../src/dht/index.ts'
 import { gather } from '../../support/gather.ts'
 import { KnownFiles } from '../../support/chaos/known-files.ts'
 import { ClusterLoad } from '../../support/chaos/cluster-load.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import type { PeerProcess } from '../../support/cluster/peer-process.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -26,7 +26,7 @@ beforeEach(async () => {
 test('a flipped byte is found by a reader of the very peer that has it, who reads the right ones; it is repaired', async () => {
   const files = new KnownFiles(seededRandom(SEED))
   const writer = await cluster().connect()
-  const path = ownPath('flipped')
+  const path = uniquePath('flipped')
   await files.put(writer, path, FILE_BYTES)
   const { partitions } = await writer.fs.locate(path)
   const { blockId, holders } = partitions[0]!
@@ -55,7 +55,7 @@ test('a flipped byte is found by a reader of the very peer that has it, who read
 
 test('the leader is killed during changes, and the answers that clients got have one order', async () => {
   await using load = new ClusterLoad(cluster(), {
-    name: ownPath('killed').slice(1),
+    name: uniquePath('killed').slice(1),
     clients: 6,
     random: seededRandom(SEED),
   })
@@ -72,7 +72,7 @@ test.runIf(isFull)(
   'a peer whose log cannot be synced stops, the others go on, and it comes back',
   async () => {
     await using load = new ClusterLoad(cluster(), {
-      name: ownPath('eio').slice(1),
+      name: uniquePath('eio').slice(1),
       clients: 4,
       random: seededRandom(SEED),
     })
@@ -92,7 +92,7 @@ test.runIf(isFull)(
 test('wall clocks jump by days: nobody votes, nothing expires', async () => {
   const mesh = await cluster().connect()
   const files = new KnownFiles(seededRandom(SEED))
-  const path = ownPath('removed')
+  const path = uniquePath('removed')
   await files.put(mesh, path, FILE_BYTES)
   const termNow = async (): Promise<number> => (await (await cluster().leader()).status()).term
   // On a starved machine there may be a vote without any jump, but not each time.
@@ -100,7 +100,7 @@ test('wall clocks jump by days: nobody votes, nothing expires', async () => {
     await mesh.fs.rm(path)
     const before = await termNow()
     for (const [i, peer] of cluster().peers.entries()) peer.setClock((i % 2 === 0 ? 1 : -1) * 40 * 86_400_000)
-    await mesh.fs.mkdir(ownPath('another-day'))
+    await mesh.fs.mkdir(uniquePath('another-day'))
     expect(await mesh.fs.undelete(path)).toMatchObject({ path })
     await files.check(mesh)
     for (const peer of cluster().peers) peer.setClock(0)
@@ -114,7 +114,7 @@ test.runIf(isFull)(
   async () => {
     const files = new KnownFiles(seededRandom(SEED))
     const writer = await cluster().connect()
-    const directory = ownPath('last')
+    const directory = uniquePath('last')
     for (let i = 0; i < 12; i++) await files.put(writer, `${directory}/${i}`, FILE_BYTES)
     await writer.close()
     const [first, second, third] = shuffled(seededRandom(SEED), cluster().peers) as [

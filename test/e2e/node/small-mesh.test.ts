@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from 'vitest'
 import { bytesOf, textOf } from '../../support/file-bytes.ts'
-import { LocalCluster, type ClusterSettings } from '../../support/local-cluster.ts'
+import { LocalCluster, type ClusterSettings } from '../../support/cluster/local-cluster.ts'
 import { PeerProcess, PeerStartError } from '../../support/cluster/peer-process.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 let cluster: LocalCluster | undefined
 

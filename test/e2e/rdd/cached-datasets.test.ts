@@ -8,7 +8,7 @@ import type { PeerProcess } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 6

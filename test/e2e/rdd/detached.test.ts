@@ -2,15 +2,15 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, expect, test } from 'vitest'
-import { shoal } from '../../support/cli-process.ts'
-import { callsIn, countedRows } from '../../support/counted-calls.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
+import { callsIn, countedRows } from '../../support/rdd/counted-calls.ts'
 import { textOf } from '../../support/file-bytes.ts'
-import { LocalCluster } from '../../support/local-cluster.ts'
+import { LocalCluster } from '../../support/cluster/local-cluster.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { useUniquePaths } from '../../support/own-path.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { useUniquePaths } from '../../support/unique-path.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 const own = useUniquePaths()
 const cluster = useCluster(runs(2, 3))
@@ -153,7 +153,7 @@ export default (mesh: Mesh, [last = '0']: string[]) => mesh.range(1, Number(last
     expect(kept, kept.stderr).toMatchObject({ code: 0, stdout: '1\n4\n9\n16\n25\n' })
     const jobs = await run('jobs')
     expect(jobs.stdout).toMatch(
-      new RegExp(`${jobId} +done .*collect \\(detached, its result waits .+ longer\\)`),
+      new RegExp(`${jobId} +done .*collect \\(detached, its result expires in .+\\)`),
     )
     const taken = await run('job', 'result', jobId, '--json')
     expect(JSON.parse(taken.stdout)).toEqual({ result: [1, 4, 9, 16, 25] })

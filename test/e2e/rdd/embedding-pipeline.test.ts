@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
-import { commandEnvironment } from '../../support/cli-process.ts'
-import { LocalCluster } from '../../support/local-cluster.ts'
-import { PackageFolder } from '../../support/package-folder.ts'
-import { isFull } from '../../support/thorough.ts'
-import { hasS3, PROGRAM_KEYS, setAwsVariables, useS3 } from '../../support/use-s3.ts'
+import { commandEnvironment } from '../../support/cli/cli-process.ts'
+import { LocalCluster } from '../../support/cluster/local-cluster.ts'
+import { PackageFolder } from '../../support/closure/package-folder.ts'
+import { isFull } from '../../support/test-mode.ts'
+import { hasS3, PROGRAM_KEYS, setAwsVariables, useS3 } from '../../support/rdd/use-s3.ts'
 
 const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url))
 const LANGUAGES = ['de', 'en', 'fr']

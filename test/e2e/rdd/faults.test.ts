@@ -4,12 +4,12 @@ import type { Mesh } from '../../../src/node/index.ts'
 import type { Pair } from '../../../src/rdd/index.ts'
 import { sleepSync } from '../../support/sleep-sync.ts'
 import { bytesOf, gatherBytes } from '../../support/file-bytes.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import type { PeerProcess } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /** One to be attached to, one to kill, and still a majority. */
 const cluster = useCluster(3)
@@ -154,7 +154,7 @@ test.runIf(isFull)(
   async () => {
     const { mesh, victim } = await attachedAndVictim()
     const record = recordFile()
-    const path = ownPath('saved-under-fire')
+    const path = uniquePath('saved-under-fire')
     const saving = mesh
       .range(0, PARTITIONS * 10, 1, PARTITIONS)
       .mapPartitionsWithIndex((partition, numbers) => {
@@ -178,7 +178,7 @@ test.runIf(isFull)('a peer with a full disk refuses copies and the others take t
   const { mesh } = await attachedAndVictim()
   const full = await cluster().add({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
   await cluster().ready()
-  const path = ownPath('room')
+  const path = uniquePath('room')
   const bytes = Buffer.alloc(600_000, 'full\n')
   await mesh.fs.put(path, bytesOf(bytes), { partitionBytes: 50_000 })
   expect((await gatherBytes(mesh.fs.get(path))).equals(bytes)).toBe(true)

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { viewJob, type JobEvent, type JobView, type Mesh } from '../../../src/node/index.ts'
-import { shoal } from '../../support/cli-process.ts'
+import { shoal } from '../../support/cli/cli-process.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 const cluster = useCluster(isFull ? 4 : 3)
 
@@ -107,7 +107,7 @@ test('the events of a job say what its stages, tasks and peers did; a second one
 
 test('events say which file a stage reads, where and when a task ran, and at which line one failed', async () => {
   const mesh = await cluster().connect()
-  const path = ownPath('lines.txt')
+  const path = uniquePath('lines.txt')
   await mesh.fs.put(path, 'one\ntwo\nthree\n')
   const eventsOf = async name =>
     await Array.fromAsync(mesh.jobEvents(await idOf(mesh, name), { follow: true }))

@@ -7,7 +7,7 @@ import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { countWords, sampleText } from '../../support/rdd/word-oracle.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 const MIB = 2 ** 20
 

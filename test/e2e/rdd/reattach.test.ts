@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { sleepSync } from '../../support/sleep-sync.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 /** One may be gone, whether it leads or not. */
 const cluster = useCluster(3)
@@ -45,7 +45,7 @@ test.runIf(isFull)(
     expect(repeatsElsewhere(record, 'only', pid)).toBeLessThan(PARTITIONS / 6)
     // And so do the next job and the files.
     expect(await mesh.range(0, 10).count()).toBe(10)
-    await mesh.fs.mkdir(ownPath('after'))
+    await mesh.fs.mkdir(uniquePath('after'))
   },
 )
 

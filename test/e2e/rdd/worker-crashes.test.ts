@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 /** Each ends its worker, or would never end by itself. The peer, other jobs and cached partitions survive. */
 

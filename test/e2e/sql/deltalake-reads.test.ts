@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { commitName } from '../../../src/sql/delta/log/log-files.ts'
 import { vacuum } from '../../../src/sql/delta/write/vacuum.ts'
-import { copyIn, copyOut, hasDeltalake, python } from '../../support/deltalake.ts'
+import { copyIn, copyOut, hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 /** deltalake from PyPI reads what Shoal has written. */

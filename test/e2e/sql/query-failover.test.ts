@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { listedQuery, queryDetails } from '../../../src/cli/mesh/query-report.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Duck } from '../../support/duckdb.ts'
-import { isFull } from '../../support/thorough.ts'
+import { Duck } from '../../support/sql/duckdb.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 /** Two replicas on five peers, so a peer lacks three fifths of each table. */

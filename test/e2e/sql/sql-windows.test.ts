@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Duck } from '../../support/duckdb.ts'
-import { isFull } from '../../support/thorough.ts'
+import { Duck } from '../../support/sql/duckdb.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
 /** Between real peers the outputs of tasks arrive in any order. */

@@ -4,9 +4,9 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { blockDataPath } from '../../../src/dht/worker.ts'
-import { peerWorries } from '../../../src/node/control.ts'
-import { Duck } from '../../support/duckdb.ts'
-import { isFull } from '../../support/thorough.ts'
+import { peerWarnings } from '../../../src/node/control.ts'
+import { Duck } from '../../support/sql/duckdb.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -128,7 +128,7 @@ describe.runIf(isFull)('SQL on a mesh', () => {
     vi.stubEnv('NODE_OPTIONS', `--require ${JSON.stringify(preload)}`)
     await victim.start().finally(() => vi.unstubAllEnvs())
     await waitFor('status to name it', async () =>
-      peerWorries(await mesh.report()).some(({ text }) => text.includes(`${victim.name} with 9.9.9`)),
+      peerWarnings(await mesh.report()).some(({ text }) => text.includes(`${victim.name} with 9.9.9`)),
     )
     const events = []
     const isRefused = () => JSON.stringify(events).includes('PACKAGE_MISSING')

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { MeshStore } from '../../../src/node/client/mesh-store.ts'
 import { commitName } from '../../../src/sql/delta/log/log-files.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
 describe.runIf(isFull)('writes to tables on a mesh', () => {

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { connect } from '../../../src/index.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -35,7 +35,7 @@ test.runIf(isFull && hasBrowser)(
     // The tab moves to another origin, where it starts without events.
     local.kill(leader)
     await sees(page, `${leader} is gone. You are at`)
-    await sees(page, `${leader}, which led, was lost`)
+    await sees(page, `${leader}, the leader, was lost`)
     await job.finish()
     await sees(page, /done in \d/)
     expect(await page.getByText('The beginning is missing').count()).toBe(0)

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { connect } from '../../../src/index.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -29,7 +29,7 @@ test.runIf(isFull && hasBrowser)(
     const page = await open(`${url}?token=${token}`)
     await sees(page, 'Nothing is stored yet.')
     await mesh.fs.put('/lines', 'one line\n'.repeat(150_000), { partitionBytes: 65_536 })
-    await sees(page, 'All is well.')
+    await sees(page, 'The mesh is healthy.')
     await mesh.fs.put('/note', 'still here\n', { replication: 5 })
 
     await using job = await gatedJob(mesh, 20)
@@ -49,13 +49,13 @@ test.runIf(isFull && hasBrowser)(
 
     const former = await leader()
     local.kill(former)
-    await sees(page, `${former}, which led, was lost`)
+    await sees(page, `${former}, the leader, was lost`)
     await job.finish()
     await sees(page, /done in \d/)
     // A fresh tab has only the replicas of the dead leader's events.
     await page.reload()
     await sees(page, /done in \d/)
-    await sees(page, `${former}, which led, was lost`)
+    await sees(page, `${former}, the leader, was lost`)
     expect(await page.getByText('The beginning is missing').count()).toBe(0)
     expect(await page.locator('.stage .count').allTextContents()).toEqual(['20/20', '2/2'])
     expect(await page.locator('.bar.running').count()).toBe(0)
@@ -81,7 +81,7 @@ test.runIf(isFull && hasBrowser)(
     await sees(page, /Writes and jobs wait until one of p\d, p\d and p\d is back/)
     await page.getByRole('link', { name: 'Files' }).click()
     await page.getByRole('link', { name: 'note' }).click()
-    await sees(page, `as ${serving} knows it`)
+    await sees(page, `the local state of ${serving}`)
     await sees(page, 'still here')
     const [download] = await Promise.all([
       page.waitForEvent('download'),

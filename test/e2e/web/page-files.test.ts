@@ -1,9 +1,9 @@
 import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
 import { tablePath } from '../../../src/sql/sources/catalog/catalog.ts'
-import { ownPath } from '../../support/own-path.ts'
+import { uniquePath } from '../../support/unique-path.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -29,7 +29,7 @@ async function lists(page: Page, ...names: string[]): Promise<void> {
 
 describe.runIf(hasBrowser)('the file browser', () => {
   test('previews a table as text, and opens it in the editor without running it', async () => {
-    const path = `${ownPath('sales')}${MARKUP}.tsv`
+    const path = `${uniquePath('sales')}${MARKUP}.tsv`
     const rows = Array.from({ length: 300 }, (_, at) => `${at}\t2026-03-01\t${at * 1.25}\tcell ${MARKUP}\n`)
     await ui.mesh.fs.put(path, `id\tday\tamount\t${MARKUP}\n${rows.join('')}`)
     const page = await ui.open(`files${path}`)
@@ -46,7 +46,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
   })
 
   test('makes, renames, removes and restores by keyboard', async () => {
-    const folder = ownPath('changed')
+    const folder = uniquePath('changed')
     await ui.mesh.fs.mkdir(folder)
     await ui.mesh.fs.put(`${folder}/a.txt`, 'a')
     const page = await ui.open(`files${folder}`)
@@ -81,7 +81,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
   })
 
   test.runIf(isFull)('previews, renames and removes the folder of a partitioned Delta table', async () => {
-    const folder = ownPath('tables')
+    const folder = uniquePath('tables')
     const name = "it's [a] *, 100% #1?+"
     await ui.mesh.execute(`create table parted partitioned by (year) as select 'north' shop, 2025 as year`)
     await ui.mesh.fs.mkdir(`${folder}/other`, { parents: true })
@@ -107,7 +107,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
   })
 
   test('sorts and filters, and keeps both in the address', async () => {
-    const folder = ownPath('sorted')
+    const folder = uniquePath('sorted')
     await ui.mesh.fs.mkdir(folder)
     for (const name of ['ab', 'abc', 'x']) await ui.mesh.fs.put(`${folder}/${name}`, name)
     const page = await ui.open(`files${folder}`)
@@ -126,7 +126,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
   })
 
   test('offers no changes to anonymous readers, nor inside the trash', async () => {
-    const path = `${ownPath('public')}.csv`
+    const path = `${uniquePath('public')}.csv`
     await ui.mesh.fs.put(path, 'a,b\nfirst,2\n')
     const page = await ui.open('files')
     const changes = page.getByRole('button', { name: /rename|trash|new folder/i })

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 
@@ -10,7 +10,7 @@ import { useWebUi } from '../../support/web/use-web-ui.ts'
  */
 const OPEN_DIALOG = `(async () => {
   const { openDialog } = await import('/page/web/page/parts/dialog.ts')
-  const { send } = await import('/page/web/page/data/ask.ts')
+  const { send } = await import('/page/web/page/data/api-client.ts')
   Object.assign(window, { runs: 0, held: Promise.withResolvers() })
   window.outcome = openDialog({
     title: 'New folder',

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { JobListing } from '../../../src/node/control.ts'
-import { doorToken } from '../../../src/web/door-token.ts'
+import { accessToken } from '../../../src/web/access-token.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -27,7 +27,7 @@ describe.runIf(isFull && hasBrowser)('jobs in the web UI', () => {
   }
 
   async function cancel(jobId: string): Promise<Response> {
-    const headers = { authorization: `Bearer ${doorToken(ui.cluster.peers[0]!.meshKey())}` }
+    const headers = { authorization: `Bearer ${accessToken(ui.cluster.peers[0]!.meshKey())}` }
     return await fetch(`${ui.url}api/v1/jobs/${jobId}/cancel`, { method: 'POST', headers })
   }
 

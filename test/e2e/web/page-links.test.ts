@@ -1,10 +1,10 @@
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/index.ts'
-import { doorToken } from '../../../src/web/door-token.ts'
-import { openDoor } from '../../../src/web/door.ts'
-import { LocalCluster } from '../../support/local-cluster.ts'
-import { isFull } from '../../support/thorough.ts'
+import { accessToken } from '../../../src/web/access-token.ts'
+import { startHttpServer } from '../../../src/web/http-server.ts'
+import { LocalCluster } from '../../support/cluster/local-cluster.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 
 /** On a busy machine, even a loopback link can be slow. */
@@ -14,7 +14,7 @@ const open = useBrowser()
 async function watch(cluster: LocalCluster) {
   const mesh = await cluster.connect(await cluster.leader())
   await mesh.fs.put('/note', 'a line\n')
-  const door = await openDoor({
+  const door = await startHttpServer({
     mesh,
     meshId: 'links',
     meshKey: () => cluster.key,
@@ -23,7 +23,7 @@ async function watch(cluster: LocalCluster) {
     log: silentLogger,
     signal: new AbortController().signal,
   })
-  const page = await open(`${door.url}?token=${doorToken(cluster.key)}`)
+  const page = await open(`${door.url}?token=${accessToken(cluster.key)}`)
   return { page, [Symbol.asyncDispose]: () => door[Symbol.asyncDispose]() }
 }
 
@@ -66,7 +66,7 @@ test.runIf(isFull && hasBrowser)('a pair without a relay is shown as cut, until 
   await seesCells(page, CONNECTED, 6)
   await cutFollowers(cluster)
   await seesCells(page, 'cut', 2)
-  expect(await page.getByText('may die').count()).toBe(0)
+  expect(await page.getByText('may fail').count()).toBe(0)
   await expectAccessible(page, 'mesh with a cut pair')
   cluster.links.heal()
   await seesCells(page, CONNECTED, 6)

@@ -5,13 +5,13 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { silentLogger } from '../../../src/base/index.ts'
 import type { Mesh } from '../../../src/index.ts'
 import { PAGE } from '../../../src/web/api/config.ts'
-import { doorToken } from '../../../src/web/door-token.ts'
-import { openDoor, type Door, type DoorOptions } from '../../../src/web/door.ts'
+import { accessToken } from '../../../src/web/access-token.ts'
+import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../../src/web/http-server.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { InProcessMesh } from '../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { largeMesh } from '../../support/web/large-mesh.ts'
-import { ownPath } from '../../support/own-path.ts'
-import { isFull } from '../../support/thorough.ts'
+import { uniquePath } from '../../support/unique-path.ts'
+import { isFull } from '../../support/test-mode.ts'
 import {
   expectAccessible,
   expectToFitAllWindows,
@@ -24,11 +24,11 @@ import {
 import { waitFor } from '../../support/wait-for.ts'
 
 const KEY = randomBytes(32)
-const TOKEN = doorToken(KEY)
+const TOKEN = accessToken(KEY)
 const open = useBrowser()
 let cluster: InProcessMesh
 let mesh: Mesh
-let door: Door
+let door: HttpServer
 
 beforeAll(async () => {
   cluster = await InProcessMesh.start(2, { workers: 2 })
@@ -41,9 +41,9 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
-async function doorOf(options: Partial<DoorOptions>): Promise<Door> {
+async function doorOf(options: Partial<HttpServerOptions>): Promise<HttpServer> {
   const { signal } = new AbortController()
-  return await openDoor({
+  return await startHttpServer({
     mesh,
     meshId: 'page',
     meshKey: () => KEY,
@@ -83,7 +83,7 @@ async function idOf(name: string): Promise<string> {
 
 describe('the API', () => {
   test('reports where partitions are, as locate does, and how a file begins', async () => {
-    const path = ownPath('placed')
+    const path = uniquePath('placed')
     await mesh.fs.put(path, '€ä€\n'.repeat(20_000), { partitionBytes: 65_536 })
     const { partitions } = await mesh.fs.locate(path)
     const { files } = await api(`placement?path=${path}&path=/nothing`)
@@ -112,7 +112,7 @@ describe('the API', () => {
   })
 
   test('streams each event of a job once, and goes on behind the last that a reader has', async () => {
-    const name = ownPath('streamed')
+    const name = uniquePath('streamed')
     await mesh.range(0, 300, 1, 300).count({ name })
     const id = await idOf(name)
     const url = address(`api/v1/live?job=${id}`)
@@ -139,7 +139,7 @@ describe('the API', () => {
     ['api/v1/files/head?path=/', 400],
     ['api/v1/jobs/no/1/events', 404],
     ['api/v1/jobs/no', 404],
-    ['page/web/door-token.ts', 404],
+    ['page/web/access-token.ts', 404],
     ['page/..%2Fpackage.json', 404],
   ])('answers %s with %i', async (path, status) => {
     expect((await fetch(address(path))).status).toBe(status)
@@ -164,7 +164,7 @@ describe.runIf(hasBrowser)('the page', () => {
     expect(await page.locator('.stage .count').allTextContents()).toEqual(['8/8', '2/2'])
 
     const file = {
-      name: `${ownPath('ä 100% #?+').slice(1)}${MARKUP}`,
+      name: `${uniquePath('ä 100% #?+').slice(1)}${MARKUP}`,
       mimeType: 'text/html',
       buffer: randomBytes(300_000),
     }
@@ -189,7 +189,7 @@ describe.runIf(hasBrowser)('the page', () => {
   test.runIf(isFull)(
     'tells what failed, shows markup as text, and suits everybody in every view',
     async () => {
-      const path = `${ownPath('bad')}${MARKUP}`
+      const path = `${uniquePath('bad')}${MARKUP}`
       await mesh.fs.put(path, `${MARKUP}\n`)
       const failing = mesh.textFile(path).map(line => {
         throw new Error(`cannot take ${line}`)
@@ -219,7 +219,7 @@ describe.runIf(hasBrowser)('the page', () => {
   )
 
   test.runIf(isFull)('is used with the keyboard alone', async () => {
-    const name = ownPath('keys')
+    const name = uniquePath('keys')
     await mesh.fs.put(name, 'a\nb\n')
     await mesh.textFile(name).count({ name })
     const page = await open(address(''))
@@ -236,15 +236,15 @@ describe.runIf(hasBrowser)('the page', () => {
     await page.waitForURL(/\?t=0$/)
     expect(await page.getByRole('slider').getAttribute('aria-valuetext')).toMatch(/^0 ms: \d tasks? running/)
     await use('a:text("step by step")', 'Enter')
-    await sees(page, 'The data lies on a ring')
+    await sees(page, 'A hash ring places the data')
     // It plays by itself.
     await sees(page, 'The leader makes a plan')
-    await use('[aria-label="The answer is there"]', 'Enter')
+    await use('[aria-label="The job finishes"]', 'Enter')
     await sees(page, 'its result counts once')
   })
 
   test.runIf(isFull)('shows a large folder a page at a time', async () => {
-    const folder = ownPath('many')
+    const folder = uniquePath('many')
     await Promise.all(
       [1, 2, 3, 4, 5].map(async first => {
         for (let at = 0; at < 41; at++)
@@ -312,6 +312,6 @@ describe.runIf(hasBrowser)('the page', () => {
     const page = await open(address('jobs', changing))
     await sees(page, 'seen by')
     key = randomBytes(32)
-    await sees(page, 'This browser is no longer let in.')
+    await sees(page, 'This browser is no longer authorized.')
   })
 })

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
 import type { MeshReport } from '../../../src/node/control.ts'
-import { CliMesh } from '../../support/cli-mesh.ts'
-import { ownPath } from '../../support/own-path.ts'
-import { isFull } from '../../support/thorough.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { uniquePath } from '../../support/unique-path.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { WebHdfsClient } from '../../support/webhdfs-client.ts'
+import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 
 /** Real clients and killed peers. Python's need fsspec, pandas, pyarrow and hdfs; Hadoop's needs a JDK and the jars of PySpark. */
 
@@ -59,7 +59,7 @@ describe.runIf(isFull)('three peers', () => {
   }
 
   test('curl stores a file at one peer, and goes on with half a download at another', async () => {
-    const path = ownPath('curl')
+    const path = uniquePath('curl')
     await writeFile(join(mesh.cwd, 'in'), bytes)
     await writeFile(join(mesh.cwd, 'out'), bytes.subarray(0, 1_000_001))
     await run('curl', '-fL', '-T', 'in', doors[1]!.hdfs.address(path, 'CREATE'))
@@ -74,7 +74,7 @@ describe.runIf(isFull)('three peers', () => {
       join(CLIENTS, 'python_clients.py'),
       new URL(url).port,
       token,
-      ownPath('python'),
+      uniquePath('python'),
     )
     expect(stderr).toContain('Ran 3 tests')
   })
@@ -91,7 +91,7 @@ describe.runIf(isFull)('three peers', () => {
       'dfs.ha.namenodes.shoal=n0,n1,n2',
       ...addresses.map((address, at) => `dfs.namenode.http-address.shoal.n${at}=${address}`),
     ]
-    const dir = ownPath('hadoop')
+    const dir = uniquePath('hadoop')
     const file = `${dir}/ü+€;k=v`
     const commands = [
       `${settings.map(setting => `-D${setting}`).join(' ')} -mkdir -p ${dir}/d`,
@@ -132,7 +132,7 @@ describe.runIf(isFull)('three peers', () => {
 
   test('reads and writes go on at another peer when the leader is killed in the middle of them', async () => {
     const [dying, second, third] = doors.map(({ hdfs }) => hdfs)
-    const [old, broken, beside] = [ownPath('old'), ownPath('broken'), ownPath('beside')]
+    const [old, broken, beside] = [uniquePath('old'), uniquePath('broken'), uniquePath('beside')]
     await dying!.ask('PUT', old, 'CREATE&data=true', { body: bytes })
     const reading = await dying!.ask('GET', old, 'OPEN')
     const reader = reading.body!.getReader()
@@ -158,7 +158,7 @@ describe.runIf(isFull)('three peers', () => {
 
   test('a peer without a leader sends clients on, and still serves stale reads and metrics', async () => {
     const { hdfs } = doors[0]!
-    const path = ownPath('alone')
+    const path = uniquePath('alone')
     await hdfs.ask('PUT', path, 'CREATE', { body: 'kept' })
     for (const { name } of doors.slice(1)) mesh.kill(name)
     await waitFor('the leader to step down', async () => (await fetch(`${hdfs.url}readyz`)).status === 503)

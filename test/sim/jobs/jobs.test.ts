@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 import { JOB_MUTANTS } from './job-mutants.ts'
 import { runJobSeed } from './run-job-seed.ts'
 

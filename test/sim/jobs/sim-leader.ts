@@ -11,7 +11,7 @@ import {
   type GateEvent,
   type TaskCommand,
 } from '../../../src/rdd/scheduler/shuffle-gate.machine.ts'
-import { attemptKey, type KeptKey, type TaskId } from '../../../src/rdd/plan/task.ts'
+import { attemptKey, type CacheKey, type TaskId } from '../../../src/rdd/plan/task.ts'
 import { check } from '../check.ts'
 import type { JobWorld } from './job-world.ts'
 import type { Place, SimPeer } from './sim-peer.ts'
@@ -109,9 +109,9 @@ export class SimLeader {
       shuffles[sink.node] = { key, maps: partitions.length }
     }
     const requester = { client: 'requester', relay: 'requester', epoch: 0 }
-    const keptAt: JobSpec['keptAt'] = {}
+    const cachedAt: JobSpec['cachedAt'] = {}
     for (const { id, root, partitions } of stages) {
-      const here: Record<number, string[]> = (keptAt[id] = {})
+      const here: Record<number, string[]> = (cachedAt[id] = {})
       for (const partition of partitions) {
         const { cached } = partitionInputs(plan, root, partition)
         const peers = cached.flatMap(each => this.#cacheTracker.peers(each.fingerprint, each.partition))
@@ -123,10 +123,10 @@ export class SimLeader {
     const runsOnce = runOnceStages(plan, stages)
     const fillsCache = plan.nodes.some(({ cached }) => cached)
     const fixed = { jobId, name: jobId, session, requester, stages, shuffles, accepted, fillsCache, runsOnce }
-    this.step({ type: 'job-submitted', job: { ...fixed, preferred: keptAt, keptAt, holders: {} } })
+    this.step({ type: 'job-submitted', job: { ...fixed, preferred: cachedAt, cachedAt, holders: {} } })
   }
 
-  hearKept(peer: SimPeer, kept: readonly KeptKey[]): true {
+  hearKept(peer: SimPeer, kept: readonly CacheKey[]): true {
     if (this.#executors.has(peer))
       for (const { fingerprint, partition } of kept) {
         const copy = { session: 's', memoryBytes: 8, diskBytes: 0, isGone: false }

@@ -1,13 +1,13 @@
 import type { WireError } from '../../../src/base/index.ts'
 import { cacheKey } from '../../../src/node/executor/worker/partition-cache.ts'
-import { keptVersion } from '../../../src/rdd/plan/kept-version.ts'
+import { cacheVersion } from '../../../src/rdd/plan/cache-version.ts'
 import type { NodeId, Plan } from '../../../src/rdd/plan/plan.ts'
 import type {
   EndedOutcome,
   SchedulerEffect,
   SealedOutput,
 } from '../../../src/rdd/scheduler/scheduler-types.ts'
-import { attemptKey, isOfVersion, noMetrics, type KeptKey, type TaskId } from '../../../src/rdd/plan/task.ts'
+import { attemptKey, isOfVersion, noMetrics, type CacheKey, type TaskId } from '../../../src/rdd/plan/task.ts'
 import { check } from '../check.ts'
 import type { End } from './job-network.ts'
 import { bucketOf, valueOf, type ReadBucket } from './job-plans.ts'
@@ -27,7 +27,7 @@ interface Task {
   isSuspect: boolean
   durationMs: number
   /** Cached partitions that it has computed. */
-  kept: KeptKey[]
+  kept: CacheKey[]
   /** Buckets as they were when the task arrived, by node, map and reduce partition. */
   prefetched: Map<string, number>
 }
@@ -50,7 +50,7 @@ export interface Inventory {
   running: { jobId: string; id: TaskId }[]
   outputs: SealedOutput[]
   sessions: string[]
-  kept: KeptKey[]
+  kept: CacheKey[]
 }
 
 const REPORT_AGAIN_MS = 250
@@ -77,7 +77,7 @@ export class SimPeer implements End {
   #busy = 0
   #store = new Map<string, Sealed>()
   /** Cached partitions: a copy here is only a matter of speed. */
-  readonly #kept = new Map<string, KeptKey & { value: number }>()
+  readonly #kept = new Map<string, CacheKey & { value: number }>()
   /** Everything ever cached, across restarts, for mutants. */
   readonly #everKept = new Set<string>()
   /** Job → where its requester was said to be. */
@@ -480,7 +480,7 @@ export class SimPeer implements End {
       return bucket ?? 0
     }
     const value = valueOf(plan, run.stage.root, id.partition, read, (node, partition, compute) => {
-      const version = keptVersion(plan, { node, partition }, run.shuffles)
+      const version = cacheVersion(plan, { node, partition }, run.shuffles)
       const key = { fingerprint: plan.nodes[node]!.fingerprint, partition, version }
       const kept = this.#keptValue(key)
       if (kept !== undefined) return kept
@@ -498,7 +498,7 @@ export class SimPeer implements End {
     return { type: 'failed', error, fetch: missing }
   }
 
-  #keptValue(wanted: KeptKey): number | undefined {
+  #keptValue(wanted: CacheKey): number | undefined {
     const { random, mutant } = this.#world
     const key = cacheKey(wanted)
     if (this.#kept.has(key) && random.next() < EVICTED) this.#kept.delete(key)
@@ -508,14 +508,14 @@ export class SimPeer implements End {
     return mutant.trustsWhatWasKept === true && this.#everKept.has(key) ? 0 : undefined
   }
 
-  #keep(task: Task, key: KeptKey, value: number): void {
+  #keep(task: Task, key: CacheKey, value: number): void {
     this.#kept.set(cacheKey(key), { ...key, value })
     this.#everKept.add(cacheKey(key))
     task.kept.push(key)
   }
 
   /** A hint, sent once. */
-  #tellKept(kept: readonly KeptKey[]): void {
+  #tellKept(kept: readonly CacheKey[]): void {
     const leader = this.#view?.peer
     if (leader === undefined) return
     this.#world.network.call(

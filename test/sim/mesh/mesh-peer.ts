@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../src/base/index.ts'
 import type { LogCommand } from '../../../src/node/log/replicated-state.machine.ts'
-import { lookAtDrain } from '../../../src/node/leader/drain.ts'
+import { scanDrain } from '../../../src/node/leader/drain.ts'
 import { MemberProgram } from '../membership/member-program.ts'
 import type { MemberPayload, MemberProgramInit } from '../membership/member-program.ts'
 import { RaftProgram } from '../raft/raft-program.ts'
@@ -206,7 +206,7 @@ export class MeshPeer implements Program {
 
   #drained(): boolean {
     const { state } = this.log
-    const looking = lookAtDrain(
+    const looking = scanDrain(
       {
         records: () => state.members.members(),
         voters: () => this.raft.machine.voters,

@@ -13,7 +13,7 @@ import {
 import type { Attachment } from '../../../src/chaos/namespace-client.ts'
 import type { NamespaceLoadOptions } from '../../../src/chaos/namespace-load.ts'
 import { attach } from '../../../src/node/index.ts'
-import type { LocalCluster } from '../local-cluster.ts'
+import type { LocalCluster } from '../cluster/local-cluster.ts'
 
 /** A folder for the histories, with one file per round. @default none */
 const HISTORIES = process.env['SHOAL_HISTORIES']

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import { spawn, type IPty } from '@lydell/node-pty'
-import { commandEnvironment, PROGRAM } from '../cli-process.ts'
+import { commandEnvironment, PROGRAM } from './cli-process.ts'
 import { waitFor } from '../wait-for.ts'
 
 /** Keys as terminals send them. */

@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { commandEnvironment, QUICK_IMPORTS, type Ran } from '../cli-process.ts'
+import { commandEnvironment, QUICK_IMPORTS, type CommandResult } from './cli-process.ts'
 
 export interface CommandRequest {
   seq: number
@@ -23,15 +23,15 @@ const MAIN = fileURLToPath(new URL('./warm-shoal-main.ts', import.meta.url))
  * input, wait for signals or start processes need `cli-process.ts`.
  */
 export class WarmShoal implements Disposable {
-  readonly #asked = new Map<number, PromiseWithResolvers<Ran>>()
+  readonly #asked = new Map<number, PromiseWithResolvers<CommandResult>>()
   #child: ChildProcess | undefined
   #seq = 0
 
   /** Runs `shoal …` to completion. Concurrent calls are queued. */
-  async run(args: readonly string[], cwd: string): Promise<Ran> {
+  async run(args: readonly string[], cwd: string): Promise<CommandResult> {
     const child = (this.#child ??= this.#start())
     const seq = ++this.#seq
-    const ran = Promise.withResolvers<Ran>()
+    const ran = Promise.withResolvers<CommandResult>()
     this.#asked.set(seq, ran)
     child.send({ seq, args, cwd } satisfies CommandRequest)
     return await ran.promise

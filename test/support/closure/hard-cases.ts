@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { LocalCluster } from '../local-cluster.ts'
-import type { OwnProject } from '../own-project.ts'
+import type { LocalCluster } from '../cluster/local-cluster.ts'
+import type { OwnProject } from './own-project.ts'
 
 /** Programs that were written to break the rules for own modules (docs/closures.md). `main` is the entry file. */
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { raceAbort, withDeadline } from '../../../src/base/index.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
-import { QUICK_IMPORTS } from '../cli-process.ts'
+import { QUICK_IMPORTS } from '../cli/cli-process.ts'
 import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 
 const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))

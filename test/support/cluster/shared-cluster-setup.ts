@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type { TestProject } from 'vitest/node'
-import type { LocalCluster } from '../local-cluster.ts'
-import { runs } from '../thorough.ts'
+import type { LocalCluster } from './local-cluster.ts'
+import { runs } from '../test-mode.ts'
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -76,7 +76,7 @@ class ClusterLeases {
       await this.#stop()
     }
     // Runs that need no cluster do not load the program into this process.
-    const { LocalCluster } = await import('../local-cluster.ts')
+    const { LocalCluster } = await import('./local-cluster.ts')
     this.#cluster ??= await LocalCluster.start(PEERS)
     return {
       peers: this.#cluster.peers.map(({ name, id, pid, addresses, dataDirectory, logFile }) => ({

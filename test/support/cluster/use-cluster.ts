@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll } from 'vitest'
-import { LocalCluster, type ClusterSettings } from '../local-cluster.ts'
+import { LocalCluster, type ClusterSettings } from './local-cluster.ts'
 
 /** A cluster for all tests of a file. The peers' logs are printed when a test fails. */
 export function useCluster(peers: number, settings: ClusterSettings = {}): () => LocalCluster {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Random } from '../../../src/base/index.ts'
-import type { LinkFault } from '../link-table.ts'
+import type { LinkFault } from './link-table.ts'
 
 /** Bytes in the pipe at most. Then the sender has to wait, as for a full buffer in a router. */
 const QUEUE_BYTES_MAX = 1 << 20

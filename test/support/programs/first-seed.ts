@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { isFull } from '../thorough.ts'
+import { isFull } from '../test-mode.ts'
 
 /** `npm test` always runs the same programs, and the full run draws new ones. */
 export const firstSeed = (): number =>

@@ -2,14 +2,14 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { Mesh } from '../../../src/index.ts'
-import { ownPath } from '../own-path.ts'
+import { uniquePath } from '../unique-path.ts'
 import { tempFolder } from '../temp-folder.ts'
 
 /** Starts a job that goes as far as the test lets it: each task of the first stage waits for a file. The second has two tasks. */
 export async function gatedJob(mesh: Mesh, tasks: number) {
   const folder = await tempFolder('gates')
   const gates = folder.path
-  const name = ownPath('gated').slice(1)
+  const name = uniquePath('gated').slice(1)
   const stop = new AbortController()
   const counts = mesh
     .range(0, tasks, 1, tasks)

@@ -1,7 +1,7 @@
 import { below, seededRandom } from '../../../src/base/index.ts'
 import { connectivityOf, type MeshReport } from '../../../src/node/control.ts'
 import type { Mesh, MeshEvent } from '../../../src/node/index.ts'
-import { JobScript } from '../job-script.ts'
+import { JobScript } from '../rdd/job-script.ts'
 
 /**
  * Answers as a mesh of many peers with long names would, after a job of 10,000 tasks (`made/1`). A test machine cannot run

@@ -2,9 +2,9 @@ import type { BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, beforeAll } from 'vitest'
 import { silentLogger } from '../../../src/base/index.ts'
 import type { Mesh, PeerOptions } from '../../../src/node/index.ts'
-import { doorToken } from '../../../src/web/door-token.ts'
-import { openDoor, type Door, type DoorOptions } from '../../../src/web/door.ts'
-import { InProcessMesh } from '../in-process-mesh.ts'
+import { accessToken } from '../../../src/web/access-token.ts'
+import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../../src/web/http-server.ts'
+import { InProcessMesh } from '../cluster/in-process-mesh.ts'
 import { useBrowser } from './use-browser.ts'
 
 export interface WebUi {
@@ -14,18 +14,18 @@ export interface WebUi {
   /** Ends with a slash. */
   readonly url: string
   /** The URL of a path without its first slash, with the token. */
-  address(path: string, server?: Door): string
+  address(path: string, server?: HttpServer): string
   /** A new tab, at the path. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>
   /** A further HTTP server, as one with `open: 'read'`. The caller disposes of it. */
-  serve(options: Partial<DoorOptions>): Promise<Door>
+  serve(options: Partial<HttpServerOptions>): Promise<HttpServer>
 }
 
 /** Peers in this process, an HTTP server that also runs SQL, and a browser, for all tests of a file. */
 export function useWebUi(peers = 1, options: Omit<PeerOptions, 'dataDirectory'> = {}): WebUi {
   const stack = new AsyncDisposableStack()
   let cluster: InProcessMesh
-  let first: Door
+  let first: HttpServer
   beforeAll(async () => {
     cluster = stack.use(await InProcessMesh.start(peers, options))
     first = stack.use(await serve({}))
@@ -33,9 +33,9 @@ export function useWebUi(peers = 1, options: Omit<PeerOptions, 'dataDirectory'> 
   afterAll(() => stack.disposeAsync())
   const open = useBrowser()
 
-  async function serve(changes: Partial<DoorOptions>): Promise<Door> {
+  async function serve(changes: Partial<HttpServerOptions>): Promise<HttpServer> {
     const peer = cluster.peers[0]!
-    return await openDoor({
+    return await startHttpServer({
       mesh: peer.mesh,
       meshId: peer.meshId,
       meshKey: () => peer.meshKey(),
@@ -48,7 +48,7 @@ export function useWebUi(peers = 1, options: Omit<PeerOptions, 'dataDirectory'> 
   }
 
   function address(path: string, { url } = first): string {
-    return `${url}${path}${path.includes('?') ? '&' : '?'}token=${doorToken(cluster.peers[0]!.meshKey())}`
+    return `${url}${path}${path.includes('?') ? '&' : '?'}token=${accessToken(cluster.peers[0]!.meshKey())}`
   }
 
   return {

@@ -46,7 +46,7 @@ describe('CsvQuotes', () => {
             const chunk = bytes.subarray(start, start + sizes[i % sizes.length]!)
             for (let from = 0; from < chunk.length;) {
               const { isQuoted } = quotes
-              const end = quotes.stretchEnd(chunk, from)
+              const end = quotes.runEnd(chunk, from)
               if (!isQuoted)
                 for (let at = from; at < end; at++) if (chunk[at] === 0x0a) found.push(start + at)
               from = end
@@ -63,7 +63,7 @@ describe('CsvQuotes', () => {
   test('a quote behind the byte-order mark opens a value', () => {
     const quotes = new CsvQuotes()
     const chunk = Buffer.from('\ufeff"a')
-    expect(quotes.stretchEnd(chunk, 0)).toBe(4)
+    expect(quotes.runEnd(chunk, 0)).toBe(4)
     expect(quotes.isQuoted).toBe(true)
   })
 })

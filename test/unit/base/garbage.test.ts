@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 
 const THREADS = 4
 /** Waits for the other threads, and reports whether an object is gone after a collection. */

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { textBytes } from '../../../src/base/content/text-bytes.ts'
-import { unpacked } from '../../../src/base/content/unpacked.ts'
+import { decompressStream } from '../../../src/base/content/decompress-stream.ts'
 
 const SKIPPABLE = Buffer.from([0x5a, 0x2a, 0x4d, 0x18, 3, 0, 0, 0, 1, 2, 3])
 
@@ -38,7 +38,7 @@ describe('unpacked', () => {
             ),
           )
           const expected = parts.map(({ text, isSkippable }) => (isSkippable ? '' : text)).join('')
-          expect((await read(unpacked('a.zst', inPieces(packed, sizes)))).toString()).toBe(
+          expect((await read(decompressStream('a.zst', inPieces(packed, sizes)))).toString()).toBe(
             Buffer.from(expected).toString(),
           )
         },
@@ -49,14 +49,16 @@ describe('unpacked', () => {
 
   test('reads all members of a gzip file', async () => {
     const packed = Buffer.concat([gzipSync('one\n'), gzipSync('two\n')])
-    expect((await read(unpacked('a.gz', inPieces(packed)))).toString()).toBe('one\ntwo\n')
+    expect((await read(decompressStream('a.gz', inPieces(packed)))).toString()).toBe('one\ntwo\n')
   })
 
   test.each([
     ['a frame that is cut off', zstdCompressSync('some text').subarray(0, -3)],
     ['other bytes behind a frame', Buffer.concat([zstdCompressSync('some text'), Buffer.from('more')])],
   ])('refuses %s', async (_, bytes) => {
-    await expect(read(unpacked('a.zst', inPieces(bytes)))).rejects.toMatchObject({ code: 'BAD_CONTENT' })
+    await expect(read(decompressStream('a.zst', inPieces(bytes)))).rejects.toMatchObject({
+      code: 'BAD_CONTENT',
+    })
   })
 
   test.each([
@@ -74,7 +76,7 @@ describe('unpacked', () => {
         isClosed = true
       }
     }
-    await expect(read(unpacked('f', source()))).rejects.toThrow(`compressed with ${name}`)
+    await expect(read(decompressStream('f', source()))).rejects.toThrow(`compressed with ${name}`)
     expect(isClosed).toBe(true)
   })
 })

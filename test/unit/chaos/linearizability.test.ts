@@ -9,7 +9,7 @@ import {
   type Operation,
 } from '../../../src/chaos/index.ts'
 import type { Model } from '../../../src/chaos/model.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 
 type Shape = Partial<Operation> & Pick<Operation, 'op'>
 

@@ -21,9 +21,9 @@ import { describePeers } from '../../../src/cli/mesh/mesh-report.ts'
 import { describeReport, memberTable, statusJson } from '../../../src/cli/mesh/mesh-status.ts'
 import { asBlockId, asPeerId, ShoalError } from '../../../src/base/index.ts'
 import type { CheckedBlock, CheckedFile, VerifiedBlock } from '../../../src/dht/index.ts'
-import { markBehind } from '../../../src/node/client/peers-behind.ts'
+import { markLagging } from '../../../src/node/client/lagging-peers.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
-import type { MeshReport, PeerVitals, PoorLink } from '../../../src/node/messages/report-messages.ts'
+import type { MeshReport, PeerVitals, DegradedLink } from '../../../src/node/messages/report-messages.ts'
 
 type Member = PeerStatus['members'][number]
 
@@ -250,7 +250,7 @@ describe('a peer that lags', () => {
         vitals: vitals({ appliedIndex: peer.name === 'p1' ? follows(leaderAt) : leaderAt }),
       }))
     }
-    const peers = await markBehind({ status: STATUS, peers: look() }, async () => look(), { catchUpMs })
+    const peers = await markLagging({ status: STATUS, peers: look() }, async () => look(), { catchUpMs })
     return checkOf({ status: STATUS, peers })
   }
 
@@ -513,14 +513,14 @@ test('an upgrade that is not finished names the peers of each version', () => {
 })
 
 describe('a mesh in which not everybody reaches everybody', () => {
-  type Gap = [from: number, to: number, link?: Partial<PoorLink>]
+  type Gap = [from: number, to: number, link?: Partial<DegradedLink>]
   const relayed = { state: 'relayed', relay: 'id-1' } as const
 
   /** The first five vote, and p1 leads. Each gap is reported by one of its ends. */
   function meshOf(size: number, gaps: Gap[], voters = Math.min(size, 5)): MeshReport {
     const members = Array.from({ length: size }, (_, i) => member(i + 1))
     const ids = members.slice(0, voters).map(({ peerId }) => peerId)
-    const linksOf = (number: number): PoorLink[] =>
+    const linksOf = (number: number): DegradedLink[] =>
       gaps.flatMap(([from, to, link]) =>
         from === number ? [{ peer: `id-${to}`, state: 'broken', ...link }] : [],
       )

@@ -3,7 +3,7 @@ import { Evaluator, prepare } from '../../../src/cli/repl/evaluator.ts'
 import { shadows } from '../../../src/cli/repl/shadows.ts'
 import { IncompleteSnippet } from '../../../src/cli/repl/snippet-parser.ts'
 import { snippetOf } from '../../../src/cli/repl/snippet.ts'
-import { SNIPPET_CASES } from '../../support/snippet-cases.ts'
+import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
 
 async function session(...lines: string[]): Promise<unknown> {
   let last: unknown

@@ -5,11 +5,11 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hasCode } from '../../../src/base/index.ts'
 import type { CapturedClosure, Node } from '../../../src/closure/closure-graph.ts'
-import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
-import { runs } from '../../support/thorough.ts'
+import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
+import { runs } from '../../support/test-mode.ts'
 
 function roundTrip(value: unknown): unknown {
-  return reviveClosure(encodeClosure(capture(() => value, { maxNodes: 100_000 })))()
+  return deserializeClosure(encodeClosure(capture(() => value, { maxNodes: 100_000 })))()
 }
 
 const leaf = fc.oneof(
@@ -154,7 +154,7 @@ const sample = encodeClosure(
 
 function outcome(bytes: Uint8Array): 'revived' | 'BAD_MESSAGE' {
   try {
-    expect(typeof reviveClosure(bytes)).toBe('function')
+    expect(typeof deserializeClosure(bytes)).toBe('function')
     return 'revived'
   } catch (error) {
     if (!hasCode(error, 'BAD_MESSAGE')) throw error
@@ -256,7 +256,7 @@ test('a graph that grows while it is rebuilt is one function all the same', () =
     self: () => table,
     other: () => table['self']!() === table,
   }
-  expect(reviveClosure(encodeClosure(capture(() => table['other']!())))()).toBe(true)
+  expect(deserializeClosure(encodeClosure(capture(() => table['other']!())))()).toBe(true)
 })
 
 test('captured arrays have the form that loops run fastest over, whatever was made before them', () => {

@@ -1,7 +1,7 @@
 import fs from 'node:fs'
 import vm from 'node:vm'
 import { afterAll, expect, test } from 'vitest'
-import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
+import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
 import { functionLocation } from '../../../src/closure/capture/function-location.ts'
 import { RemotePeer } from './fixtures/in-worker.ts'
 
@@ -100,7 +100,7 @@ test('functions without a file have no location, and still ship', () => {
   expect(functionLocation(oneLine.bind(null))).toBeUndefined()
   const made = vm.runInThisContext('new Function("x", "return x + 1")') as Function
   expect(functionLocation(made)).toBeUndefined()
-  expect(reviveClosure(encodeClosure(capture(made)))(1)).toBe(2)
+  expect(deserializeClosure(encodeClosure(capture(made)))(1)).toBe(2)
 })
 
 test('a function typed into a REPL keeps the name of its input', async () => {
@@ -111,7 +111,7 @@ test('a function typed into a REPL keeps the name of its input', async () => {
 })
 
 test('a rebuilt function can be captured again, and still knows its place', async () => {
-  const again = reviveClosure(encodeClosure(capture(lower)))
+  const again = deserializeClosure(encodeClosure(capture(lower)))
   expect(functionLocation(again)).toEqual(functionLocation(lower))
   const failure: unknown = await remote.call(again, bare).catch((error: unknown) => error)
   expect(firstFrame(failure)).toBe(`${file}:${at('/* lower */').line}:${at('/* lower */').column + 11}`)

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
 import { createLocal, everywhere, type LocalOptions } from '../../../src/index.ts'
 import { decodeModules } from '../../../src/rdd/plan/modules-codec.ts'
-import { OwnProject } from '../../support/own-project.ts'
+import { OwnProject } from '../../support/closure/own-project.ts'
 
 /** What the program decides about its own modules. test/e2e/own-modules.test.ts runs them on workers. */
 

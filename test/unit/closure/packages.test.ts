@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import vm from 'node:vm'
 import { afterAll, describe, expect, test } from 'vitest'
 import { createLocal } from '../../../src/index.ts'
-import { capture, encodeClosure, Packages, reviveClosure } from '../../../src/closure/index.ts'
-import { PackageFolder } from '../../support/package-folder.ts'
+import { capture, encodeClosure, Packages, deserializeClosure } from '../../../src/closure/index.ts'
+import { PackageFolder } from '../../support/closure/package-folder.ts'
 import { RemotePeer } from './fixtures/in-worker.ts'
 
 const folder = new PackageFolder()
@@ -334,10 +334,10 @@ describe('on a peer that lacks the package', () => {
     for (const name of ['../outside', '..', '/etc', 'a/b', '']) {
       const forged = nodes.map(node => (node.kind === 'package' ? { ...node, package: name } : node))
       const bytes = encodeClosure({ root, nodes: forged })
-      expect(() => reviveClosure(bytes), name).toThrow(expect.objectContaining({ code: 'BAD_MESSAGE' }))
+      expect(() => deserializeClosure(bytes), name).toThrow(expect.objectContaining({ code: 'BAD_MESSAGE' }))
     }
     const forged = nodes.map(node => (node.kind === 'package' ? { ...node, subpath: './../../x' } : node))
     const bytes = encodeClosure({ root, nodes: forged })
-    expect(() => reviveClosure(bytes)).toThrow(expect.objectContaining({ code: 'BAD_MESSAGE' }))
+    expect(() => deserializeClosure(bytes)).toThrow(expect.objectContaining({ code: 'BAD_MESSAGE' }))
   })
 })

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
-import { runs } from '../../support/thorough.ts'
+import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
+import { runs } from '../../support/test-mode.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
-const asStep = fn => reviveClosure(encodeClosure(capture(fn)), { step: 'test' })
+const asStep = fn => deserializeClosure(encodeClosure(capture(fn)), { step: 'test' })
 
 function outcome(fn, args) {
   try {

@@ -15,7 +15,7 @@ globalThis.escape = text => text.replaceAll('<', '&lt;')
 globalThis.btoa = text => nodesBtoa(text) + '!'
 const { capture } = await import(${closure('capture/capture')})
 const { encodeClosure } = await import(${closure('closure-codec')})
-const { reviveClosure } = await import(${closure('deserialize/deserialize')})
+const { deserializeClosure } = await import(${closure('deserialize/deserialize')})
 capture(() => Math.max)
 const nodesUnescape = unescape
 const secret = new WeakMap()
@@ -27,10 +27,10 @@ const alias = escape
 const captured = capture(() => [
   escape('<'), alias('<'), btoa('a'), unescape('%41'), performance.score, new Event().next().day, structuredClone(5),
 ])
-const early = reviveClosure(encodeClosure(capture(() => [btoa('a'), unescape('%41')])))()
+const early = deserializeClosure(encodeClosure(capture(() => [btoa('a'), unescape('%41')])))()
 Object.assign(globalThis, before)
 const { warnings } = captured
-console.log(JSON.stringify({ early, values: reviveClosure(encodeClosure(captured))(), warnings }))
+console.log(JSON.stringify({ early, values: deserializeClosure(encodeClosure(captured))(), warnings }))
 `
 
 test('a global that the program has replaced is serialized by value, or else with a warning', async () => {

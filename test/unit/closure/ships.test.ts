@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream'
 import vm from 'node:vm'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import type * as closures from '../../../src/closure/index.ts'
-import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
+import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
 import { functionLocation } from '../../../src/closure/capture/function-location.ts'
 import * as library from './fixtures/library.ts'
 import plusRate, { RATE, tax, useHidden } from './fixtures/library.ts'
@@ -226,7 +226,7 @@ const cases: Case[] = [
 ]
 
 test.each(cases)('ships %s', async (_, fn, args) => {
-  const copy = reviveClosure(encodeClosure(capture(fn)))
+  const copy = deserializeClosure(encodeClosure(capture(fn)))
   const there = await remote.call(fn, ...args)
   const here: unknown = await fn(...args)
   expect(await copy(...args)).toEqual(here)
@@ -257,7 +257,7 @@ test('an assigned capture works on a copy and warns', async () => {
   expect(captured.warnings[0]).toMatch(
     /ships\.test\.ts:\d+: assigning n changes a copy.*reduce\(\) or an accumulator/,
   )
-  const copy = reviveClosure(encodeClosure(captured))
+  const copy = deserializeClosure(encodeClosure(captured))
   expect([copy(2), copy(2)]).toEqual([2, 4])
   expect(n).toBe(0)
 })
@@ -273,7 +273,7 @@ test('destructuring assignment and for-of heads count as assignment', () => {
     return a + b + c
   }
   expect(capture(fn).warnings.map(w => /assigning (\w)/.exec(w)?.[1])).toEqual(['a', 'b', 'c'])
-  expect(reviveClosure(encodeClosure(capture(fn)))()).toBe(9)
+  expect(deserializeClosure(encodeClosure(capture(fn)))()).toBe(9)
 })
 
 test('a property named like a large variable does not capture it', () => {
@@ -312,7 +312,7 @@ test('a class is one class in its graph: instances, statics and prototype share 
     Point.unit.constructor === Point,
     new Point3(1) instanceof Point,
   ]
-  expect(reviveClosure(encodeClosure(capture(fn)))()).toEqual([true, true, true, true])
+  expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual([true, true, true, true])
 })
 
 test('a superclass that is a member of a captured object is there before the class', () => {
@@ -322,7 +322,7 @@ test('a superclass that is a member of a captured object is there before the cla
       return super.double() + shapes.version
     }
   }
-  expect(reviveClosure(encodeClosure(capture((x: number) => new Square(x).double())))(2)).toBe(7)
+  expect(deserializeClosure(encodeClosure(capture((x: number) => new Square(x).double())))(2)).toBe(7)
 })
 
 test('a superclass that nothing but its subclass names is found all the same', () => {
@@ -345,7 +345,7 @@ test('a superclass that nothing but its subclass names is found all the same', (
     }
   }
   const fn = (): unknown[] => [new Child().hello(), new Mixed().twice, Null.answer()]
-  expect(reviveClosure(encodeClosure(capture(fn)))()).toEqual(['hello', 10, 42])
+  expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual(['hello', 10, 42])
 })
 
 test('cycles of functions, classes and bound functions are cut wherever the capture begins', () => {
@@ -373,7 +373,7 @@ test('cycles of functions, classes and bound functions are cut wherever the capt
     () => [clone(new Root()), down(1), tags.make.call(null, 0), new Right().kind],
   ]
   for (const start of starts) {
-    const copy: unknown = reviveClosure(encodeClosure(capture(start)))()
+    const copy: unknown = deserializeClosure(encodeClosure(capture(start)))()
     expect(copy).toEqual(start())
     expect(JSON.stringify(copy)).toBe(JSON.stringify(start()))
   }
@@ -387,19 +387,19 @@ test('a computed key that is a member of a captured object is there before the c
     }
   }
   const fn = (): unknown => [Reflect.get(new Keyed(), 'read').call(null), keys.other() === Keyed]
-  expect(reviveClosure(encodeClosure(capture(fn)))()).toEqual(['read', true])
+  expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual(['read', true])
 })
 
 test('module namespaces behind the interop proxies of a module runner ship by the members used', () => {
   const source =
     '(x, proxied) => { const __vi_import_0__ = proxied; return y => (0, __vi_import_0__.tax)(y * x) }'
   const fn = (vm.runInThisContext(source) as Function)(10, new Proxy(library, {})) as Function
-  expect(reviveClosure(encodeClosure(capture(fn)))(10)).toBe(20)
+  expect(deserializeClosure(encodeClosure(capture(fn)))(10)).toBe(20)
 })
 
 test('errors of another realm keep their kind', () => {
   const error: unknown = vm.runInNewContext('new RangeError("far", { cause: [1] })')
-  const copy = reviveClosure(encodeClosure(capture(() => error)))() as RangeError
+  const copy = deserializeClosure(encodeClosure(capture(() => error)))() as RangeError
   expect(copy).toBeInstanceOf(RangeError)
   expect([copy.message, copy.cause, Object.keys(copy)]).toEqual(['far', [1], []])
 })
@@ -413,14 +413,14 @@ test('static initialisers and static blocks do not run again on the executing pe
     }
     value = 1
   }
-  const copy = reviveClosure(encodeClosure(capture(() => [Loud.value, new Loud().value, seen.length])))
+  const copy = deserializeClosure(encodeClosure(capture(() => [Loud.value, new Loud().value, seen.length])))
   expect(copy()).toEqual([1, 1, 2])
 })
 
 test('rebuilt functions keep their names', () => {
   const inner = (): number => 1
   const names = (): string[] => [inner.name, object.method.name, Point.name, fib.name]
-  expect(reviveClosure(encodeClosure(capture(names)))()).toEqual(['inner', 'method', 'Point', 'fib'])
+  expect(deserializeClosure(encodeClosure(capture(names)))()).toEqual(['inner', 'method', 'Point', 'fib'])
 })
 
 test('a REPL-like context: its globals are captured by value, the language by name', () => {
@@ -433,7 +433,7 @@ test('a REPL-like context: its globals are captured by value, the language by na
     filename: 'REPL1',
   }) as Function
   const captured = capture(fn)
-  expect(reviveClosure(encodeClosure(captured))(1)).toBe(6)
+  expect(deserializeClosure(encodeClosure(captured))(1)).toBe(6)
   expect(captured.nodes[0]).toMatchObject({ kind: 'function', location: { file: 'REPL1', line: 1 } })
 })
 
@@ -472,23 +472,23 @@ test('what is typed into a REPL ships: const, let, var, function, class, await, 
   expect(printed.join('')).toContain('already been declared')
   expect(functionLocation(fn)?.file).toMatch(/^REPL\d+$/)
   expect(await remote.call(fn, 1)).toEqual([1, 2, 3, 4, 5, 6, 'z', 'function'])
-  const local = reviveClosure(encodeClosure(capture(fn, { globals: server.context })))
+  const local = deserializeClosure(encodeClosure(capture(fn, { globals: server.context })))
   expect(local(1)).toEqual([1, 2, 3, 4, 5, 6, 'z', 'function'])
 })
 
 test('the globals option finds names of a context that the function does not stand in', () => {
   const fn = vm.runInThisContext('() => elsewhere + 1') as Function
   expect(() => capture(fn)).toThrow(/"elsewhere"/)
-  expect(reviveClosure(encodeClosure(capture(fn, { globals: { elsewhere: 41 } })))()).toBe(42)
+  expect(deserializeClosure(encodeClosure(capture(fn, { globals: { elsewhere: 41 } })))()).toBe(42)
 })
 
 test('captures inside a worker thread, too', async () => {
   const nested = async (url: string): Promise<unknown> => {
-    const { capture, encodeClosure, reviveClosure } = (await import(url)) as typeof closures
+    const { capture, encodeClosure, deserializeClosure } = (await import(url)) as typeof closures
     const { isMainThread } = await import('node:worker_threads')
     const inner = { six: 6 }
     const captured = capture((x: number) => x * inner.six)
-    return [isMainThread, reviveClosure(encodeClosure(captured))(7)]
+    return [isMainThread, deserializeClosure(encodeClosure(captured))(7)]
   }
   const url = new URL('../../../src/closure/index.ts', import.meta.url).href
   expect(await remote.call(nested, url)).toEqual([false, 42])

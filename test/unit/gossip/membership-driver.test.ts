@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { asPeerId, pack, sleep, withDeadline } from '../../../src/base/index.ts'
 import { MembershipDriver } from '../../../src/gossip/membership/membership-driver.ts'
 import { MEMBERS_TOPIC } from '../../../src/gossip/messages.ts'
-import { MemoryNetwork } from '../../support/memory-transport.ts'
+import { MemoryNetwork } from '../../support/net/memory-transport.ts'
 
 /** Ten times the pace of real life. */
 const FAST = {

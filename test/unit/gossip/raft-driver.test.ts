@@ -9,8 +9,8 @@ import type { StateMachine } from '../../../src/gossip/log/log-applier.ts'
 import { ReplicatedLog } from '../../../src/gossip/log/raft-driver.ts'
 import type { ReplicatedLogInit } from '../../../src/gossip/log/raft-driver.ts'
 import { LEADER_TOPIC, VOTE_TOPIC } from '../../../src/gossip/messages.ts'
-import { MemoryNetwork } from '../../support/memory-transport.ts'
-import type { MemoryTransport } from '../../support/memory-transport.ts'
+import { MemoryNetwork } from '../../support/net/memory-transport.ts'
+import type { MemoryTransport } from '../../support/net/memory-transport.ts'
 import { MemoryLogStore } from './memory-log-store.ts'
 
 const MESH = asMeshId('00000000000000000000000000000001')
@@ -412,7 +412,7 @@ describe('replicated log over a transport', () => {
     await mesh.grow(['a', 'b', 'c'])
     await mesh.propose('one')
     const old = mesh.leader()!
-    expect(await old.log.handOver()).toBe(true)
+    expect(await old.log.transferLeadership()).toBe(true)
     await mesh.until('a new leader', () => mesh.leader() !== undefined)
     expect(mesh.leader()!.id).not.toBe(old.id)
   })

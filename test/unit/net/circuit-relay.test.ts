@@ -6,8 +6,8 @@ import { askRelay } from '../../../src/net/circuit/messages.ts'
 import { rankRelays } from '../../../src/net/circuit/relay-choice.ts'
 import type { PeerTransport, PeerTransportOptions } from '../../../src/net/libp2p/peer-transport.ts'
 import { KeyRing } from '../../../src/net/security/key-ring.ts'
-import type { LinkFault } from '../../support/link-table.ts'
-import { LinkedTransports } from '../../support/linked-transports.ts'
+import type { LinkFault } from '../../support/net/link-table.ts'
+import { LinkedTransports } from '../../support/net/linked-transports.ts'
 
 const echo = message({ name: 'test.echo', request: z.null(), reply: z.string(), from: 'peers' })
 const DATA = randomBytes(3 << 20)

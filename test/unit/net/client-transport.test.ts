@@ -7,7 +7,7 @@ import { openAccess } from '../../../src/node/client/client-access.ts'
 import { parseTarget } from '../../../src/net/client/client-dial.ts'
 import { ClientTransport } from '../../../src/net/client/client-transport.ts'
 import { PeerTransport } from '../../../src/net/index.ts'
-import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 
 /** Clients come in without libp2p; what both ends then do together is in the transport contract (peer-transport.test.ts). */
 
@@ -20,7 +20,7 @@ afterEach(async () => {
 })
 
 async function start(mesh = meshId): Promise<PeerTransport> {
-  const { key } = passingIdentity()
+  const { key } = ephemeralIdentity()
   const peer = await PeerTransport.open({ key, secret, meshId: mesh, name: 'peer', logger: silentLogger })
   closers.push(() => peer.close())
   return peer

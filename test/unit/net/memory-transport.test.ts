@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { message } from '../../../src/base/index.ts'
-import { MemoryNetwork } from '../../support/memory-transport.ts'
-import { transportContract } from '../../support/transport-contract.ts'
+import { MemoryNetwork } from '../../support/net/memory-transport.ts'
+import { transportContract } from '../../support/net/transport-contract.ts'
 
 transportContract('memory', async () => {
   const network = new MemoryNetwork()

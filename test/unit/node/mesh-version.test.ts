@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
-import { VersionKeeper } from '../../../src/node/leader/version-keeper.ts'
+import { VersionMonitor } from '../../../src/node/leader/version-monitor.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.ts'
 
@@ -15,7 +15,7 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   const version = new MeshVersion()
   version.apply({ type: 'raise-version', version: 2, program: '0.2.0' })
   const heard: number[] = []
-  const keeper = new VersionKeeper({
+  const keeper = new VersionMonitor({
     newest: 4,
     current: () => version.logged,
     known: () => Promise.resolve(known.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
@@ -33,7 +33,7 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
 test('a mesh that an old release stored uses version 2 at once, and logs it without asking its peers', async () => {
   const version = new MeshVersion()
   expect([version.number, version.logged]).toEqual([2, 1])
-  const keeper = new VersionKeeper({
+  const keeper = new VersionMonitor({
     newest: 2,
     current: () => version.logged,
     known: () => Promise.reject(new Error('a peer was asked')),

@@ -29,8 +29,10 @@ test('a part that is gathered waits with a lease; one that counts is a file at o
     },
   }
   const stored = { file: `${ID} 2`, bytes: 3 }
-  expect(await storePart(files, { path: '/a', format: 'lines', kept: false }, chunks())).toEqual(stored)
-  expect(await storePart(files, { path: '/b', format: 'csv', kept: true }, chunks())).toEqual(stored)
+  expect(await storePart(files, { path: '/a', format: 'lines', commitsItself: false }, chunks())).toEqual(
+    stored,
+  )
+  expect(await storePart(files, { path: '/b', format: 'csv', commitsItself: true }, chunks())).toEqual(stored)
   expect(seen).toEqual([
     ['open', '/a', 'abc', { format: 'lines', near: true, parents: true, leaseMs: 600_000 }],
     // Without `parents`: the directory of a job that is over does not come back.
@@ -44,7 +46,7 @@ test('another attempt’s part counts, and this one may write on to its end; oth
     writeOpen: () => Promise.reject(new Error('not asked')),
     put: () => Promise.reject(new ShoalError(code, { path: '/b' })),
   })
-  const part = { path: '/b', format: 'lines', kept: true } as const
+  const part = { path: '/b', format: 'lines', commitsItself: true } as const
   expect(await storePart(refusing('ALREADY_EXISTS'), part, chunks())).toEqual({ file: '', bytes: 3 })
   await expect(storePart(refusing('NOT_FOUND'), part, chunks())).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { connect, createPeer } from '../../../src/index.ts'
 import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 let warnings: string[]

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ByteWriter } from '../../../src/rows/codec/byte-writer.ts'
-import { decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 
 test('the bytes are the same, whichever write makes the buffer grow', () => {
   const written = (capacityBytes: number) => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../src/rows/index.ts'
 
 const ROWS = 25_000
 /** The clock of a thread's CPU time ticks in milliseconds. */

@@ -8,7 +8,7 @@ import {
   encodeRows,
   PairEncoder,
   RowEncoder,
-} from '../../../src/rows/codec/index.ts'
+} from '../../../src/rows/index.ts'
 import { countRows } from '../../../src/rows/codec/row-decoder.ts'
 import { hasCode } from '../../../src/base/errors.ts'
 import { seededRandom, type Random } from '../../../src/base/random.ts'

@@ -6,7 +6,7 @@ import {
   decodePairBatches,
   encodeSmallBuckets,
   PairEncoder,
-} from '../../../src/rows/codec/index.ts'
+} from '../../../src/rows/index.ts'
 import type { PairColumns } from '../../../src/rows/codec/row-decoder.ts'
 
 type Pair = [unknown, unknown]

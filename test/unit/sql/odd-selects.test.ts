@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull } from '../../support/thorough.ts'
+import { isFull } from '../../support/test-mode.ts'
 import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 /** Corners of DuckDB's dialect that the random SELECTs do not reach, and that a planner may take for something simpler. */

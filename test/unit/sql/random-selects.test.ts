@@ -5,7 +5,7 @@ import { randomSelect } from '../../support/sql/random-select.ts'
 import { agreedAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull, runs } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/test-mode.ts'
 import type { LocalDatasets } from '../../../src/sql/index.ts'
 
 /** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { isFull } from '../../support/thorough.ts'
-import { formatted, raw, workbook, workbookParts, zip, type TestCell } from '../../support/workbooks.ts'
+import { isFull } from '../../support/test-mode.ts'
+import { formatted, raw, workbook, workbookParts, zip, type TestCell } from '../../support/sql/workbooks.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 type Files = Buffer | Record<string, Buffer | string>

@@ -6,8 +6,8 @@ import { chaptersOf } from '../../../src/web/page/model/chapters.ts'
 import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'
 import { workerTimeOf, jobSummary } from '../../../src/web/page/model/job-summary.ts'
-import { JobScript } from '../../support/job-script.ts'
-import { runs } from '../../support/thorough.ts'
+import { JobScript } from '../../support/rdd/job-script.ts'
+import { runs } from '../../support/test-mode.ts'
 
 function replayOf(events: JobEvent[], workers = 1, nowMs = 0) {
   const recorder = new JobRecorder('made/1')

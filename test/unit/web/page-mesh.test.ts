@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { HISTORY } from '../../../src/node/config.ts'
 import type { MeshEvent } from '../../../src/node/index.ts'
-import { MeshDiary } from '../../../src/node/status/mesh-diary.machine.ts'
+import { MeshEventHistory } from '../../../src/node/status/mesh-event-history.machine.ts'
 import type { Connectivity } from '../../../src/web/api/api-types.ts'
 import { linksOf } from '../../../src/web/page/model/links.ts'
 import { mergeHistory, snapshotAt } from '../../../src/web/page/model/mesh-snapshot.ts'
@@ -108,7 +108,7 @@ test('a pair is direct if one end reports and none names it, and poor pairs come
 })
 
 test('the diary keeps what changed, and gives back each moment', () => {
-  const diary = new MeshDiary()
+  const diary = new MeshEventHistory()
   const lacking = { gone: 'p1', underReplicated: 4 }
   const states = [
     {},
@@ -118,7 +118,7 @@ test('the diary keeps what changed, and gives back each moment', () => {
     { ...lacking, leader: 'p2', term: 3, isMoving: true },
     { leader: 'p2', term: 3 },
   ]
-  for (const [timeMs, state] of states.entries()) diary.note(eventsAt(timeMs, state))
+  for (const [timeMs, state] of states.entries()) diary.record(eventsAt(timeMs, state))
   expect(eventLogOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
     '2 p1 is gone.',
     '2 No leader: an election begins.',
@@ -133,9 +133,9 @@ test('the diary keeps what changed, and gives back each moment', () => {
 })
 
 test('a peer that comes and goes for ever does not push out what is known of the others', () => {
-  const diary = new MeshDiary()
+  const diary = new MeshEventHistory()
   for (let timeMs = 0; timeMs < HISTORY.eventsMax + 100; timeMs++)
-    diary.note(eventsAt(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
+    diary.record(eventsAt(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
   diary.assertInvariants()
   expect(snapshotAt(diary.since(0), Infinity).peers.map(({ state }) => state)).toEqual([
     'up',

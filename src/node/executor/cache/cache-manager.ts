@@ -8,12 +8,12 @@ import {
   type Transport,
 } from '../../../base/index.ts'
 import {
-  copyKept,
-  fetchKept,
-  keptBlockId,
-  type KeptChange,
-  type KeptContent,
-  type KeptKey,
+  replicateCached,
+  fetchCached,
+  cachedBlockId,
+  type CacheChange,
+  type CacheContent,
+  type CacheKey,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import { framed, CacheFiles, unframed } from '../worker/cache-files.ts'
@@ -25,7 +25,7 @@ export interface CacheManagerParts {
   replicaTargets(key: string): PeerId[]
   /** Announces a cached partition, or its removal, to all workers. */
   share(entry: CachedPartition): void
-  unshare(key: KeptKey): void
+  unshare(key: CacheKey): void
   /** Reports pending changes to the leader immediately. */
   reportChanges(): Promise<void>
   log: Logger
@@ -47,7 +47,7 @@ export class CacheManager {
   readonly files: CacheFiles
   readonly #parts: CacheManagerParts
   /** The latest unreported change of each partition. */
-  #changes = new Map<string, KeptChange>()
+  #changes = new Map<string, CacheChange>()
   /** Replications in flight, by job. The job's tasks wait for them before they end. */
   readonly #replications = new Map<string, Set<Promise<void>>>()
 
@@ -74,13 +74,13 @@ export class CacheManager {
   async start(): Promise<void> {
     await this.files.open()
     const { transport } = this.#parts
-    transport.handle(fetchKept, async ({ head }) => {
+    transport.handle(fetchCached, async ({ head }) => {
       const entry = this.cache.get(head)
       if (entry === undefined) return { head: { found: false }, body: nothing() }
       this.cache.touch(head)
       return { head: { found: true }, body: this.#frames(entry) }
     })
-    transport.handle(copyKept, async ({ head, body }) => {
+    transport.handle(replicateCached, async ({ head, body }) => {
       const { session, ...key } = head
       const owner = {}
       try {
@@ -96,13 +96,13 @@ export class CacheManager {
   }
 
   /** Drains the unreported changes. Call `restoreChanges` if reporting them fails. */
-  takeChanges(): KeptChange[] {
+  takeChanges(): CacheChange[] {
     const changes = [...this.#changes.values()]
     this.#changes = new Map()
     return changes
   }
 
-  restoreChanges(changes: readonly KeptChange[]): void {
+  restoreChanges(changes: readonly CacheChange[]): void {
     for (const change of changes) {
       const key = cacheKey(change)
       // A change recorded since then takes precedence.
@@ -111,13 +111,13 @@ export class CacheManager {
   }
 
   /** Lists all partitions for a new leader. This supersedes the unreported changes. */
-  list(): KeptChange[] {
+  list(): CacheChange[] {
     this.#changes = new Map()
     return this.cache.entries().map(changeOf)
   }
 
   /** Caches a partition that a task has computed, and starts its replication. */
-  put(owner: object, job: { id: string; session: string }, content: KeptContent): void {
+  put(owner: object, job: { id: string; session: string }, content: CacheContent): void {
     const entry = this.cache.put(owner, job.session, content)
     const { copies } = entry.level
     if (copies < 2) return
@@ -132,7 +132,7 @@ export class CacheManager {
   }
 
   /** Discards a computed partition that is no longer needed. */
-  refuse(content: KeptContent): void {
+  refuse(content: CacheContent): void {
     this.#parts.unshare(content)
     if ('file' in content) this.files.remove(content.file)
   }
@@ -151,7 +151,7 @@ export class CacheManager {
 
   /** Reads a partition from the first holder that has it, which may be this peer. @throws NOT_FOUND if none has */
   async *fetch(
-    key: KeptKey,
+    key: CacheKey,
     holders: readonly string[],
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -161,12 +161,12 @@ export class CacheManager {
       return
     }
     const body = own === undefined ? await this.#fetch(key, holders, signal) : this.#frames(own)
-    if (body === undefined) throw new ShoalError('NOT_FOUND', { path: keptBlockId(key) })
+    if (body === undefined) throw new ShoalError('NOT_FOUND', { path: cachedBlockId(key) })
     yield* unframed(body)
   }
 
   async #fetch(
-    key: KeptKey,
+    key: CacheKey,
     holders: readonly string[],
     signal: AbortSignal,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
@@ -176,13 +176,13 @@ export class CacheManager {
     for (const holder of holders) {
       if (holder === transport.self) continue
       try {
-        const options = { timeoutMs: EXECUTOR.keptFetchTimeoutMs, signal }
-        const reply = await transport.call(asPeerId(holder), fetchKept, request, options)
+        const options = { timeoutMs: EXECUTOR.cacheFetchTimeoutMs, signal }
+        const reply = await transport.call(asPeerId(holder), fetchCached, request, options)
         if (reply.head.found) return reply.body
       } catch (error) {
         signal.throwIfAborted()
         log.debug(
-          { holder, what: keptBlockId(key), error: toWire(error) },
+          { holder, what: cachedBlockId(key), error: toWire(error) },
           'could not fetch a cached partition',
         )
       }
@@ -197,7 +197,7 @@ export class CacheManager {
   }
 
   /** Verifies checksums on the sending side too, because the reader cannot report a corrupt replica. */
-  async *#framesOfFile(key: KeptKey, path: string): AsyncGenerator<Uint8Array, void, undefined> {
+  async *#framesOfFile(key: CacheKey, path: string): AsyncGenerator<Uint8Array, void, undefined> {
     try {
       for await (const chunk of unframed(this.files.frames(path))) yield* framed([chunk])
     } catch (error) {
@@ -217,7 +217,7 @@ export class CacheManager {
       try {
         const body = this.#frames(entry)
         const options = { timeoutMs: EXECUTOR.copyTimeoutMs, body }
-        if ((await transport.call(peer, copyKept, head, options)).head.kept) left--
+        if ((await transport.call(peer, replicateCached, head, options)).head.kept) left--
       } catch (error) {
         log.debug({ peer, error: toWire(error) }, 'a peer did not accept a replica of a cached partition')
       }
@@ -230,7 +230,7 @@ export class CacheManager {
     owner: object,
     head: Omit<CachedPartition, 'session' | 'chunks' | 'file'>,
     body: AsyncIterable<Uint8Array>,
-  ): Promise<KeptContent | undefined> {
+  ): Promise<CacheContent | undefined> {
     const { level, sizeBytes } = head
     if (level.memory && (await this.cache.reserve(owner, 'memory', head, Math.max(1, sizeBytes)))) {
       const chunks: Uint8Array[] = []
@@ -263,7 +263,7 @@ async function* nothing(): AsyncGenerator<never, void, undefined> {}
 /** Frame headers take less than one part in this many, since chunks have hundreds of kilobytes. */
 const FRAME_SHARE = 1024
 
-function changeOf(entry: CachedPartition): KeptChange {
+function changeOf(entry: CachedPartition): CacheChange {
   const { fingerprint, partition, session } = entry
   return {
     fingerprint,
@@ -275,6 +275,6 @@ function changeOf(entry: CachedPartition): KeptChange {
   }
 }
 
-function gone({ fingerprint, partition, session }: CachedPartition): KeptChange {
+function gone({ fingerprint, partition, session }: CachedPartition): CacheChange {
   return { fingerprint, partition, session, memoryBytes: 0, diskBytes: 0, isGone: true }
 }

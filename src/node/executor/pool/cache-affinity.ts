@@ -1,4 +1,4 @@
-import { keptBlockId, type KeptKey, type TaskInput } from '../../../rdd/index.ts'
+import { cachedBlockId, type CacheKey, type TaskInput } from '../../../rdd/index.ts'
 
 type Reads = Pick<TaskInput, 'holders'>
 
@@ -7,12 +7,12 @@ export class CacheAffinity {
   /** The last reader of each partition that this peer caches. */
   readonly #readers = new Map<string, number | undefined>()
 
-  add(key: KeptKey): void {
-    this.#readers.set(keptBlockId(key), undefined)
+  add(key: CacheKey): void {
+    this.#readers.set(cachedBlockId(key), undefined)
   }
 
-  forget(key: KeptKey): void {
-    this.#readers.delete(keptBlockId(key))
+  forget(key: CacheKey): void {
+    this.#readers.delete(cachedBlockId(key))
   }
 
   /** Called when a worker exits, because its number may be reused. */

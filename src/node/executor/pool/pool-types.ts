@@ -1,5 +1,5 @@
 import type { Resources, WireError } from '../../../base/index.ts'
-import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
+import type { CacheKey, TaskInput } from '../../../rdd/index.ts'
 import type { Place } from './task-host.ts'
 
 /** The pool's view of a task. Tasks are compared by identity. */
@@ -40,7 +40,7 @@ export type PoolEvent<Task> =
   | { type: 'recalled'; matches: (task: Task) => boolean }
   | { type: 'held'; isHeld: boolean }
   /** A partition was added to or removed from this peer's cache. */
-  | { type: 'cache-changed'; key: KeptKey; isGone: boolean }
+  | { type: 'cache-changed'; key: CacheKey; isGone: boolean }
   | { type: 'program-ended'; program: string }
   | { type: 'closed' }
 

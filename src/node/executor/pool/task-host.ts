@@ -1,5 +1,5 @@
 import type { Resources, WireError } from '../../../base/index.ts'
-import type { KeptKey, ShuffleLocations, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
+import type { CacheKey, ShuffleLocations, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
@@ -21,7 +21,7 @@ export interface RunningTask {
 }
 
 /** Tasks of one job, to run one after the other. */
-export interface HandedTasks {
+export interface AssignedTasks {
   tasks: readonly RunningTask[]
   plan: Uint8Array
   /** The broadcasts that the tasks may read. */
@@ -51,7 +51,7 @@ export type Place = 'any' | 'fresh' | 'alone'
 /** The pool's view of a worker. It runs one task at a time, holds no durable state, and may crash. */
 export interface TaskHost {
   /** Requires that all earlier tasks have ended or been taken back. */
-  run(assigned: HandedTasks): void
+  run(assigned: AssignedTasks): void
   /** Stops the worker from starting more tasks of its batch. Called at most once for each `run`. */
   takeBack(): void
   /** Cancels the task cooperatively. Does nothing if it is not running. */
@@ -62,7 +62,7 @@ export interface TaskHost {
   forgetBroadcasts(ids: readonly string[]): void
   /** Announces where a cached partition can be read. */
   shareCached(entry: CachedPartition): void
-  unshareCached(key: KeptKey): void
+  unshareCached(key: CacheKey): void
 }
 
 /** The resource usage of workers outside the peer's own process. */

@@ -81,7 +81,7 @@ export class TaskRequestHandler {
       }
       case 'fetch-cached': {
         const { stream, key, holders } = message
-        void this.#streams.feed(stream, signal => plain(services.fetchKept(key, holders, signal)))
+        void this.#streams.feed(stream, signal => plain(services.fetchCached(key, holders, signal)))
         break
       }
       case 'credit':
@@ -94,7 +94,7 @@ export class TaskRequestHandler {
         void this.#reserveCache(message)
         break
       case 'cache':
-        services.keepPartition(task, message.content)
+        services.cachePartition(task, message.content)
         break
       case 'printed':
         this.onPrinted(message.lines)
@@ -128,7 +128,7 @@ export class TaskRequestHandler {
   /** The reservation belongs to the task, so it is released if the worker dies. */
   async #reserveCache(message: Extract<FromWorker, { type: 'reserve-cache' }>): Promise<void> {
     const { request, place, key, bytes } = message
-    const granted = await this.#services.keptRoom(this.task, place, key, bytes)
+    const granted = await this.#services.reserveCache(this.task, place, key, bytes)
     if (!this.#isOver) this.#post({ type: 'cache-reserved', request, granted })
   }
 

@@ -1,7 +1,7 @@
 import { ShoalError, toWire, type WireError } from '../../../base/index.ts'
-import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
+import type { CacheKey, TaskOutcome } from '../../../rdd/index.ts'
 import { TaskRequestHandler } from './task-request-handler.ts'
-import type { HandedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
+import type { AssignedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { batchAfter } from '../worker/worker-cells.ts'
 import type { FromWorker, ToWorker, WorkerEnvironment } from '../worker/worker-protocol.ts'
@@ -54,7 +54,7 @@ export class WorkerHandle implements TaskHost {
     return this.#environment?.program !== undefined
   }
 
-  run({ tasks, plan, broadcasts }: HandedTasks): void {
+  run({ tasks, plan, broadcasts }: AssignedTasks): void {
     const { jobId, environment } = tasks[0]!
     if (this.#environment === undefined && environment !== undefined)
       this.#post({ type: 'environment', environment })
@@ -100,7 +100,7 @@ export class WorkerHandle implements TaskHost {
     if (at !== undefined) this.#post({ type: 'cached', key: { fingerprint, partition, version }, at })
   }
 
-  unshareCached({ fingerprint, partition }: KeptKey): void {
+  unshareCached({ fingerprint, partition }: CacheKey): void {
     this.#post({ type: 'uncached', key: { fingerprint, partition } })
   }
 
@@ -136,7 +136,7 @@ export class WorkerHandle implements TaskHost {
         this.#events.onRetiring()
         break
       case 'uncaught':
-        this.#services.onStray(message.attempt, message.text)
+        this.#services.onUncaught(message.attempt, message.text)
         break
       case 'used':
         this.#services.usedPartition(message.key, message.damaged)

@@ -8,7 +8,7 @@ import {
   type Resources,
   type WireError,
 } from '../../../base/index.ts'
-import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
+import type { CacheKey, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { PoolEffect, PoolEvent } from './pool-types.ts'
@@ -78,7 +78,7 @@ export class WorkerPool {
     log: Logger
   }) {
     const { workers, resources = {}, hosts, cached, log } = options
-    this.#machine = new PoolMachine({ workers, resources, batchMax: EXECUTOR.handMax })
+    this.#machine = new PoolMachine({ workers, resources, batchMax: EXECUTOR.workerBatchMax })
     this.#hosts = hosts
     this.#workers = workers
     this.#resources = resources
@@ -175,7 +175,7 @@ export class WorkerPool {
     for (const { host } of this.#entries.values()) host.shareCached(entry)
   }
 
-  unshareCached(key: KeptKey): void {
+  unshareCached(key: CacheKey): void {
     this.#step({ type: 'cache-changed', key, isGone: true })
     for (const { host } of this.#entries.values()) host.unshareCached(key)
   }

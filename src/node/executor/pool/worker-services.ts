@@ -1,5 +1,5 @@
 import type { DraftPlace } from '../../../dht/index.ts'
-import type { KeptContent, KeptKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
+import type { CacheContent, CacheKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
 import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
@@ -21,11 +21,11 @@ export interface WorkerServices {
   ): Promise<(Uint8Array | null)[]>
   /** Buckets in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk>
-  keptRoom(task: RunningTask, place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
-  keepPartition(task: RunningTask, content: KeptContent): void
-  usedPartition(key: KeptKey, damaged: boolean): void
+  reserveCache(task: RunningTask, place: 'memory' | 'disk', key: CacheKey, bytes: number): Promise<boolean>
+  cachePartition(task: RunningTask, content: CacheContent): void
+  usedPartition(key: CacheKey, damaged: boolean): void
   /** Reads a cached partition from its holders. Throws NOT_FOUND if none has it. */
-  fetchKept(key: KeptKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
+  fetchCached(key: CacheKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
   /** The task will make no more requests. */
   taskOver(task: RunningTask): void
   /** Where the task may write the blocks that it saves, if anywhere. Never rejects. */
@@ -35,7 +35,7 @@ export interface WorkerServices {
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
   /** An uncaught error that belongs to a finished attempt, or to none. */
-  onStray(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
+  onUncaught(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
   /** Output that bypassed `console`, or was printed while no task ran. */
   onConsole(text: string): void
   /** The worker has exited, so its unfinished files with this prefix can be deleted. */

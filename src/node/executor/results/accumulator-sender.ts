@@ -32,14 +32,14 @@ export class AccumulatorSender {
     const { deliver, signal, log } = this.#parts
     const { jobId, shuffle, id } = task
     const sizeBytes = updates.byteLength
-    let waitMs: number = ACCUMULATOR.againMs
+    let waitMs: number = ACCUMULATOR.retryMs
     for (let at = 0; at < sizeBytes;) {
       const piece = updates.subarray(at, at + ACCUMULATOR.pieceBytes)
       try {
         const head = { jobId, shuffle, map: id.partition, attempt: attemptKey(id), at, sizeBytes, piece }
         await deliver(owner.requester, accumulatorUpdates, head)
         at += piece.byteLength
-        waitMs = ACCUMULATOR.againMs
+        waitMs = ACCUMULATOR.retryMs
       } catch (error) {
         if (signal.aborted || !this.#parts.wanted(jobId, owner)) {
           const what = `accumulators of job ${jobId}, which is over`
@@ -47,7 +47,7 @@ export class AccumulatorSender {
         }
         log.debug({ jobId, error: toWire(error) }, 'could not send accumulator updates to the requester')
         await sleep(waitMs, { signal }).catch(() => {})
-        waitMs = Math.min(2 * waitMs, ACCUMULATOR.againMaxMs)
+        waitMs = Math.min(2 * waitMs, ACCUMULATOR.retryMaxMs)
         // Start over, because another process may serve the requester now.
         at = 0
       }

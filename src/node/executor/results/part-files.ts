@@ -19,7 +19,7 @@ export interface PartTarget {
   /** The replication factor. @default the mesh's */
   replication?: number | undefined
   /** The part is committed as soon as it is complete. The first attempt wins, and others are discarded. */
-  kept: boolean
+  commitsItself: boolean
   /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It commits itself. */
   isNamed?: boolean
   /** Its worker writes drafts. */
@@ -125,7 +125,7 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
  */
 export async function storePart(
   files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
-  { path, format, replication, kept: commitsItself, isNamed = false, isLarge }: PartTarget,
+  { path, format, replication, commitsItself, isNamed = false, isLarge }: PartTarget,
   source: AsyncIterable<PartPiece>,
 ): Promise<StoredPart> {
   if (isNamed) {

@@ -52,7 +52,7 @@ export class ResultOffers {
       batch.offers.length >= JOBS.offersMax ||
       batch.inlineBytes > EXECUTOR.offerBytesMax - JOBS.inlineResultBytes
     if (full || !more) void this.#send(jobId, batch)
-    else batch.timer ??= setTimeout(() => void this.#send(jobId, batch), EXECUTOR.offerGatherMs)
+    else batch.timer ??= setTimeout(() => void this.#send(jobId, batch), EXECUTOR.offerLingerMs)
     return await answer.promise
   }
 

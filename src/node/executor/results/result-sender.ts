@@ -98,7 +98,7 @@ export class ResultSender {
       return
     }
     this.#unconfirmed.set(owner, [offer])
-    setTimeout(() => this.#offerUnconfirmed(owner), EXECUTOR.unheardMs).unref()
+    setTimeout(() => this.#offerUnconfirmed(owner), EXECUTOR.reofferAfterMs).unref()
   }
 
   #offerUnconfirmed(owner: ResultOwner): void {
@@ -149,13 +149,13 @@ export class ResultSender {
     jobId: string,
     id: TaskId,
     result: TaskResult,
-    firstMs: number = EXECUTOR.offerAgainMs,
+    firstMs: number = EXECUTOR.offerRetryMs,
   ): Promise<void> {
     const { signal, store } = this.#parts
     let waitMs = firstMs
     while (!signal.aborted) {
-      if (waitMs > 0) await this.#pause(owner, Math.min(waitMs, EXECUTOR.offerAgainMaxMs))
-      waitMs = Math.max(2 * waitMs, EXECUTOR.offerAgainMs)
+      if (waitMs > 0) await this.#pause(owner, Math.min(waitMs, EXECUTOR.offerRetryMaxMs))
+      waitMs = Math.max(2 * waitMs, EXECUTOR.offerRetryMs)
       if (!this.#parts.wanted(jobId, owner) || !store.hasResult(jobId, id.partition)) return
       try {
         const isTaken = await this.#offer(owner, jobId, id, result, undefined, true)

@@ -83,13 +83,18 @@ export class TaskParts {
         path: `${path}/${partName(partition, kept?.suffix ?? '')}`,
         format,
         replication,
-        kept: true,
+        commitsItself: true,
         isNamed,
       }
     }
     const part = partName(partition, '')
     const job = jobId.replaceAll('/', '-')
-    return { path: `${path}/_attempts/${job}/${part}.${term}.${attempt}`, format, replication, kept: false }
+    return {
+      path: `${path}/_attempts/${job}/${part}.${term}.${attempt}`,
+      format,
+      replication,
+      commitsItself: false,
+    }
   }
 }
 

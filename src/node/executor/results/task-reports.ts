@@ -3,7 +3,7 @@ import {
   SCHEDULER,
   tasksEnded,
   type EndedOutcome,
-  type KeptChange,
+  type CacheChange,
   type LinkRate,
   type TaskId,
 } from '../../../rdd/index.ts'
@@ -11,7 +11,7 @@ import { EXECUTOR } from '../../config.ts'
 
 interface Report {
   task: { jobId: string; id: TaskId; outcome: EndedOutcome }
-  kept: KeptChange[]
+  kept: CacheChange[]
   tries: number
   /** The sequence number, in order of task completion. */
   number: number
@@ -51,13 +51,13 @@ export class TaskReports {
   }
 
   /** @param queued The number of tasks waiting for a worker. While there are some, the report can be delayed. */
-  add(task: Report['task'], kept: KeptChange[], queued: number): void {
+  add(task: Report['task'], kept: CacheChange[], queued: number): void {
     this.#waiting.push({ task, kept, tries: 0, number: this.#added++ })
     if (this.#isSending) return
-    const { refillTasks, reportGatherMs, reportGatherLongMs } = EXECUTOR
+    const { refillTasks, reportLingerMs, reportLingerLongMs } = EXECUTOR
     const isLow = queued <= refillTasks * this.#parts.workers
     if (queued === 0 || (isLow && this.#waiting.length >= 2 * refillTasks)) this.#begin()
-    else this.#gather(isLow || this.#isLeaderFar() ? reportGatherMs : reportGatherLongMs)
+    else this.#gather(isLow || this.#isLeaderFar() ? reportLingerMs : reportLingerLongMs)
   }
 
   /** A shorter wait replaces a longer one. */
@@ -82,7 +82,7 @@ export class TaskReports {
       const answered = this.#report(this.#take())
       const { promise, resolve } = Promise.withResolvers<void>()
       const mayOverlap = this.#isLeaderFar() && this.#unanswered < EXECUTOR.reportsUnansweredMax
-      const timer = mayOverlap ? setTimeout(resolve, EXECUTOR.reportGatherMs) : undefined
+      const timer = mayOverlap ? setTimeout(resolve, EXECUTOR.reportLingerMs) : undefined
       await Promise.race([answered, promise])
       clearTimeout(timer)
       await this.#pause
@@ -120,7 +120,7 @@ export class TaskReports {
     for (const report of batch) report.tries += 1
     const again = batch.filter(({ tries }) => tries < EXECUTOR.reportTriesMax)
     this.#waiting = [...again, ...this.#waiting].sort((a, b) => a.number - b.number)
-    this.#pause = sleep(EXECUTOR.reportAgainMs, { signal }).catch(() => {})
+    this.#pause = sleep(EXECUTOR.reportRetryMs, { signal }).catch(() => {})
     this.#begin()
   }
 

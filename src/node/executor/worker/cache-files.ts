@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { freeBytesOf, ShoalError } from '../../../base/index.ts'
 import {
   checkFrame,
-  damaged,
+  corruptPartition,
   FRAME_HEAD_BYTES,
   framedChunks,
   frameHead,
@@ -124,7 +124,7 @@ export async function* unframed(
       needed = FRAME_HEAD_BYTES
     }
   }
-  if (bytes > 0) throw damaged('it is cut off')
+  if (bytes > 0) throw corruptPartition('it is cut off')
 }
 
 /** Reads the chunks of a file synchronously, for workers. Returns undefined if it is missing. */
@@ -144,7 +144,7 @@ function* chunksOf(descriptor: number, sizeBytes: number): Generator<Uint8Array,
       const bytes = new Uint8Array(end - start)
       for (let at = 0; at < bytes.length;) {
         const read = readSync(descriptor, bytes, at, bytes.length - at, start + at)
-        if (read === 0) throw damaged('it is cut off')
+        if (read === 0) throw corruptPartition('it is cut off')
         at += read
       }
       return bytes

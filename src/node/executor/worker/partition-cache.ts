@@ -2,9 +2,9 @@ import { invariant, toWire, type Logger } from '../../../base/index.ts'
 import {
   FRAME_HEAD_BYTES,
   isOfVersion,
-  type KeptContent,
-  type KeptKey,
-  type KeptLevel,
+  type CacheContent,
+  type CacheKey,
+  type CacheLevel,
 } from '../../../rdd/worker.ts'
 import type { CacheFiles } from './cache-files.ts'
 
@@ -12,9 +12,9 @@ import type { CacheFiles } from './cache-files.ts'
  * A partition in this peer's cache: in shared memory, which worker threads read without a copy, in a file, or briefly
  * in both.
  */
-export interface CachedPartition extends KeptKey {
+export interface CachedPartition extends CacheKey {
   session: string
-  level: KeptLevel
+  level: CacheLevel
   /** Bytes of the encoded rows, without the frames of a file. */
   sizeBytes: number
   chunks: readonly Uint8Array[] | undefined
@@ -70,7 +70,7 @@ export class PartitionCache {
   }
 
   /** Reserves additional bytes for a partition that `owner` computes. 0 releases its reservation in that tier. */
-  async reserve(owner: object, tier: CacheTier, key: KeptKey, bytes: number): Promise<boolean> {
+  async reserve(owner: object, tier: CacheTier, key: CacheKey, bytes: number): Promise<boolean> {
     if (bytes === 0) {
       const grant = this.#grants.get(owner)?.get(cacheKey(key))
       if (grant === undefined) return true
@@ -110,7 +110,7 @@ export class PartitionCache {
   }
 
   /** Stores a partition for which `owner` has reserved space, replacing any earlier entry. */
-  put(owner: object, session: string, content: KeptContent): CachedPartition {
+  put(owner: object, session: string, content: CacheContent): CachedPartition {
     const key = cacheKey(content)
     const grant = this.#grants.get(owner)?.get(key)
     this.#grants.get(owner)?.delete(key)
@@ -138,12 +138,12 @@ export class PartitionCache {
     return entry
   }
 
-  get(key: KeptKey): CachedPartition | undefined {
+  get(key: CacheKey): CachedPartition | undefined {
     const entry = this.#entries.get(cacheKey(key))
     return entry !== undefined && isOfVersion(entry, key) ? entry : undefined
   }
 
-  touch(key: KeptKey): void {
+  touch(key: CacheKey): void {
     const entry = this.get(key)
     if (entry === undefined) return
     this.#entries.delete(cacheKey(key))
@@ -155,7 +155,7 @@ export class PartitionCache {
   }
 
   /** Drops a partition whose file is corrupt. */
-  dropDamaged(key: KeptKey): void {
+  dropDamaged(key: CacheKey): void {
     const entry = this.get(key)
     if (entry?.file !== undefined && entry.chunks === undefined) this.#drop(cacheKey(key), entry)
   }
@@ -260,6 +260,6 @@ function framesOf(chunks: readonly Uint8Array[]): number {
   return chunks.length * FRAME_HEAD_BYTES
 }
 
-export function cacheKey({ fingerprint, partition }: KeptKey): string {
+export function cacheKey({ fingerprint, partition }: CacheKey): string {
   return `${fingerprint} ${partition}`
 }

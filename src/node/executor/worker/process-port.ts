@@ -2,7 +2,7 @@ import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
-import { preferAsVictim } from '../../child-processes.ts'
+import { raiseOomScore } from '../../child-processes.ts'
 import { growHeaps } from '../../garbage-collection.ts'
 import { MessagePipe } from './message-pipe.ts'
 import { hasMemoryPressure, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
@@ -33,7 +33,7 @@ export async function processPort(): Promise<WorkerPort> {
     // Service managers signal every process, but only the peer may stop a worker.
     process.on(signal, () => {})
   }
-  preferAsVictim()
+  raiseOomScore()
   const cells = workerCells()
   const watchdog = new Worker(moduleBeside(import.meta.url, 'watchdog-thread'), {
     workerData: { cells },

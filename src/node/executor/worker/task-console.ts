@@ -87,7 +87,7 @@ export class TaskConsole {
 
   /** Called between slices, to flush the output of a task that never yields to timers. */
   tick(): void {
-    if (this.#lines.length > 0 && this.#parts.nowMs() - this.#postedMs >= TASK_OUTPUT.gatherMs) this.#post()
+    if (this.#lines.length > 0 && this.#parts.nowMs() - this.#postedMs >= TASK_OUTPUT.lingerMs) this.#post()
   }
 
   /** Flushes all output at the end of an attempt. */
@@ -115,10 +115,10 @@ export class TaskConsole {
     this.#gatherSuppressed()
     this.#lines.push({ level, text: cut(text) })
     Atomics.add(this.#parts.counts, BUFFERED, 1)
-    if (this.#lines.length >= TASK_OUTPUT.batchLines || now - this.#postedMs >= TASK_OUTPUT.gatherMs)
+    if (this.#lines.length >= TASK_OUTPUT.batchLines || now - this.#postedMs >= TASK_OUTPUT.lingerMs)
       this.#post()
     // The timer serves tasks that await. Busy loops flush through `tick`.
-    else this.#timer ??= setTimeout(() => this.#post(), TASK_OUTPUT.gatherMs).unref()
+    else this.#timer ??= setTimeout(() => this.#post(), TASK_OUTPUT.lingerMs).unref()
   }
 
   #gatherSuppressed(): void {

@@ -4,7 +4,7 @@ import { isMainThread, type TransferListItem } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
-  damaged,
+  corruptPartition,
   decodeValue,
   destroyed,
   failedOutcome,
@@ -12,7 +12,7 @@ import {
   partitionInputs,
   TaskRunner,
   usePackagesOf,
-  type KeptKey,
+  type CacheKey,
   type Plan,
   type TaskInput,
   type TaskOutcome,
@@ -79,7 +79,7 @@ const cache = new WorkerCache({
   fetch: fetchCached,
 })
 const cacheFiles = new SpillFiles({
-  directory: settings.keptDirectory,
+  directory: settings.cacheDirectory,
   prefix: '',
   reserveBytes: settings.diskReserveBytes,
   peer: settings.self,
@@ -134,9 +134,9 @@ const ports: TaskPorts = {
       if (from < bytes.length) yield new Uint8Array(bytes.subarray(from))
     }
   },
-  kept: {
+  cache: {
     read: (key, holders) => cache.read(key, holders),
-    async room(place, key, bytes) {
+    async reserve(place, key, bytes) {
       const request = asked++
       const answer = new Promise<boolean>(resolve => {
         reservations.set(request, resolve)
@@ -144,11 +144,11 @@ const ports: TaskPorts = {
       post({ type: 'reserve-cache', request, place, key, bytes })
       return await answer
     },
-    keep: content => cache.put(content),
+    put: content => cache.put(content),
     openFile: () => cacheFiles.open(`${filePrefix}${filesMade++}.rows`),
     readFile({ file, fileBytes }) {
       const rows = readCacheFile(file, fileBytes)
-      if (rows === undefined) throw damaged('its file is gone')
+      if (rows === undefined) throw corruptPartition('its file is gone')
       return rows
     },
   },
@@ -176,8 +176,8 @@ const ports: TaskPorts = {
   resultFileBytesMin: RESULT_FILE_BYTES_MIN,
   native: {
     peer: settings.self,
-    pathPrefix: join(settings.keptDirectory, filePrefix),
-    copiesDirectory: copiesDirectoryIn(settings.keptDirectory),
+    pathPrefix: join(settings.cacheDirectory, filePrefix),
+    copiesDirectory: copiesDirectoryIn(settings.cacheDirectory),
     diskReserveBytes: settings.diskReserveBytes,
     workers: settings.workers,
     tasksBytes: settings.tasksBytes,
@@ -218,7 +218,7 @@ function outputFileName(): string {
   return outputFileOf({ jobId, input })
 }
 
-async function* fetchCached(key: KeptKey, holders: readonly string[]): AsyncGenerator<Uint8Array> {
+async function* fetchCached(key: CacheKey, holders: readonly string[]): AsyncGenerator<Uint8Array> {
   const stream = inbox.open()
   post({ type: 'fetch-cached', stream, key, holders })
   for await (const { bytes } of inbox.read(stream)) yield bytes

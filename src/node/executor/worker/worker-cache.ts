@@ -1,5 +1,5 @@
 import { hasCode } from '../../../base/index.ts'
-import { isOfVersion, type KeptContent, type KeptKey, type KeptRows } from '../../../rdd/worker.ts'
+import { isOfVersion, type CacheContent, type CacheKey, type CachedRows } from '../../../rdd/worker.ts'
 import { readCacheFile } from './cache-files.ts'
 import { cacheKey } from './partition-cache.ts'
 import type { FromWorker, CacheLocation } from './worker-protocol.ts'
@@ -11,10 +11,10 @@ export interface WorkerCacheParts {
   copiedBytesMax: number
   post(message: Extract<FromWorker, { type: 'used' | 'cache' }>): void
   /** Chunks that a holder has. Throws NOT_FOUND when none has them. */
-  fetch(key: KeptKey, holders: readonly string[]): AsyncIterable<Uint8Array>
+  fetch(key: CacheKey, holders: readonly string[]): AsyncIterable<Uint8Array>
 }
 
-interface Copy extends Pick<KeptKey, 'version'> {
+interface Copy extends Pick<CacheKey, 'version'> {
   chunks: readonly Uint8Array[]
   bytes: number
 }
@@ -25,7 +25,7 @@ interface Copy extends Pick<KeptKey, 'version'> {
  */
 export class WorkerCache {
   readonly #parts: WorkerCacheParts
-  readonly #known = new Map<string, Pick<KeptKey, 'version'> & { at: CacheLocation }>()
+  readonly #known = new Map<string, Pick<CacheKey, 'version'> & { at: CacheLocation }>()
   /** Least recently used first. */
   readonly #copies = new Map<string, Copy>()
   #copiedBytes = 0
@@ -34,13 +34,13 @@ export class WorkerCache {
     this.#parts = parts
   }
 
-  share(key: KeptKey, at: CacheLocation): void {
+  share(key: CacheKey, at: CacheLocation): void {
     const name = cacheKey(key)
     this.#known.set(name, { version: key.version, at })
     if (at !== 'peer' || this.#copies.get(name)?.version !== key.version) this.#forgetCopy(name)
   }
 
-  unshare(key: KeptKey): void {
+  unshare(key: CacheKey): void {
     this.#known.delete(cacheKey(key))
     this.#forgetCopy(cacheKey(key))
   }
@@ -52,7 +52,7 @@ export class WorkerCache {
   }
 
   /** Passes a computed partition to the peer's cache. */
-  put(content: KeptContent): void {
+  put(content: CacheContent): void {
     const { fingerprint, partition, version, level, sizeBytes } = content
     const key = { fingerprint, partition, version }
     if ('chunks' in content) {
@@ -70,7 +70,7 @@ export class WorkerCache {
   }
 
   /** Reads from this peer, or else from the first holder that has the partition. */
-  read(key: KeptKey, holders: readonly string[]): KeptRows | undefined | Promise<KeptRows | undefined> {
+  read(key: CacheKey, holders: readonly string[]): CachedRows | undefined | Promise<CachedRows | undefined> {
     const known = this.#known.get(cacheKey(key))
     const at = known !== undefined && isOfVersion(known, key) ? known.at : undefined
     const rows = at === undefined ? undefined : this.#readLocal(key, at)
@@ -84,7 +84,7 @@ export class WorkerCache {
   }
 
   /** Returns undefined if there is no local copy, or the file has been removed. */
-  #readLocal(key: KeptKey, at: CacheLocation): Iterable<Uint8Array> | undefined {
+  #readLocal(key: CacheKey, at: CacheLocation): Iterable<Uint8Array> | undefined {
     if (at === 'peer') {
       const name = cacheKey(key)
       const copy = this.#copies.get(name)
@@ -99,7 +99,7 @@ export class WorkerCache {
   }
 
   *#reportingDamage(
-    { fingerprint, partition }: KeptKey,
+    { fingerprint, partition }: CacheKey,
     chunks: Iterable<Uint8Array>,
   ): Generator<Uint8Array, void, undefined> {
     try {
@@ -113,7 +113,7 @@ export class WorkerCache {
   }
 
   async #fetch(
-    { fingerprint, partition, version }: KeptKey,
+    { fingerprint, partition, version }: CacheKey,
     holders: readonly string[],
     isCopied: boolean,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
@@ -131,7 +131,7 @@ export class WorkerCache {
   async *#rest(
     first: IteratorResult<Uint8Array, unknown>,
     chunks: AsyncIterator<Uint8Array, unknown>,
-    copied: KeptKey | undefined,
+    copied: CacheKey | undefined,
   ): AsyncGenerator<Uint8Array, void, undefined> {
     const all: Uint8Array[] = []
     let bytes = 0
@@ -144,7 +144,7 @@ export class WorkerCache {
     if (copied !== undefined && bytes <= this.#parts.copiedBytesMax) this.#copy(copied, all)
   }
 
-  #copy(key: KeptKey, chunks: readonly Uint8Array[]): void {
+  #copy(key: CacheKey, chunks: readonly Uint8Array[]): void {
     const name = cacheKey(key)
     this.#forgetCopy(name)
     const bytes = chunks.reduce((sum, { byteLength }) => sum + byteLength, 0)

@@ -3,8 +3,8 @@ import type { WireError } from '../../../base/index.ts'
 import type { DraftPiece, DraftPlace } from '../../../dht/worker.ts'
 import {
   attemptKey,
-  type KeptContent,
-  type KeptKey,
+  type CacheContent,
+  type CacheKey,
   type PrintedLine,
   type TaskInput,
   type TaskOutcome,
@@ -50,7 +50,7 @@ export interface WorkerSettings {
   tasksBytes: number
   spillDirectory: string
   /** Holds the files of cached partitions. */
-  keptDirectory: string
+  cacheDirectory: string
   /** Disk space that spill and cache files must leave free. */
   diskReserveBytes: number
   /** The directory from which the packages of closures are resolved. */
@@ -123,10 +123,10 @@ export type ToWorker =
     }
   | { type: 'environment'; environment: WorkerEnvironment }
   | { type: 'forget-job'; jobId: string }
-  | { type: 'cached'; key: KeptKey; at: CacheLocation }
+  | { type: 'cached'; key: CacheKey; at: CacheLocation }
   /** The reply to `reserve-cache`. */
   | { type: 'cache-reserved'; request: number; granted: boolean }
-  | { type: 'uncached'; key: KeptKey }
+  | { type: 'uncached'; key: CacheKey }
   /** Before the first task that reads it. */
   | { type: 'broadcast'; id: string; bytes: Uint8Array }
   | { type: 'forget-broadcasts'; ids: string[] }
@@ -156,11 +156,11 @@ export type FromWorker =
   | { type: 'close-stream'; stream: number }
   /** The running task printed. */
   | { type: 'printed'; lines: PrintedLine[] }
-  | { type: 'fetch-cached'; stream: number; key: KeptKey; holders: readonly string[] }
-  | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: KeptKey; bytes: number }
-  | { type: 'cache'; content: KeptContent }
+  | { type: 'fetch-cached'; stream: number; key: CacheKey; holders: readonly string[] }
+  | { type: 'reserve-cache'; request: number; place: 'memory' | 'disk'; key: CacheKey; bytes: number }
+  | { type: 'cache'; content: CacheContent }
   /** A cached partition was read, or found to be corrupt. */
-  | { type: 'used'; key: KeptKey; damaged: boolean }
+  | { type: 'used'; key: CacheKey; damaged: boolean }
   /** `task` numbers the tasks of the worker. */
   | { type: 'output'; task: number; bytes: Uint8Array }
   /** The task saves a large file. */

@@ -19,7 +19,7 @@ import {
   resumeJob,
   resumeRefused,
   takeResult,
-  tellAtCaller,
+  useCallerStacks,
   whyNotResumable,
   type DetachedFold,
   type DetachedJob,
@@ -151,7 +151,7 @@ export class DetachedClient implements Detacher {
       },
       resume: async (options = {}) => await this.#resume(jobId, options),
     }
-    tellAtCaller(job)
+    useCallerStacks(job)
     return job
   }
 
@@ -198,7 +198,7 @@ export class DetachedClient implements Detacher {
   /** Resolves when the job has ended. @throws the error that the job failed with */
   async #ended(jobId: string, options: AbortOptions): Promise<StatusReply> {
     for (;;) {
-      const record = await this.fetchStatus(jobId, JOBS.standingWaitMs, options)
+      const record = await this.fetchStatus(jobId, JOBS.statusWaitMs, options)
       if (record.status === 'done') return record
       if (record.status !== 'running') throw failureOf(record)
     }

@@ -145,7 +145,7 @@ async function ask(
         ...(replicas && { replicas }),
       }
       const reply = await access.callPeer(asPeerId(peer), jobEvents, head, options)
-      const bytes = await collect(reply.body, JOB_EVENTS.takenBytesMax)
+      const bytes = await collect(reply.body, JOB_EVENTS.acceptedBytesMax)
       const some = await parseIncrementally(Buffer.from(bytes))
       events.push(...some)
       const last = some.at(-1)

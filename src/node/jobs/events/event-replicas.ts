@@ -91,7 +91,7 @@ export function storeReplicatedEvents(parts: {
   const { transport, replicas, isDetached } = parts
   let last = { term: -1, batch: -1 }
   transport.handle(replicateEvents, async ({ head, body }) => {
-    const events = await parseIncrementally(Buffer.from(await collect(body, JOB_EVENTS.takenBytesMax)))
+    const events = await parseIncrementally(Buffer.from(await collect(body, JOB_EVENTS.acceptedBytesMax)))
     // A batch whose sender gave up may arrive after the next one. Files must stay sorted, as readers bisect them.
     if ((head.term - last.term || head.batch - last.batch) <= 0) return {}
     last = head

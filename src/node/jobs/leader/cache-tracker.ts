@@ -1,4 +1,4 @@
-import type { CachedDataset, JobSpec, KeptChange, KeptReport, Plan } from '../../../rdd/index.ts'
+import type { CachedDataset, JobSpec, CacheChange, CacheReport, Plan } from '../../../rdd/index.ts'
 
 interface PlannedJob {
   plan: Plan
@@ -12,7 +12,7 @@ interface Replica {
 }
 
 /** The cached partitions of one RDD, and the session that owns them. */
-export interface CachedRdd extends KeptReport {
+export interface CachedRdd extends CacheReport {
   session: string
   label: string
 }
@@ -74,7 +74,7 @@ export class CacheTracker {
     this.#labels.set(fingerprint, { label, ...details })
   }
 
-  change(peer: string, { fingerprint, partition, isGone, ...replica }: KeptChange): void {
+  change(peer: string, { fingerprint, partition, isGone, ...replica }: CacheChange): void {
     if (isGone) {
       this.#remove(fingerprint, partition, peer)
       return

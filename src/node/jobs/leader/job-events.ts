@@ -101,7 +101,7 @@ export class JobEvents {
 
   /** Posts the end of a job of an earlier term whose plan never reached this leader. */
   orphanEnded(jobId: string, status: 'done' | 'cancelled'): void {
-    this.#post([this.#tracer.endedUnled(jobId, status, Date.now())])
+    this.#post([this.#tracer.endedBeforeSubmission(jobId, status, Date.now())])
   }
 
   /** The unsent events of a closed job. Waits for the reports of its last tasks, which may follow their results. */

@@ -16,7 +16,7 @@ import {
   type JobEvent,
   type JobProgress,
   type JobSpec,
-  type KeptChange,
+  type CacheChange,
   type PrintedBatch,
   type SchedulerEffect,
   type SchedulerEvent,
@@ -168,7 +168,7 @@ export class JobLeader {
     this.#schedule({ ...job.spec, requester: job.requester, accepted }, isResumed)
     // A requester of 0.2.0 sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
     const sendsLater = job.plan.broadcasts?.some(({ pieceBytes }) => pieceBytes === undefined) === true
-    if (!this.#scheduler.isNear(jobId) || sendsLater) return []
+    if (!this.#scheduler.isLeaderLocal(jobId) || sendsLater) return []
     const received = new Set(accepted)
     const wanted = job.spec.stages.at(-1)!.partitions.filter(partition => !received.has(partition))
     return await this.#ports.answers.hold(jobId, wanted)
@@ -248,7 +248,7 @@ export class JobLeader {
     return this.#scheduler.jobs()
   }
 
-  tasksEnded(peer: PeerId, tasks: readonly TaskReport[], cached: readonly KeptChange[]): void {
+  tasksEnded(peer: PeerId, tasks: readonly TaskReport[], cached: readonly CacheChange[]): void {
     this.cacheChanged(peer, cached)
     // An attempt may have failed only because the reply to its commit was lost. Then its part file is durable, and counts.
     const failed = tasks.filter(({ outcome }) => outcome.type === 'failed' || outcome.type === 'worker-died')
@@ -263,7 +263,7 @@ export class JobLeader {
     this.#events.printed(batch, this.#clock.nowMs())
   }
 
-  cacheChanged(peer: PeerId, changes: readonly KeptChange[]): void {
+  cacheChanged(peer: PeerId, changes: readonly CacheChange[]): void {
     for (const change of changes) this.cache.change(peer, change)
     // An executor may receive a replica after it forgot the session. The scheduler then has it forget the session again.
     const sessions = new Set(changes.flatMap(({ isGone, session }) => (isGone ? [] : [session])))

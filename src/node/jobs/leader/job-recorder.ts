@@ -1,9 +1,9 @@
 import { toWire, type Clock, type Logger } from '../../../base/index.ts'
-import { JOBS, SCHEDULER, type GatheredChanges, type JobChange } from '../../../rdd/index.ts'
+import { JOBS, SCHEDULER, type JobChangeBatch, type JobChange } from '../../../rdd/index.ts'
 
 export interface JobRecorderPorts {
   /** Writes the changes to the log. Jobs do not depend on it. */
-  record(command: GatheredChanges): Promise<unknown>
+  record(command: JobChangeBatch): Promise<unknown>
   /** The attached jobs that the log lists as running. */
   listedAsRunning(): string[]
   clock: Clock

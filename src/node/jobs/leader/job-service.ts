@@ -17,9 +17,9 @@ import {
   fetchPlan,
   forgetBroadcast,
   JOBS,
-  listKept,
+  listCached,
   NAME_MAX,
-  partitionsKept,
+  partitionsCached,
   renewLease,
   resultLost,
   resultTaken,
@@ -126,7 +126,7 @@ export class JobService {
       backend.send(dropCached, { term, fingerprints })
       return {}
     })
-    transport.handle(listKept, ({ head: { fingerprints } }) => {
+    transport.handle(listCached, ({ head: { fingerprints } }) => {
       const { cache } = this.#required()
       return { kept: fingerprints === undefined ? cache.overview() : cache.list(fingerprints) }
     })
@@ -143,7 +143,7 @@ export class JobService {
       this.#required().printed({ ...head, peer: from })
       return {}
     })
-    transport.handle(partitionsKept, ({ from, head }) => {
+    transport.handle(partitionsCached, ({ from, head }) => {
       this.#required(head.term).cacheChanged(from, head.kept)
       return {}
     })

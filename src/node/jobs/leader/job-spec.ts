@@ -24,7 +24,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   const ofProgram = programBlockHolders(plan)
   const shuffles: JobSpec['shuffles'] = {}
   const preferred: JobSpec['preferred'] = {}
-  const keptAt: JobSpec['keptAt'] = {}
+  const cachedAt: JobSpec['cachedAt'] = {}
   const plannedAt: JobSpec['plannedAt'] = {}
   const holders: JobSpec['holders'] = {}
   for (const stage of stages) {
@@ -33,7 +33,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
       shuffles[stage.sink.node] = { key, maps: stage.partitions.length }
     }
     const preferredHere: Record<number, string[]> = (preferred[stage.id] = {})
-    const cachedHere: Record<number, string[]> = (keptAt[stage.id] = {})
+    const cachedHere: Record<number, string[]> = (cachedAt[stage.id] = {})
     const holdersHere: Record<number, Record<string, string[]>> = (holders[stage.id] = {})
     for (const partition of stage.partitions) {
       const inputs = partitionInputs(plan, stage.root, partition)
@@ -53,7 +53,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
   const runsOnce = runOnceStages(plan, stages)
-  const where = { preferred, keptAt, plannedAt, holders }
+  const where = { preferred, cachedAt, plannedAt, holders }
   return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
 }
 

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { hasCode, toWire, type Logger, type PeerId, type Transport } from '../../../base/index.ts'
-import { checkPackages, packageMissing, type Bundle, type PackageNeed } from '../../../rdd/index.ts'
+import { checkPackages, packageMissing, type Bundle, type PackageDependency } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 import { BUNDLE_CACHE } from '../../packages/config.ts'
 
@@ -11,7 +11,7 @@ export interface PackageCheckPorts {
 
 /** The packages that a job's closures import, and the bundle of those that are shipped with it. */
 export interface JobPackages {
-  packages?: PackageNeed[]
+  packages?: PackageDependency[]
   bundle?: Bundle
 }
 
@@ -53,7 +53,7 @@ export class PackageCheck {
 
   async #ask(
     peer: PeerId,
-    request: JobPackages & { packages: PackageNeed[] },
+    request: JobPackages & { packages: PackageDependency[] },
     passed: Set<PeerId>,
   ): Promise<string[]> {
     const { transport, log } = this.#ports

@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import {
   JOBS,
-  keptBlockId,
+  cachedBlockId,
   narrowInputs,
   partitionInputs,
   type PartitionOf,
@@ -60,7 +60,7 @@ function withCacheLocations(
     const now = { ...task.holders }
     for (const key of partitionInputs(plan, stage.root, task.id.partition).cached) {
       const peers = cache.peers(key.fingerprint, key.partition)
-      if (peers.length > 0) now[keptBlockId(key)] = peers
+      if (peers.length > 0) now[cachedBlockId(key)] = peers
     }
     return { ...task, holders: now }
   })

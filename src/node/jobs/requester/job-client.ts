@@ -14,7 +14,7 @@ import {
   encodePlan,
   JOB_EVENT_VERSION,
   jobUpdate,
-  listKept,
+  listCached,
   oversizedNodes,
   renewLease,
   resultReady,
@@ -22,7 +22,7 @@ import {
   type BroadcastRef,
   type JobEvent,
   type JobRunner,
-  type KeptReport,
+  type CacheReport,
   type PartialResult,
   type Plan,
   type QueryTrace,
@@ -249,8 +249,8 @@ export class JobClient implements JobRunner {
     })
   }
 
-  async kept(fingerprints: readonly string[], options: AbortOptions = {}): Promise<KeptReport[]> {
-    const { kept } = await this.#access.callLeader(listKept, { fingerprints: [...fingerprints] }, options)
+  async cacheReports(fingerprints: readonly string[], options: AbortOptions = {}): Promise<CacheReport[]> {
+    const { kept } = await this.#access.callLeader(listCached, { fingerprints: [...fingerprints] }, options)
     return kept.map(({ session: _session, label: _label, ...report }) => report)
   }
 

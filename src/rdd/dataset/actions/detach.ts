@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { checkOptionsOf } from '../../known-options.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { origin } from '../../lineage/builders.ts'

@@ -10,7 +10,7 @@ import {
   objectSink,
   parquetSink,
   textSink,
-  type PackedOptions,
+  type CompressionOptions,
   type PartitionOptions,
 } from '../../lineage/saved-lineage.ts'
 import type { DetachedJob, DetachOptions } from '../../plan/detached-job.ts'
@@ -45,24 +45,30 @@ export class DetachedActions<T> {
     this.#options = { ...options, ttlMs }
   }
 
-  async saveAsTextFile(path: string, options?: OutputOptions & PackedOptions): Promise<DetachedJob<void>> {
+  async saveAsTextFile(
+    path: string,
+    options?: OutputOptions & CompressionOptions,
+  ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, textSink(options), options)
   }
 
-  async saveAsObjectFile(path: string, options?: OutputOptions & PackedOptions): Promise<DetachedJob<void>> {
+  async saveAsObjectFile(
+    path: string,
+    options?: OutputOptions & CompressionOptions,
+  ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, objectSink(options), options)
   }
 
   async saveAsJsonLines(
     path: string,
-    options?: OutputOptions & PackedOptions & PartitionOptions,
+    options?: OutputOptions & CompressionOptions & PartitionOptions,
   ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, jsonLinesSink(options), options)
   }
 
   async saveAsCsv(
     path: string,
-    options?: OutputOptions & PackedOptions & PartitionOptions & CsvSaveOptions,
+    options?: OutputOptions & CompressionOptions & PartitionOptions & CsvSaveOptions,
   ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, csvSink(options), options)
   }

@@ -1,6 +1,6 @@
 import { hasCode, type ErrorCode } from '../../../base/errors.ts'
 import { seededRandom, shuffled } from '../../../base/random.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { steps } from '../../lineage/builders.ts'
 import { mapPartitions } from '../../lineage/operators/elements.ts'

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../../base/deadline.ts'
 import * as plans from '../../plan/explain.ts'
-import type { KeptReport } from '../../plan/job-runner.ts'
+import type { CacheReport } from '../../plan/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Dataset } from '../dataset.ts'
 import { sketch } from '../run.ts'
@@ -41,8 +41,8 @@ async function cacheReportsOf(
   { environment }: Dataset,
   { nodes }: Plan,
   options: AbortOptions = {},
-): Promise<Map<string, KeptReport>> {
+): Promise<Map<string, CacheReport>> {
   const cached = nodes.flatMap(({ cached, fingerprint }) => (cached ? [fingerprint] : []))
-  const reports = await environment.runner.kept(cached, options)
+  const reports = await environment.runner.cacheReports(cached, options)
   return new Map(reports.map(report => [report.fingerprint, report]))
 }

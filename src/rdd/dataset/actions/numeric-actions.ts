@@ -1,4 +1,4 @@
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { builtin } from '../../lineage/lineage.ts'
 import type { JobLabels } from '../../plan/job-runner.ts'

@@ -1,5 +1,5 @@
-import { reviveClosure } from '../../../closure/index.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { deserializeClosure } from '../../../closure/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { resolveFunction } from '../../engine/builtins.ts'
 import { partitionFunction } from '../../engine/builtins/partition-function.ts'
 import { steps, VALUES } from '../../lineage/builders.ts'
@@ -31,7 +31,7 @@ export async function lookup<V>(dataset: Dataset, key: unknown, options: ActionO
     const resolve = (ref: FunctionRef) =>
       resolveFunction(
         ref,
-        ({ id, links }) => reviveClosure(plan.closures[id]!, { links }) as UserFunction,
+        ({ id, links }) => deserializeClosure(plan.closures[id]!, { links }) as UserFunction,
         name,
       )
     plan.only = [partitionFunction(partitioner, resolve)(key)]

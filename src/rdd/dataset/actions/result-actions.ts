@@ -1,4 +1,4 @@
-import { decodeRows, encodeRows } from '../../../rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../rows/index.ts'
 import { checkFunction } from '../../lineage/arguments.ts'
 import { steps } from '../../lineage/builders.ts'
 import { builtin, type Lineage, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'

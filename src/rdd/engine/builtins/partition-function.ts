@@ -1,4 +1,4 @@
-import { decodeRows } from '../../../rows/codec/index.ts'
+import { decodeRows } from '../../../rows/index.ts'
 import type { FunctionRef, PartitionerSpec } from '../../plan/plan.ts'
 import { bucketOf, hashKey } from '../../../rows/values/hashing.ts'
 import { compareNumbers, compareStrings, compareValues } from '../../../rows/values/ordering.ts'

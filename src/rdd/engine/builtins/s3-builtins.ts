@@ -2,10 +2,10 @@ import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { S3Output } from '../../io/remote/s3-output.ts'
 import type { StagedObject } from '../../io/remote/s3-uploads.ts'
-import type { BuiltinMaker } from '../../task/stream-step.ts'
+import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** The `stream` steps of a save to S3. Only a worker that runs one loads their code. */
-export const S3_BUILTINS: Record<string, BuiltinMaker> = {
+export const S3_BUILTINS: Record<string, BuiltinFactory> = {
   /** Yields the partition's staged objects. */
   stageInS3: (output: S3Output) =>
     async function* (chunks: AsyncIterable<Iterable<FilePiece>>, partition: number, signal: AbortSignal) {

@@ -1,16 +1,16 @@
 import { inspect } from 'node:util'
 import { seededRandom } from '../../../base/random.ts'
-import { decodeRows } from '../../../rows/codec/index.ts'
+import { decodeRows } from '../../../rows/index.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
 import { hashKey } from '../../../rows/values/hashing.ts'
 import { drawPositions, mixedSeed, poissonDraw } from '../../../rows/values/random-draws.ts'
-import type { BuiltinMaker } from '../../task/stream-step.ts'
+import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 type Elements = Iterable<unknown>
 type Pair = readonly [unknown, unknown]
 
 /** Sampling builtins: `fn(iterator, partitionIndex)` over a whole partition. */
-export const SAMPLING_BUILTINS: Record<string, BuiltinMaker> = {
+export const SAMPLING_BUILTINS: Record<string, BuiltinFactory> = {
   /** Takes the elements whose draw is in [low, high). */
   bernoulli: (low: number, high: number, seed: number) =>
     function* (elements: Elements, partition: number) {

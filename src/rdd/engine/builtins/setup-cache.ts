@@ -3,7 +3,7 @@ import { addAbortListener } from 'node:events'
 import {
   decodeClosure,
   type ClosureLinks,
-  type ReviveContext,
+  type DeserializeContext,
   type SharedPort,
 } from '../../../closure/index.ts'
 import type { ClosureRef, Plan } from '../../plan/plan.ts'
@@ -16,7 +16,7 @@ const RESULTS_MAX = 4
  */
 const ABANDONED_MAX = 2
 
-type Deserialize = (closure: Uint8Array, context: ReviveContext) => Function
+type Deserialize = (closure: Uint8Array, context: DeserializeContext) => Function
 
 /** The program's values, encoded, by module and name. */
 export type ModuleVariables = ReadonlyMap<string, Uint8Array>
@@ -218,7 +218,7 @@ class SetupLinks {
   }
 
   /** Deserializes a closure, reusing the objects that the setups have captured and recording new ones. */
-  deserialize(deserialize: Deserialize, closure: Uint8Array, context: ReviveContext): Function {
+  deserialize(deserialize: Deserialize, closure: Uint8Array, context: DeserializeContext): Function {
     const { links: { objects = [], variables = [] } = {}, state = new Map<number, unknown>() } = context
     const linked = [...objects.map(([, key]) => key), ...variables.map(([, , key]) => key)].flatMap(key =>
       (this.#places.get(key) ?? []).map(([{ captured }, place]) => ({ key, captured, place })),

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { seededRandom } from '../../../base/random.ts'
-import { decodeRows } from '../../../rows/codec/index.ts'
+import { decodeRows } from '../../../rows/index.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
 import { isPromise } from '../../../rows/values/awaited.ts'
 import { bucketCounts, extremesOf, type Bound } from '../../../rows/values/histogram.ts'
@@ -10,7 +10,7 @@ import { StatCounter } from '../../../rows/values/stat-counter.ts'
 import { keyEquals } from '../../../rows/values/key-equality.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { callEach } from '../concurrent-calls.ts'
-import type { BuiltinMaker } from '../../task/stream-step.ts'
+import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** The result of `sampleKeys` for one partition: its number of pairs, and a sample of their keys. */
 export interface KeySample {
@@ -27,7 +27,7 @@ type Binary = (left: unknown, right: unknown) => unknown
  * Builtins that take a whole partition, `fn(iterator, partitionIndex)`, or use other parts of the engine. Steps
  * `mapPartitions` take the iterable they return as the new partition; action `partition` takes it as its one row.
  */
-export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
+export const SHARED_BUILTINS: Record<string, BuiltinFactory> = {
   glom: () => (elements: Elements) => [[...elements]],
   /** mapPartitions: the user's function takes the iterator alone. */
   elementsOnly: (fn: (elements: Elements) => unknown) => (elements: Elements) => fn(elements),

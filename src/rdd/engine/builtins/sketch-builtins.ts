@@ -5,10 +5,10 @@ import {
   newSketch,
   type DistinctSketch,
 } from '../../../rows/values/distinct-sketch.ts'
-import type { BuiltinMaker } from '../../task/stream-step.ts'
+import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** Builtins that count distinct values. */
-export const SKETCH_BUILTINS: Record<string, BuiltinMaker> = {
+export const SKETCH_BUILTINS: Record<string, BuiltinFactory> = {
   /** Action `partition`: returns the sketch of all elements. */
   sketchAll: (precision: number) => (elements: Iterable<unknown>) => {
     const sketch = newSketch(precision)

@@ -4,7 +4,7 @@ import { failedWith } from '../../task/failed-element.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
 import { withRetries } from './retries.ts'
 import { resultOfSetup } from './setup-cache.ts'
-import type { Chunks, StreamFunction, BuiltinMaker } from '../../task/stream-step.ts'
+import type { Chunks, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
 
 /** Builtins of `stream` steps, which process a whole partition asynchronously. */
 
@@ -19,7 +19,7 @@ interface BatchSettings {
 /** The largest chunk of results. Chunks start at one result and double, so that a downstream `take` returns early. */
 const CHUNK_MAX = 256
 
-export const STREAM_BUILTINS: Record<string, BuiltinMaker> = {
+export const STREAM_BUILTINS: Record<string, BuiltinFactory> = {
   mapAsync:
     (fn: AsyncFunction, concurrency: number, retries = 0): StreamFunction =>
     (chunks, _partition, signal) => {

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { ShoalError } from '../../../base/errors.ts'
-import type { RowEncoder } from '../../../rows/codec/index.ts'
-import type { KeptLevel } from '../../plan/storage-level.ts'
-import type { KeptKey, KeptPorts, SpillFile } from '../../plan/task.ts'
+import type { RowEncoder } from '../../../rows/index.ts'
+import type { CacheLevel } from '../../plan/storage-level.ts'
+import type { CacheKey, CachePorts, SpillFile } from '../../plan/task.ts'
 import { type TaskSpill, SpilledChunks } from '../../task/task-spill.ts'
 
 /** The approximate size of a cached chunk. A chunk holds whole batches of encoded rows. */
@@ -24,13 +24,13 @@ export function frameHead(chunk: Uint8Array): Uint8Array {
 export function readFrameHead(head: Uint8Array): { bytes: number; crc: number } {
   const view = new DataView(head.buffer, head.byteOffset, head.byteLength)
   const bytes = view.getUint32(0, true)
-  if (bytes > FRAME_BYTES_MAX) throw damaged('its length cannot be right')
+  if (bytes > FRAME_BYTES_MAX) throw corruptPartition('its length cannot be right')
   return { bytes, crc: view.getUint32(4, true) }
 }
 
 /** Compares a chunk with the checksum of its frame. @throws KEPT_DAMAGED */
 export function checkFrame(chunk: Uint8Array, crc: number): Uint8Array {
-  if (crc32(chunk) !== crc) throw damaged('it differs from its checksum')
+  if (crc32(chunk) !== crc) throw corruptPartition('it differs from its checksum')
   return chunk
 }
 
@@ -41,15 +41,15 @@ export function* framedChunks(
 ): Generator<Uint8Array, void, undefined> {
   for (let at = 0; at < sizeBytes;) {
     const start = at + FRAME_HEAD_BYTES
-    if (start > sizeBytes) throw damaged('it is cut off')
+    if (start > sizeBytes) throw corruptPartition('it is cut off')
     const { bytes, crc } = readFrameHead(read(at, start))
     at = start + bytes
-    if (at > sizeBytes) throw damaged('it is cut off')
+    if (at > sizeBytes) throw corruptPartition('it is cut off')
     yield checkFrame(read(start, at), crc)
   }
 }
 
-export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
+export function corruptPartition(reason: string): ShoalError<'KEPT_DAMAGED'> {
   return new ShoalError(
     'KEPT_DAMAGED',
     { reason },
@@ -63,9 +63,9 @@ export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
  * size can be computed, and none is computed twice.
  */
 export class PartitionWriter {
-  readonly #ports: KeptPorts
-  readonly #key: KeptKey
-  readonly #level: KeptLevel
+  readonly #ports: CachePorts
+  readonly #key: CacheKey
+  readonly #level: CacheLevel
   readonly #spill: TaskSpill
   #tier: 'memory' | 'disk' | 'scratch'
   readonly #chunks: Uint8Array<SharedArrayBuffer>[] = []
@@ -74,7 +74,7 @@ export class PartitionWriter {
   #sizeBytes = 0
   #fileBytes = 0
 
-  constructor(ports: KeptPorts, key: KeptKey, level: KeptLevel, spill: TaskSpill) {
+  constructor(ports: CachePorts, key: CacheKey, level: CacheLevel, spill: TaskSpill) {
     this.#ports = ports
     this.#key = key
     this.#level = level
@@ -96,14 +96,14 @@ export class PartitionWriter {
     if (encoder.encodedBytes > 0) await this.#put(encoder.take())
     const { sizeBytes, file } = { sizeBytes: this.#sizeBytes, file: this.#file }
     if (this.#tier === 'memory') {
-      this.#ports.keep({ ...this.#key, level: this.#level, sizeBytes, chunks: this.#chunks })
+      this.#ports.put({ ...this.#key, level: this.#level, sizeBytes, chunks: this.#chunks })
       return this.#chunks
     }
     if (this.#tier === 'scratch') return this.#scratchChunks()
     const path = (file ?? this.#ports.openFile()).seal()
     this.#file = undefined
     const cached = { ...this.#key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
-    this.#ports.keep(cached)
+    this.#ports.put(cached)
     return this.#ports.readFile(cached)
   }
 
@@ -116,7 +116,7 @@ export class PartitionWriter {
   async #put(chunk: Uint8Array): Promise<void> {
     this.#sizeBytes += chunk.length
     if (this.#tier === 'memory') {
-      if (await this.#ports.room('memory', this.#key, chunk.length)) {
+      if (await this.#ports.reserve('memory', this.#key, chunk.length)) {
         const shared = new Uint8Array(new SharedArrayBuffer(chunk.length))
         shared.set(chunk)
         this.#chunks.push(shared)
@@ -124,14 +124,17 @@ export class PartitionWriter {
       }
       this.#tier = 'disk'
       for (const earlier of this.#chunks.splice(0)) await this.#write(earlier)
-      await this.#ports.room('memory', this.#key, 0)
+      await this.#ports.reserve('memory', this.#key, 0)
     }
     await this.#write(chunk)
   }
 
   async #write(chunk: Uint8Array): Promise<void> {
     const bytes = FRAME_HEAD_BYTES + chunk.length
-    if (this.#tier === 'disk' && !(this.#level.disk && (await this.#ports.room('disk', this.#key, bytes)))) {
+    if (
+      this.#tier === 'disk' &&
+      !(this.#level.disk && (await this.#ports.reserve('disk', this.#key, bytes)))
+    ) {
       if (this.#level.pinned === true) throw this.#cacheFull()
       const cached = this.#file
       this.#tier = 'scratch'
@@ -140,7 +143,7 @@ export class PartitionWriter {
         for (const earlier of framedChunks((start, end) => cached.read(start, end), this.#fileBytes))
           this.#writeScratch(earlier)
         cached.close()
-        await this.#ports.room('disk', this.#key, 0)
+        await this.#ports.reserve('disk', this.#key, 0)
       }
     }
     if (this.#tier === 'scratch') {

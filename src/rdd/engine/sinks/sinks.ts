@@ -1,4 +1,4 @@
-import type { RowEncoder } from '../../../rows/codec/index.ts'
+import type { RowEncoder } from '../../../rows/index.ts'
 import { NO_BYTES } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'

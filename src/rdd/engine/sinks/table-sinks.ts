@@ -1,7 +1,7 @@
 import type { SpillingTable } from '../tables/spilling-table.ts'
 import { retained } from '../../../rows/values/retained-string.ts'
 import { MISSED, type AggregationTable } from '../tables/aggregation-table.ts'
-import { estimateBytes } from '../../../rows/codec/index.ts'
+import { estimateBytes } from '../../../rows/index.ts'
 import { checkPair, notPair, waits } from './sinks.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
 

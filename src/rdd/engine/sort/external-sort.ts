@@ -1,10 +1,10 @@
-import { estimateBytes } from '../../../rows/codec/index.ts'
+import { estimateBytes } from '../../../rows/index.ts'
 import { rowsBlock, type Block } from '../../task/blocks/block.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import type { RowsState } from '../sinks/sinks.ts'
 import { sortRows } from './sort.ts'
 import { SortedRuns } from '../tables/sorted-runs.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 
 /** The sampling interval of the size estimate, in rows. */
 const MEASURE_EVERY = 16
@@ -20,13 +20,17 @@ const RUN_ROWS_MIN = 256
 export class ExternalSort {
   /** The loop appends rows here. The array is replaced after each spill. */
   readonly state: RowsState = { rows: [] }
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #keysOf: (rows: readonly unknown[]) => unknown[]
   readonly #ascending: boolean
   #runs: SortedRuns | undefined
   #measured = 0
 
-  constructor(memory: MemoryHolding, keysOf: (rows: readonly unknown[]) => unknown[], ascending: boolean) {
+  constructor(
+    memory: MemoryReservation,
+    keysOf: (rows: readonly unknown[]) => unknown[],
+    ascending: boolean,
+  ) {
     this.#memory = memory
     this.#keysOf = keysOf
     this.#ascending = ascending
@@ -40,7 +44,7 @@ export class ExternalSort {
       bytes += MEASURE_EVERY * (ROW_BYTES + estimateBytes(rows[this.#measured]))
     }
     if (this.#memory.tryGrow(bytes)) return undefined
-    if (rows.length < RUN_ROWS_MIN) this.#memory.hold(bytes)
+    if (rows.length < RUN_ROWS_MIN) this.#memory.forceGrow(bytes)
     else this.#writeRun()
     return undefined
   }

@@ -1,6 +1,6 @@
-import { decodeBatches, encodeRows } from '../../../rows/codec/index.ts'
+import { decodeBatches, encodeRows } from '../../../rows/index.ts'
 import { ENGINE } from '../../task/config.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { ChunkBuffer } from '../../task/chunk-buffer.ts'
 import type { BlockSource } from '../../task/blocks/block-source.ts'
 import { rowsBlock, type Block } from '../../task/blocks/block.ts'
@@ -9,7 +9,7 @@ import { rowsBlock, type Block } from '../../task/blocks/block.ts'
 export async function cartesianSource(
   openLeft: () => Promise<Iterable<unknown>>,
   rights: Iterable<unknown>,
-  memory: MemoryHolding,
+  memory: MemoryReservation,
 ): Promise<BlockSource> {
   const buffer = new ChunkBuffer(memory)
   const append = (rows: unknown[]): void => buffer.append(encodeRows(rows), rows.length)

@@ -1,4 +1,4 @@
-import { wholeBatches } from '../../../rows/codec/index.ts'
+import { wholeBatches } from '../../../rows/index.ts'
 import type { Slice, StoredBlock } from '../../plan/plan.ts'
 import { rowBlocks, rowDecoder, type BlockSource } from '../../task/blocks/block-source.ts'
 import type { TaskContext } from '../task-context.ts'
@@ -7,7 +7,7 @@ import type { TaskContext } from '../task-context.ts'
 export function sliceSource(task: TaskContext, slice: Slice, operator: string): BlockSource {
   if (slice instanceof Uint8Array) return { kind: 'blocks', blocks: rowBlocks(slice) }
   const chunks = wholeBatches(bytesOf(task, slice))
-  return { kind: 'chunks', chunks, decoder: rowDecoder, memory: task.holding(operator) }
+  return { kind: 'chunks', chunks, decoder: rowDecoder, memory: task.reservation(operator) }
 }
 
 async function* bytesOf(

@@ -1,4 +1,4 @@
-import { textBytes, type TextReading } from '../../../base/content/text-bytes.ts'
+import { textBytes, type TextDecodingOptions } from '../../../base/content/text-bytes.ts'
 import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
 import { piecesOf } from '../../plan/inputs/text-splits.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
@@ -11,7 +11,7 @@ import { takeJsonWarning } from '../../io/formats/json-line.ts'
 import { LineText } from '../../task/blocks/line-text.ts'
 import type { TaskContext } from '../task-context.ts'
 import { TextLines } from '../../task/blocks/text-lines.ts'
-import type { TextOrigin } from '../../task/blocks/text-place.ts'
+import type { TextOrigin } from '../../task/blocks/line-location.ts'
 import { lineChunks } from '../text/line-chunks.ts'
 import { jsonOfBlocks } from './json-blocks.ts'
 
@@ -43,7 +43,7 @@ function linesOf(
   return { kind: 'parts', parts }
 }
 
-function lineText(task: TaskContext, path: string, reading: TextReading): LineText {
+function lineText(task: TaskContext, path: string, reading: TextDecodingOptions): LineText {
   return new LineText(path, reading, (file, lines) => task.noticeMalformed(file, lines))
 }
 
@@ -92,7 +92,7 @@ function linesIn(
   drops?: PieceDrops,
 ): BlockSource {
   const operator = operatorName(node)
-  const memory = task.holding(operator)
+  const memory = task.reservation(operator)
   const lines = new TextLines(range, memory, block === 0)
   const holders = task.input.holders[blockId] ?? []
   const { metrics, ports } = task
@@ -120,7 +120,7 @@ function linesIn(
     kind: 'chunks',
     chunks,
     decoder: withJsonWarnings(task, path, decoder),
-    memory: task.holding(operator),
+    memory: task.reservation(operator),
   }
 }
 
@@ -133,7 +133,7 @@ function unsplittableLines(
 ): BlockSource {
   const operator = operatorName(node)
   const input = fileInput(task, { path, fileId, blocks: packed }, { start: 0, end }, operator)
-  const memory = task.holding(operator)
+  const memory = task.reservation(operator)
   const lines = new TextLines({ start: 0, end: Number.MAX_SAFE_INTEGER }, memory)
   const { encoding = 'utf-8', strict = false } = node
   const text = (from: FileInput = input): AsyncIterable<Uint8Array> => {
@@ -152,7 +152,7 @@ function unsplittableLines(
     kind: 'chunks',
     chunks: untilCorrupt({ ...input, drops }, text, () => task.checkCancelled()),
     decoder: withJsonWarnings(task, path, decoder),
-    memory: task.holding(operator),
+    memory: task.reservation(operator),
   }
 }
 

@@ -1,5 +1,5 @@
-import { estimateBytes } from '../../../rows/codec/index.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import { estimateBytes } from '../../../rows/index.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { freshArray } from './fresh-array.ts'
 import { KeyIndex } from './key-index.ts'
 
@@ -17,7 +17,7 @@ export const MISSED = -0x8000_0000
  */
 export class AggregationTable extends KeyIndex {
   values = freshArray()
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #freezes: boolean
   #frozen = false
   #restoring = false
@@ -27,7 +27,7 @@ export class AggregationTable extends KeyIndex {
    * @param options.freezes Whether the table freezes when it is refused memory. Otherwise it ignores the limits, and
    * the caller must bound it.
    */
-  constructor(memory: MemoryHolding, options: { freezes: boolean }) {
+  constructor(memory: MemoryReservation, options: { freezes: boolean }) {
     super()
     this.#memory = memory
     this.#freezes = options.freezes
@@ -76,7 +76,7 @@ export class AggregationTable extends KeyIndex {
   #takes(bytes: number): boolean {
     if (this.#memory.tryGrow(bytes)) return true
     if (this.#freezes && this.keys.length > 0 && !this.#restoring) return false
-    this.#memory.hold(bytes)
+    this.#memory.forceGrow(bytes)
     return true
   }
 }

@@ -1,12 +1,12 @@
 import { crc32 } from 'node:zlib'
-import { encodeSmallBuckets, joined, PairEncoder } from '../../../rows/codec/index.ts'
+import { encodeSmallBuckets, joined, PairEncoder } from '../../../rows/index.ts'
 import type { AggregationTable } from './aggregation-table.ts'
 import { ENGINE } from '../../task/config.ts'
 import { bucketOf } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { combinedBytes } from './spilling-table.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { SpilledChunks } from '../../task/task-spill.ts'
 
 /** Freeing a smaller batch costs more than leaving it to the collector. */
@@ -46,7 +46,7 @@ export class ShuffleWriter {
   #whole: { bytes: Uint8Array; offsets: number[]; rows: number } | undefined
   #hasEncoders = false
   readonly #partitionOf: PartitionOf | null
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #openOutput: () => SpillFile
   /** The spill file, and each bucket's batches in it. */
   #spilled: { file: SpillFile; buckets: (SpilledChunks | undefined)[] } | undefined
@@ -58,7 +58,7 @@ export class ShuffleWriter {
   constructor(
     partitions: number,
     partitionOf: PartitionOf | null,
-    memory: MemoryHolding,
+    memory: MemoryReservation,
     openOutput: () => SpillFile,
   ) {
     this.buckets = new Array<PairEncoder | undefined>(partitions).fill(undefined)
@@ -107,7 +107,7 @@ export class ShuffleWriter {
     this.#writeBatches()
     // The open batches stay; they have the bound above.
     this.#memory.tryResize(0)
-    this.#memory.hold(this.#heldBytes())
+    this.#memory.forceGrow(this.#heldBytes())
   }
 
   #free(chunk: Uint8Array): void {
@@ -260,7 +260,7 @@ export class ShuffleWriter {
  * Whether a map-side table must be flushed. This must depend on the data alone, or floating-point sums would differ
  * between attempts. A table therefore grows to this bound regardless of the task's memory limit.
  */
-export function isFull(table: AggregationTable, keys: MemoryHolding): boolean {
+export function isFull(table: AggregationTable, keys: MemoryReservation): boolean {
   if (keys.bytes >= ENGINE.combineBytes || table.size >= ENGINE.combineKeys) return true
   return (
     typeof table.values.at(0) !== 'number' && keys.bytes + combinedBytes(table.values) >= ENGINE.combineBytes

@@ -1,4 +1,4 @@
-import { decodeBatches, encodeRows, estimateBytes } from '../../../rows/codec/index.ts'
+import { decodeBatches, encodeRows, estimateBytes } from '../../../rows/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
 import { type TaskSpill, SpilledChunks } from '../../task/task-spill.ts'
 

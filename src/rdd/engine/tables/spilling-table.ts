@@ -1,4 +1,4 @@
-import { classOf, estimateBytes } from '../../../rows/codec/index.ts'
+import { classOf, estimateBytes } from '../../../rows/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
 import { inParts, pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
@@ -9,7 +9,7 @@ import { joinLists, type JoinKind } from './joined-rows.ts'
 import { FlatGroups, type OnGroup } from './flat-groups.ts'
 import { SortedRuns } from './sorted-runs.ts'
 import { SpilledRows } from './spilled-rows.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
 
 /** Spilled pairs are partitioned by the next four bits of their hash. */
@@ -44,8 +44,8 @@ export class SpillingTable {
   /** Holds the values of groups instead of the table, until memory runs out or lists become cheaper. */
   flat: FlatGroups | null
   readonly #aggregator: Aggregator
-  readonly #keys: MemoryHolding
-  readonly #values: MemoryHolding
+  readonly #keys: MemoryReservation
+  readonly #values: MemoryReservation
   readonly #check: () => void
   #spilled: SpillPartitions | undefined
   #order = 0
@@ -56,7 +56,7 @@ export class SpillingTable {
   /** @param check Called periodically. Throws when the attempt is cancelled. */
   constructor(
     aggregator: Aggregator,
-    reservations: { keys: MemoryHolding; values: MemoryHolding },
+    reservations: { keys: MemoryReservation; values: MemoryReservation },
     check: () => void,
   ) {
     this.#aggregator = aggregator
@@ -303,7 +303,7 @@ function evict(
   orders: readonly number[],
   aggregator: Aggregator,
   parts: SpillPartitions,
-  memory: MemoryHolding,
+  memory: MemoryReservation,
 ): number[] {
   const hashes = table.keyHashes()
   const remaining: ResultRecord[] = []

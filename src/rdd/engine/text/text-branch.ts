@@ -1,8 +1,8 @@
-import { textPairBatches, textsOf, type TextPairs } from '../../../rows/codec/index.ts'
+import { textPairBatches, textsOf, type TextPairs } from '../../../rows/index.ts'
 import { pairDecoder } from '../../task/blocks/block-source.ts'
 import { pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { isBuiltin, type Branch } from '../branch.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { TextSort } from './text-sort.ts'
 
 /** The shuffled pairs of a partition that a branch sorts by key. */
@@ -27,7 +27,7 @@ export function takesValues(branch: Branch): boolean {
 /** Reads chunks until they end, or one holds something other than pairs of ASCII strings. */
 export async function sortTexts(
   chunks: AsyncIterable<Uint8Array>,
-  memory: MemoryHolding,
+  memory: MemoryReservation,
   ascending: boolean,
   check: () => void,
 ): Promise<SortedTexts> {

@@ -1,6 +1,6 @@
-import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '../../../rows/codec/index.ts'
+import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '../../../rows/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { SpilledChunks } from '../../task/task-spill.ts'
 
 /** The limits of one write or read. The merge holds one such piece of each run in memory. */
@@ -13,7 +13,7 @@ export type Take = (from: TextPairs, row: number) => void
 export type Rows = (take: Take) => void
 
 /** Spills one sorted run. */
-function writeRun(file: SpillFile, memory: MemoryHolding, rows: Rows): SpilledChunks {
+function writeRun(file: SpillFile, memory: MemoryReservation, rows: Rows): SpilledChunks {
   const run = new SpilledChunks(memory.spill, file)
   const piece = new TextSlices()
   const write = (): void => {
@@ -32,7 +32,7 @@ function writeRun(file: SpillFile, memory: MemoryHolding, rows: Rows): SpilledCh
 }
 
 /** Yields the rows piece by piece. A piece is valid until the next is requested. */
-function* readRun(run: SpilledChunks, memory: MemoryHolding): Generator<TextPairs, void, undefined> {
+function* readRun(run: SpilledChunks, memory: MemoryReservation): Generator<TextPairs, void, undefined> {
   for (const bytes of run) {
     for (const batch of textPairBatches(bytes)) if ('texts' in batch) yield batch.texts
     memory.free(bytes)
@@ -41,12 +41,12 @@ function* readRun(run: SpilledChunks, memory: MemoryHolding): Generator<TextPair
 
 /** Spills sorted runs of text pairs and merges them. The merge is stable: the earlier run wins a tie. */
 export class TextRuns {
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #sign: 1 | -1
   #file: SpillFile | undefined
   #runs: SpilledChunks[] = []
 
-  constructor(memory: MemoryHolding, ascending: boolean) {
+  constructor(memory: MemoryReservation, ascending: boolean) {
     this.#memory = memory
     this.#sign = ascending ? 1 : -1
   }

@@ -5,10 +5,10 @@ import {
   ROW_MASK,
   TextSlices,
   type TextPairs,
-} from '../../../rows/codec/index.ts'
+} from '../../../rows/index.ts'
 import { ENGINE } from '../../task/config.ts'
 import { radixSort, sortTies, scratchFor, type KeyedRows } from '../sort/radix-sort.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
 /** The overhead of sorting a row: its id and key prefix, both twice, and its end offsets. */
@@ -27,7 +27,7 @@ const LINES_BYTES = 1 << 20
  * encoded batches. The sort is stable in both directions, and spills sorted runs when memory runs out.
  */
 export class TextSort {
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   readonly #ascending: boolean
   readonly #fanIn: number
   #batches: TextPairs[] = []
@@ -37,7 +37,7 @@ export class TextSort {
   #commonPrefix: Uint8Array | undefined
 
   /** @param fanIn The number of runs merged at once, at least 2. */
-  constructor(memory: MemoryHolding, ascending: boolean, fanIn = FAN_IN) {
+  constructor(memory: MemoryReservation, ascending: boolean, fanIn = FAN_IN) {
     this.#memory = memory
     this.#ascending = ascending
     this.#fanIn = fanIn
@@ -49,7 +49,7 @@ export class TextSort {
     const bytes = batch.sizeBytes + batch.count * ROW_BYTES
     if (!this.#memory.tryGrow(bytes)) {
       if (this.#rows >= RUN_ROWS_MIN) this.#writeRun(batch)
-      this.#memory.hold(bytes)
+      this.#memory.forceGrow(bytes)
     }
     this.#batches.push(batch)
     this.#rows += batch.count

@@ -1,7 +1,7 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { CorruptFile } from '../../../base/content/corrupt-file.ts'
-import { PACKING_HEAD_BYTES, packingOf } from '../../../base/content/packings.ts'
-import { unpacked } from '../../../base/content/unpacked.ts'
+import { COMPRESSION_MAGIC_BYTES, detectCompression } from '../../../base/content/compression-formats.ts'
+import { decompressStream } from '../../../base/content/decompress-stream.ts'
 import type { FileInput } from './file-input.ts'
 
 /** How readers deal with corrupt files: they fail, or with `ignoreCorruptFiles` they report the file and go on. */
@@ -30,7 +30,7 @@ export async function* untilCorrupt<T>(
     skipCorrupt(input, damage)
     if (!isTruncation(damage)) return
     const bytes = (): ReturnType<FileInput['bytes']> =>
-      unpacked(input.path, input.bytes(0, input.sizeBytes), { isTruncated: true })
+      decompressStream(input.path, input.bytes(0, input.sizeBytes), { isTruncated: true })
     yield* read({ ...input, bytes, isTruncated: true })
   } catch (error) {
     skipCorrupt(input, error)
@@ -46,10 +46,14 @@ export async function damageOf(
   checkCancelled: () => void = () => {},
 ): Promise<CorruptFile | undefined> {
   const { path, start, end, sizeBytes } = input
-  if (start > 0 || end < sizeBytes || packingOf(await input.gather(0, PACKING_HEAD_BYTES)) === undefined)
+  if (
+    start > 0 ||
+    end < sizeBytes ||
+    detectCompression(await input.gather(0, COMPRESSION_MAGIC_BYTES)) === undefined
+  )
     return undefined
   try {
-    for await (const _ of unpacked(path, input.bytes(0, sizeBytes))) checkCancelled()
+    for await (const _ of decompressStream(path, input.bytes(0, sizeBytes))) checkCancelled()
     return undefined
   } catch (error) {
     if (error instanceof CorruptFile) return error

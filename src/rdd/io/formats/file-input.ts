@@ -4,7 +4,7 @@ import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
-import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { MemoryReservation } from '../../task/task-memory.ts'
 
 /** The input of a format reader: one range of one version of a file. */
 export interface FileInput {
@@ -34,7 +34,7 @@ export interface ReadingTask {
   input: Pick<TaskInput, 'holders'>
   ports: Pick<TaskPorts, 'readBlock'>
   metrics: Pick<TaskMetrics, 'bytesRead'>
-  holding(operator: string): Pick<MemoryHolding, 'bytes' | 'resize'>
+  reservation(operator: string): Pick<MemoryReservation, 'bytes' | 'resize'>
   noticeMalformed(path: string, lines: number): void
   warn(topic: string, text: string): void
 }
@@ -49,7 +49,7 @@ export function fileInput(
   operator: string,
 ): FileInput {
   const sizeBytes = blocks.reduce((sum, block) => sum + block.bytes, 0)
-  const memory = task.holding(operator)
+  const memory = task.reservation(operator)
   async function* bytes(from: number, to: number): AsyncGenerator<Uint8Array, void, undefined> {
     let at = 0
     for (const block of blocks) {

@@ -1,8 +1,8 @@
 import { corruptFile } from '../../../base/content/corrupt-file.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { textBytes } from '../../../base/content/text-bytes.ts'
-import { unpacked } from '../../../base/content/unpacked.ts'
-import { decodeBatches } from '../../../rows/codec/index.ts'
+import { decompressStream } from '../../../base/content/decompress-stream.ts'
+import { decodeBatches } from '../../../rows/index.ts'
 import { BATCH_BYTES_MAX, HEADER_BYTES, MAGIC } from '../../../rows/codec/batch-format.ts'
 import type { CommonTypes, CsvOptions } from './csv/csv-options.ts'
 import { csvReader } from './csv/csv-reader.ts'
@@ -10,10 +10,10 @@ import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
 import { parquetReader, type ParquetOptions } from './parquet/parquet-reader.ts'
 import type { TableRows } from './table-rows.ts'
-import type { BuiltinMaker } from '../../task/stream-step.ts'
+import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** Builtins that read files of some format: functions over a range of a file (file-input.ts), see `files` in plan.ts. */
-export const FILE_READERS: Record<string, BuiltinMaker> = {
+export const FILE_READERS: Record<string, BuiltinFactory> = {
   /** Yields [path, text] for the whole file, decompressed. */
   readWholeText: (): FileReader =>
     async function* (input) {
@@ -50,7 +50,7 @@ async function* fixedRecords(
   let rest: Uint8Array = new Uint8Array(0)
   const isWhole = input.start === 0 && input.end === sizeBytes
   const bytes = input.bytes(input.start, input.end)
-  for await (const chunk of isWhole ? unpacked(path, bytes) : bytes) {
+  for await (const chunk of isWhole ? decompressStream(path, bytes) : bytes) {
     const all = rest.length === 0 ? chunk : Buffer.concat([rest, chunk])
     const records: Uint8Array[] = []
     let at = 0
@@ -69,7 +69,7 @@ async function* fixedRecords(
 async function* objects(input: FileInput): AsyncGenerator<readonly unknown[], void, undefined> {
   const { path } = input
   let held: Uint8Array = new Uint8Array(0)
-  for await (const chunk of unpacked(path, input.bytes(input.start, input.end))) {
+  for await (const chunk of decompressStream(path, input.bytes(input.start, input.end))) {
     held = held.length === 0 ? new Uint8Array(chunk) : Buffer.concat([held, chunk])
     let at = 0
     while (held.length - at >= HEADER_BYTES) {

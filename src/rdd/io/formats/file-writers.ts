@@ -1,6 +1,6 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
 import { jsonText } from './json-text.ts'
@@ -13,17 +13,17 @@ import {
   namedPart,
   namedTableFiles,
 } from './named-files.ts'
-import { lookAtRows } from './rows-seen.ts'
+import { lookAtRows } from './row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
 import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet/parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
-import type { Chunks, StreamContext, StreamFunction, BuiltinMaker } from '../../task/stream-step.ts'
+import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
 
 export type SaveCodec = 'gzip' | 'zstd'
 export type Bytes = AsyncIterable<Uint8Array>
 
 /** Builtins of `stream` steps that make the bytes of a part file, for the action `saveBytes`. */
-export const FILE_WRITERS: Record<string, BuiltinMaker> = {
+export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   textBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, lines), codec),
   jsonBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, jsonLines), codec),
   csvBytes: csvWriter,

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { FileNames } from '../../../base/output-layout.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { partName } from '../../plan/detached-job.ts'
 import {
   MANIFESTS,
@@ -14,7 +14,7 @@ import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
 import { folderName, folderValue } from './folder-columns.ts'
 import { jsonText } from './json-text.ts'
 import { flattened, plainRow, unpackRows, type Packed, type RowFormat } from './packed-rows.ts'
-import { isRecord } from './rows-seen.ts'
+import { isRecord } from './row-schema.ts'
 
 /** Writers whose streams have a `FileStart` before each file. */
 

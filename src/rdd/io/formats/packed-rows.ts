@@ -1,16 +1,16 @@
 import { types } from 'node:util'
-import { decodeRows, RowEncoder } from '../../../rows/codec/index.ts'
+import { decodeRows, RowEncoder } from '../../../rows/index.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hintAtTypedArrays, parquetValue } from './parquet/parquet-column.ts'
-import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
+import { isRecord, SchemaInferrer, type RowSchema } from './row-schema.ts'
 
 /**
  * Rows buffered until the columns of all partitions are known. A *packed* partition is a sequence of encoded batches
  * followed by their `RowSchema`, so inference decodes no rows.
  */
-export type Packed = Uint8Array | RowsSeen
+export type Packed = Uint8Array | RowSchema
 
 export type RowFormat = 'csv' | 'parquet'
 
@@ -27,7 +27,7 @@ export function packRows(
   operator?: string,
 ): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
-    const inferrer = new RowsLook()
+    const inferrer = new SchemaInferrer()
     const encoder = new RowEncoder()
     for await (const rows of chunks) {
       for (const row of rows) {
@@ -38,7 +38,7 @@ export function packRows(
         if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
     }
-    yield [encoder.finish(), inferrer.seen()]
+    yield [encoder.finish(), inferrer.schema()]
   }
 }
 
@@ -46,7 +46,7 @@ export function unpackRows(packed: Packed): unknown[] {
   return packed instanceof Uint8Array ? decodeRows(packed) : []
 }
 
-export function packedSummary(packed: Packed): RowsSeen[] {
+export function packedSummary(packed: Packed): RowSchema[] {
   return packed instanceof Uint8Array ? [] : [packed]
 }
 
@@ -59,17 +59,17 @@ export function routePacked(partitions: number): StreamFunction {
 }
 
 /** Merges summaries, and keys a copy of the result for each partition. */
-export function shareSummary(partitions: number): (summaries: Iterable<RowsSeen>) => unknown[] {
+export function shareSummary(partitions: number): (summaries: Iterable<RowSchema>) => unknown[] {
   return summaries => {
-    const inferrer = new RowsLook()
+    const inferrer = new SchemaInferrer()
     for (const schema of summaries) inferrer.merge(schema)
-    const merged = inferrer.seen()
+    const merged = inferrer.schema()
     return Array.from({ length: partitions }, (_, partition) => [partition, merged])
   }
 }
 
 /** Writes packed batches that follow the summary of all partitions. */
-export function writePacked(writerOf: (schema: RowsSeen) => StreamFunction): StreamFunction {
+export function writePacked(writerOf: (schema: RowSchema) => StreamFunction): StreamFunction {
   return async function* (chunks, ...rest) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
     const { value: schema } = await elements.next()

@@ -2,7 +2,7 @@ import { hash, randomUUID } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import type { AbortOptions } from '../../../base/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { isReadWhole } from '../../../base/content/text-bytes.ts'
+import { isUnsplittable } from '../../../base/content/text-bytes.ts'
 import { sizeOf, type FoundFile } from '../../plan/inputs/file-layout.ts'
 import type { FileResolver, ListOptions } from '../../plan/job-runner.ts'
 import { blocksOfPlan } from '../../plan/inputs/partition-inputs.ts'
@@ -214,7 +214,7 @@ export class RemoteResolver {
     if (!isRemoteFile(file) || sizeOf(file.blocks) <= bytesMin) return file
     const head = await buffer(this.read(file, 0, REMOTE.probeBytes, options))
     const isText = !head.includes(0) && head.toString('latin1', 0, 4) !== 'PAR1'
-    return { ...file, packed: isReadWhole(head), cut: isText ? 'lines' : 'binary' }
+    return { ...file, packed: isUnsplittable(head), cut: isText ? 'lines' : 'binary' }
   }
 
   /** The first line start at or after `at`. */

@@ -1,5 +1,12 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { hiddenFrom, isHidden, isPattern, nameMatcher, spellings, unescaped } from '../../../base/glob.ts'
+import {
+  hiddenFrom,
+  isHidden,
+  isPattern,
+  nameMatcher,
+  expandBraces,
+  unescapeGlob,
+} from '../../../base/glob.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests } from './requests.ts'
 import { tooMany, type Bucket, type S3Object } from './s3-bucket.ts'
@@ -19,9 +26,9 @@ export async function matchesOf(bucket: Bucket, key: string): Promise<Match[]> {
     for (const match of matches) found.set(match.key.replaceAll('/', '\0'), match)
     if (found.size > REMOTE.objectsMax) throw tooMany(path)
   }
-  for (const spelling of spellings(key)) {
+  for (const spelling of expandBraces(key)) {
     if (isPattern(spelling)) await walk(bucket, spelling.replace(/\/$/, '').split('/'), add)
-    else add(await exactly(bucket, unescaped(spelling)))
+    else add(await exactly(bucket, unescapeGlob(spelling)))
   }
   if (found.size === 0)
     throw new ShoalError(
@@ -84,11 +91,11 @@ async function walk(
       return
     }
     if (!isPattern(name) && !isLast) {
-      folders = folders.map(folder => `${folder}${unescaped(name)}/`)
+      folders = folders.map(folder => `${folder}${unescapeGlob(name)}/`)
       continue
     }
     const fits = nameMatcher(name)
-    const start = unescaped(/^(?:\\.|[^*?[\\])*/.exec(name)?.[0] ?? '')
+    const start = unescapeGlob(/^(?:\\.|[^*?[\\])*/.exec(name)?.[0] ?? '')
     const next = await mapRequests(folders, async folder => {
       const listing = await bucket.list(folder + start, { isShallow: true })
       const objects = isLast

@@ -1,4 +1,4 @@
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { sketchPrecision } from '../arguments.ts'
 import { AS_KEYS, combined, KEYS, keyed, partitioning, steps } from '../builders.ts'
 import { builtin, type Lineage, type LineageFn, type Partitioning, type UserFunction } from '../lineage.ts'

@@ -31,7 +31,7 @@ export function callAsync(
   parent: Operand,
   operator: 'mapAsync' | 'flatMapAsync' | 'forEachAsync',
   fn: UserFunction,
-  { concurrency = ASYNC_CALLS.atOnce, retries = 0 }: AsyncOptions,
+  { concurrency = ASYNC_CALLS.concurrency, retries = 0 }: AsyncOptions,
 ): Lineage {
   const each = operatorFn(parent, fn, operator)
   checkCount(operator, 'the concurrency', concurrency, 1)

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { combined, deferred, steps, VALUES, zipped } from '../builders.ts'
 import { builtin, type Lineage, type Probe } from '../lineage.ts'
 import type { Operand } from '../operand.ts'

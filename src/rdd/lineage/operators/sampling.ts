@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { seededRandom, systemRandom } from '../../../base/random.ts'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import { invalid } from '../arguments.ts'
 import { drawPositions, mixedSeed } from '../../../rows/values/random-draws.ts'
 import { hashKey } from '../../../rows/values/hashing.ts'

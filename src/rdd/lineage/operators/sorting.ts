@@ -1,5 +1,5 @@
 import { partitionCount } from '../arguments.ts'
-import { decodeRows, encodeRows } from '../../../rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../rows/index.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { combined, deferred, keyed, steps, VALUES } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
@@ -84,7 +84,7 @@ export function filterByRange({ lineage: parent }: Operand, lower: unknown, uppe
   return deferred([parent], label, async probe => {
     const kept = rangesWithin(probe.partitioner(parent), lower, upper)
     if (kept === undefined) return steps(parent, label, [filter], true)
-    const pruned: Lineage = { op: 'prune', label, marks: { keptAs: new Set() }, parent, kept }
+    const pruned: Lineage = { op: 'prune', label, marks: { cachedAs: new Set() }, parent, kept }
     return steps(pruned, label, [filter])
   })
 }

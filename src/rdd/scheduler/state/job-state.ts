@@ -83,7 +83,7 @@ export class JobState {
 
   /** Peers that cache the task's input, or else those that the SQL planner chose. */
   cachedAt({ stage, partition }: Task): readonly string[] {
-    return this.spec.keptAt[stage]?.[partition] ?? this.spec.plannedAt?.[stage]?.[partition] ?? []
+    return this.spec.cachedAt[stage]?.[partition] ?? this.spec.plannedAt?.[stage]?.[partition] ?? []
   }
 
   /** Whether the peer caches the task's input and the locality wait has not expired. Such a task is not stolen. */
@@ -375,9 +375,9 @@ interface Locality {
   readsCache: boolean
 }
 
-function localityOf({ preferred, keptAt, plannedAt = {} }: JobSpec): Locality {
+function localityOf({ preferred, cachedAt, plannedAt = {} }: JobSpec): Locality {
   const filled = (byStage: Record<number, object>): number[] =>
     Object.entries(byStage).flatMap(([id, tasks]) => (Object.keys(tasks).length > 0 ? Number(id) : []))
-  const cached = [...filled(keptAt), ...filled(plannedAt)]
+  const cached = [...filled(cachedAt), ...filled(plannedAt)]
   return { stages: new Set([...filled(preferred), ...cached]), readsCache: cached.length > 0 }
 }

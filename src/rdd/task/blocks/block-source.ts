@@ -1,16 +1,11 @@
-import {
-  decodeBatches,
-  decodePairBatches,
-  estimateBytes,
-  decodeJoinedPairs,
-} from '../../../rows/codec/index.ts'
+import { decodeBatches, decodePairBatches, estimateBytes, decodeJoinedPairs } from '../../../rows/index.ts'
 import { pairsBlock, pulledBlock, rowsBlock, textBlock, type Block, type Pulled } from './block.ts'
 import { isIterable } from './iterables.ts'
-import type { MemoryHolding } from '../task-memory.ts'
+import type { MemoryReservation } from '../task-memory.ts'
 import type { Slices } from './row-iterator.ts'
 import type { TextLines } from './text-lines.ts'
 import type { LineText } from './line-text.ts'
-import type { TextOrigin } from './text-place.ts'
+import type { TextOrigin } from './line-location.ts'
 import { ChunkBuffer } from '../chunk-buffer.ts'
 import { ENGINE } from '../config.ts'
 
@@ -23,13 +18,13 @@ export type BlockSource =
   /** The output of a pipeline, in blocks of the shape `returned`. */
   | ({ kind: 'pulled' } & PulledRows)
   /** The output of async user functions. `memory` is charged if all blocks must be buffered. */
-  | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryHolding; made?: true }
+  | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryReservation; made?: true }
   | {
       kind: 'chunks'
       chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
       decoder: ChunkDecoder
       /** Charged if all chunks must be buffered. */
-      memory: MemoryHolding
+      memory: MemoryReservation
     }
 
 /** The elements of one partition, for an asynchronous or a synchronous reader. Only one method is called. */

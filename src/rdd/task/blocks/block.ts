@@ -1,7 +1,7 @@
 import { isAscii } from 'node:buffer'
 import type { LineText } from './line-text.ts'
 import type { RowIterator } from './row-iterator.ts'
-import type { TextOrigin } from './text-place.ts'
+import type { TextOrigin } from './line-location.ts'
 
 /**
  * A part of a source that a generated loop runs over. All sources have this one shape, so that loops stay

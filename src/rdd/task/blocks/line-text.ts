@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import type { TextReading } from '../../../base/content/text-bytes.ts'
+import type { TextDecodingOptions } from '../../../base/content/text-bytes.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 
 const NEWLINE = 0x0a
@@ -12,7 +12,11 @@ export class LineText {
   readonly #decoder: InstanceType<typeof TextDecoder> | undefined
   readonly #onMalformed: (path: string, lines: number) => void
 
-  constructor(path: string, reading: TextReading, onMalformed: (path: string, lines: number) => void) {
+  constructor(
+    path: string,
+    reading: TextDecodingOptions,
+    onMalformed: (path: string, lines: number) => void,
+  ) {
     const { encoding = 'utf-8', strict = false } = reading
     // There is one instance for each file, and a TextDecoder is expensive to create.
     const decoder = encoding === 'utf-8' ? undefined : new TextDecoder(encoding)

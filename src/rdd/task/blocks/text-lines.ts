@@ -1,7 +1,7 @@
-import { utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import type { LineRange } from '../../plan/plan.ts'
 import { ENGINE } from '../config.ts'
-import type { MemoryHolding } from '../task-memory.ts'
+import type { MemoryReservation } from '../task-memory.ts'
 
 const NEWLINE = 0x0a
 
@@ -18,7 +18,7 @@ export function firstByteOf(range: LineRange): number {
  */
 export class TextLines {
   readonly #range: LineRange
-  readonly #memory: MemoryHolding
+  readonly #memory: MemoryReservation
   /** The block offset of the next byte. */
   #position: number
   #skipping: boolean
@@ -35,7 +35,7 @@ export class TextLines {
    * Push the bytes from `firstByteOf(range)` on.
    * @param isFirstBlock The block is the first one of its file.
    */
-  constructor(range: LineRange, memory: MemoryHolding, isFirstBlock = false) {
+  constructor(range: LineRange, memory: MemoryReservation, isFirstBlock = false) {
     this.#range = range
     this.#beginsFile = isFirstBlock && range.start === 0
     this.#memory = memory
@@ -64,7 +64,7 @@ export class TextLines {
     let start = 0
     if (this.#beginsFile) {
       this.#beginsFile = false
-      start = utf8MarkBytes(bytes)
+      start = utf8BomBytes(bytes)
     }
     if (this.#skipping) {
       const newline = bytes.indexOf(NEWLINE)

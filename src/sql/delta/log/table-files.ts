@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
-import { escaped } from '../../../base/glob.ts'
+import { escapeGlob } from '../../../base/glob.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 
@@ -55,9 +55,9 @@ export async function* contentsOf(
 
 /** The pattern that matches only this file. A `file://` URL is decoded before it is matched. */
 function patternOf(table: string, name: string): string {
-  if (!/^file:\/\//i.test(table)) return escaped(`${table}/${name}`)
-  const root = escaped(table).replaceAll(/%(?:2A|3F|5[B-D]|7[BD])/gi, '\\$&')
-  return `${root}/${escaped(name).replaceAll('%', '%25')}`
+  if (!/^file:\/\//i.test(table)) return escapeGlob(`${table}/${name}`)
+  const root = escapeGlob(table).replaceAll(/%(?:2A|3F|5[B-D]|7[BD])/gi, '\\$&')
+  return `${root}/${escapeGlob(name).replaceAll('%', '%25')}`
 }
 
 /** Makes one request per item, with bounded concurrency. The results keep the order. */

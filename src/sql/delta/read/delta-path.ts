@@ -1,6 +1,6 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/deadline.ts'
-import { isPattern, unescaped } from '../../../base/glob.ts'
+import { isPattern, unescapeGlob } from '../../../base/glob.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
@@ -41,7 +41,7 @@ export async function tableOrFiles(
   { version, mustBeTable = version !== undefined, invalid, signal }: TableChoice,
   resolve: () => Promise<FoundFile[]>,
 ): Promise<Snapshot | FoundFile[]> {
-  const literals = paths.filter(path => !isPattern(path)).map(unescaped)
+  const literals = paths.filter(path => !isPattern(path)).map(unescapeGlob)
   const only = paths.length === 1 ? literals[0] : undefined
   const load = async (path: string): Promise<Snapshot> => {
     const snapshot = await loadSnapshot(resolver, path, { signal, version })

@@ -59,7 +59,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   return {
     op: 'fragment',
     label: labelOf(step),
-    marks: { keptAs: new Set() },
+    marks: { cachedAs: new Set() },
     parents,
     fragment,
     partitions: step.parts,

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
-import type { TableLookup } from '../stored-table.ts'
+import type { TableLookup } from '../files-source.ts'
 import type { TableSource } from '../table-source.ts'
 import type { ActionContext } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'

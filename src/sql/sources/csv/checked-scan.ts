@@ -69,7 +69,7 @@ export class CheckedScan {
   }
 
   /** Diagnoses a failed SELECT. Undefined if none of these files caused it. */
-  async blame(error: DuckError, database: Database): Promise<ShoalError | undefined> {
+  async diagnose(error: DuckError, database: Database): Promise<ShoalError | undefined> {
     const split = this.files.find(({ path }) => error.reason.includes(path))?.split
     const scan = split === undefined ? this : await this.#over(split)
     try {
@@ -83,7 +83,7 @@ export class CheckedScan {
     } catch (again) {
       if (!(again instanceof DuckError)) throw again
       // The search for a mismatch may itself hit a later malformed record.
-      return await scan.blame(again, database)
+      return await scan.diagnose(again, database)
     }
   }
 

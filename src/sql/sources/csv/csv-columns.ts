@@ -4,7 +4,7 @@ import { commonColumns, type Schema } from '../inference/common-columns.ts'
 import { checkOf, classesOf, type InferredColumn, type TextSample } from '../inference/inferred-column.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, TYPE_OPTIONS, type Dialect } from './csv-dialect.ts'
-import { ofSample, type FileLook, type Findings } from '../files/file-look.ts'
+import { withSampleErrors, type InspectionContext, type InspectionResult } from '../files/file-inspection.ts'
 import type { ReaderOptions } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 
@@ -18,15 +18,15 @@ export interface HeaderGroup extends Dialect {
 /** Infers the column types across all header groups, and how tasks read and check them. */
 export async function csvColumns(
   groups: readonly HeaderGroup[],
-  { database, options }: FileLook,
-): Promise<Pick<Findings, 'columns' | 'readings' | 'warnings'>> {
+  { database, options }: InspectionContext,
+): Promise<Pick<InspectionResult, 'columns' | 'readings' | 'warnings'>> {
   // A header alone would make all columns text.
   const filled = groups.filter(({ sample, headLines }) => sample.lines > headLines)
   const inferredColumns = new Map(filled.map(kind => [kind, inferredColumnsOf(kind, options)]))
   const schemas: Schema[] = []
   for (const kind of filled.length > 0 ? filled : groups) {
     const texts = filled.length > 1 ? inferredColumns.get(kind)!.filter(({ type }) => type === 'VARCHAR') : []
-    const seen = await ofSample(
+    const seen = await withSampleErrors(
       'csv',
       kind.path,
       kind.sample.path,
@@ -48,7 +48,7 @@ export async function csvColumns(
     sampleRows: options.sampleRows,
   } as const
   const [{ path, sample } = groups[0]!] = filled
-  const typeWarnings = await ofSample('csv', path, sample.path, verifyTypes(all, verification))
+  const typeWarnings = await withSampleErrors('csv', path, sample.path, verifyTypes(all, verification))
   for (const { column, type } of all) types.set(folded(column), type)
   const typed = ({ name, type }: Column): Column => ({ name, type: types.get(folded(name)) ?? type })
   const columns = common.columns.map(typed)

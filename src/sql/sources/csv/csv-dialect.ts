@@ -2,7 +2,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
 import { withCheckedHeader } from './csv-header.ts'
-import { ofSample, type FileLook } from '../files/file-look.ts'
+import { withSampleErrors, type InspectionContext } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import type { Sample } from '../files/text-sample.ts'
 
@@ -62,7 +62,7 @@ export async function sniffDialect(
   path: string,
   head: string,
   sampled: Sample,
-  context: FileLook,
+  context: InspectionContext,
 ): Promise<Dialect> {
   const sample = sampled.path
   const { database, options } = context
@@ -82,7 +82,7 @@ export async function sniffDialect(
   const skipped = Number(passed.get('skip')) || 0
   const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
   const usual = /[,;\t|]/.exec(firstLine)?.[0]
-  const [sniffed] = await ofSample('csv', path, sample, database.rows<Sniffed>(sql))
+  const [sniffed] = await withSampleErrors('csv', path, sample, database.rows<Sniffed>(sql))
   const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
   const comment = seenComment.replace('(empty)', '')
   // A record may begin with # as well, so only the lines above the header are taken for comments.
@@ -112,7 +112,7 @@ export async function sniffDialect(
       `delim = ${literal(plain)}`,
       `columns = {${fields.join(', ')}}`,
     ]
-    await ofSample(
+    await withSampleErrors(
       'csv',
       path,
       sample,

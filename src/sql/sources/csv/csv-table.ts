@@ -4,7 +4,13 @@ import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { Piece } from '../../planner/steps/relation.ts'
 import { csvColumns, type HeaderGroup } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'
-import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from '../files/file-look.ts'
+import {
+  blockPieces,
+  inspectEach,
+  pieceAcross,
+  type InspectionContext,
+  type InspectionResult,
+} from '../files/file-inspection.ts'
 import { HEAD_BYTES, headOf, sampleOf } from '../files/text-sample.ts'
 
 /** How much of each file is retained after its first line, until the files are grouped by header. */
@@ -13,9 +19,9 @@ const RETAINED_HEAD_CHARS = 8_192
 const HEADER_ROWS = 100
 
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
-export async function csvTable(context: FileLook): Promise<Findings> {
+export async function csvTable(context: InspectionContext): Promise<InspectionResult> {
   const { files, options } = context
-  const heads = await ofEachFile(context, HEAD_BYTES, async file => {
+  const heads = await inspectEach(context, HEAD_BYTES, async file => {
     const head = await headOf(file, 'csv', options.encoding)
     return head.slice(0, head.indexOf('\n') + RETAINED_HEAD_CHARS)
   })
@@ -60,7 +66,7 @@ function withWholeFooter(pieces: readonly Piece[]): Piece[] {
 async function groupOfFirst(
   left: readonly number[],
   heads: readonly string[],
-  context: FileLook,
+  context: InspectionContext,
 ): Promise<HeaderGroup> {
   const first = left[0]!
   const { path } = context.files[first]!

@@ -1,5 +1,5 @@
 import { bodyOf, collect } from '../../../base/body.ts'
-import { utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import { hasCode } from '../../../base/errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 import { cleanText, isClean } from '../files/clean-text.ts'
@@ -53,7 +53,7 @@ export function textJoiner(scan: Scan, reading: Reading): Joiner<Part> {
       if (odd.hasEmptyRow(content, true)) odd.warnOfEmptyRows()
       odd.warnOfTotals(content)
       // DuckDB drops a second byte-order mark, but only where its input begins.
-      const headBytes = isJoinable && utf8MarkBytes(content) === 0 ? headBytesOf(content, reading) : undefined
+      const headBytes = isJoinable && utf8BomBytes(content) === 0 ? headBytesOf(content, reading) : undefined
       return { content, common: headBytes === undefined ? undefined : content.subarray(0, headBytes) }
     },
     join: parts =>

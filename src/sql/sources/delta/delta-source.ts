@@ -14,7 +14,7 @@ import type { Column } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
-import { inspectedFiles, ofEachFile, SMALL_FILE_BYTES } from '../files/file-look.ts'
+import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
@@ -157,7 +157,7 @@ async function footersOf(
     if (footer === undefined) unknown.push(file)
     else opened.set(file, footer)
   }
-  const read = await ofEachFile(inspectedFiles(unknown, resolver, options), SMALL_FILE_BYTES, file =>
+  const read = await inspectEach(inspectedFiles(unknown, resolver, options), SMALL_FILE_BYTES, file =>
     ParquetFooter.read(file),
   )
   for (const [index, file] of unknown.entries()) {

@@ -1,7 +1,7 @@
 import { pipe } from 'it-pipe'
 import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
 import { spreadsheetOf } from '../../../base/content/office-files.ts'
-import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { isUnsplittable, textBytes, utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
 
 const NEWLINE = 0x0a
@@ -28,8 +28,8 @@ export function cleanText(
 export function isClean(stored: Uint8Array, encoding: string): boolean {
   return (
     encoding === 'utf-8' &&
-    !isReadWhole(stored) &&
-    utf8MarkBytes(stored) === 0 &&
+    !isUnsplittable(stored) &&
+    utf8BomBytes(stored) === 0 &&
     spreadsheetOf(stored) === undefined &&
     blankEndBytes(stored) === 0 &&
     !Buffer.from(stored.buffer, stored.byteOffset, stored.length).includes(RETURN)
@@ -79,7 +79,7 @@ function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
   let next = chunk.indexOf(RETURN)
   for (let at = 0; at < chunk.length;) {
     const { isQuoted } = quotes
-    at = quotes.stretchEnd(chunk, at)
+    at = quotes.runEnd(chunk, at)
     for (; next >= 0 && next < at; next = chunk.indexOf(RETURN, next + 1)) if (!isQuoted) found.push(next)
   }
   return found

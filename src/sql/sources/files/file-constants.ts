@@ -2,7 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import type { FileLook } from './file-look.ts'
+import type { InspectionContext } from './file-inspection.ts'
 
 export interface FileConstant extends Column {
   /** One value per file. */
@@ -17,7 +17,11 @@ const FOLDER_TYPES = [
 ] as const
 
 /** The columns that come from the paths of files: `filename`, and those of folders such as `year=2025`. */
-export async function fileConstants({ files, options, database }: FileLook): Promise<FileConstant[]> {
+export async function fileConstants({
+  files,
+  options,
+  database,
+}: InspectionContext): Promise<FileConstant[]> {
   const constants: FileConstant[] = []
   if (options.filename !== undefined)
     constants.push({ name: options.filename, type: 'VARCHAR', values: files.map(({ path }) => path) })

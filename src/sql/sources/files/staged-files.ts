@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { appendFileSync, existsSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LRUCache } from 'lru-cache'
-import { isReadWhole, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { isUnsplittable, utf8BomBytes } from '../../../base/content/text-bytes.ts'
 import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
 import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
@@ -106,7 +106,7 @@ export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   const odd = new OddRows(staging, reading)
   const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
   const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
-    !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
+    !(isFirst && (isUnsplittable(chunk) || utf8BomBytes(chunk) > 0)) &&
     blankEndBytes(chunk) === 0 &&
     !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
     !odd.hasEmptyRow(chunk, isFirst)

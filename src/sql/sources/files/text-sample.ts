@@ -6,7 +6,7 @@ import { cleanText, countLines, isClean, quotesOf, withoutBlankEnd, withPlainLin
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
-import { prefetched, type FileLook, type InspectedFile } from './file-look.ts'
+import { prefetched, type InspectionContext, type InspectedFile } from './file-inspection.ts'
 
 /** Fetches the first records of text files, from which DuckDB infers the dialect and types. */
 
@@ -76,7 +76,7 @@ export async function headOf(file: InspectedFile, format: 'csv' | 'json', encodi
 /** Writes the first records of the files, one file after the other, into the directory of the planner's DuckDB. */
 export async function sampleOf(
   files: readonly InspectedFile[],
-  inspection: FileLook,
+  inspection: InspectionContext,
   { format, headBytes, rows }: SampleOptions,
 ): Promise<Sample> {
   const { database, options } = inspection
@@ -136,7 +136,7 @@ function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | u
   let found: number | undefined
   for (let at = 0; at < chunk.length;) {
     const isQuoted = quotes?.isQuoted ?? false
-    const end = quotes?.stretchEnd(chunk, at) ?? chunk.length
+    const end = quotes?.runEnd(chunk, at) ?? chunk.length
     const newline = isQuoted || found !== undefined ? -1 : chunk.subarray(at, end).indexOf(NEWLINE)
     if (newline >= 0) found = at + newline + 1
     at = end

@@ -14,7 +14,7 @@ import { longFractionWarnings } from '../inference/long-fractions.ts'
 import { nestedColumns, type Leaf } from '../inference/nested-types.ts'
 import { verifyTypes } from '../inference/verify-types.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
-import type { FileLook } from '../files/file-look.ts'
+import type { InspectionContext } from '../files/file-inspection.ts'
 
 export interface JsonColumns {
   columns: Column[]
@@ -34,7 +34,7 @@ export async function jsonColumns(
   sampled: Omit<TextSample, 'rows'>,
   rowsAs: (columns: Column[]) => string,
   records: string,
-  { database, options }: FileLook,
+  { database, options }: InspectionContext,
 ): Promise<JsonColumns> {
   const { passed, isLenient, sampleRows } = options
   const { leaves, mapped } = await nestedColumns(detected, database)

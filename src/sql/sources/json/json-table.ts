@@ -7,12 +7,12 @@ import { hasPlainDates, jsonColumns } from './json-columns.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
 import {
   blockPieces,
-  ofEachFile,
-  ofSample,
+  inspectEach,
+  withSampleErrors,
   prefetched,
-  type FileLook,
-  type Findings,
-} from '../files/file-look.ts'
+  type InspectionContext,
+  type InspectionResult,
+} from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
 
@@ -22,9 +22,9 @@ const SAMPLED_FILES = 32
 type Form = 'empty' | 'lines' | 'document'
 
 /** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
-export async function jsonTable(context: FileLook): Promise<Findings> {
+export async function jsonTable(context: InspectionContext): Promise<InspectionResult> {
   const { files, options } = context
-  const forms = await ofEachFile(context, HEAD_BYTES, async file =>
+  const forms = await inspectEach(context, HEAD_BYTES, async file =>
     formOf(await headOf(file, 'json', options.encoding)),
   )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
@@ -48,7 +48,7 @@ export async function jsonTable(context: FileLook): Promise<Findings> {
   const paths = samples.map(({ path }) => path)
   const detected = await detect(paths, context).catch(async (error: unknown) => {
     for (const [at, path] of paths.entries())
-      await ofSample('json', files[sampled[at]!]!.path, path, detect([path], context))
+      await withSampleErrors('json', files[sampled[at]!]!.path, path, detect([path], context))
     throw error
   })
   if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, context)
@@ -103,7 +103,7 @@ export async function jsonTable(context: FileLook): Promise<Findings> {
  */
 async function detect(
   paths: string[],
-  { database, options }: FileLook,
+  { database, options }: InspectionContext,
 ): Promise<{ columns: Column[]; common: string[] }> {
   const { passed } = options
   const detecting = [
@@ -133,7 +133,7 @@ async function detect(
   }
 }
 
-function recordsOf(paths: string[], { options: { passed } }: FileLook): string {
+function recordsOf(paths: string[], { options: { passed } }: InspectionContext): string {
   const given = ['format', 'ignore_errors', 'maximum_object_size'].flatMap(name =>
     passed.has(name) ? [`${name} = ${passed.get(name)}`] : [],
   )
@@ -141,7 +141,11 @@ function recordsOf(paths: string[], { options: { passed } }: FileLook): string {
 }
 
 /** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
-async function checkNames(columns: Column[], paths: string[], { database, files }: FileLook): Promise<void> {
+async function checkNames(
+  columns: Column[],
+  paths: string[],
+  { database, files }: InspectionContext,
+): Promise<void> {
   if (!columns.some(({ name }) => /^C\d+$|_\d+$/.test(name))) return
   const renamed = await unknownKey(database, paths, columns)
   if (renamed === undefined) return

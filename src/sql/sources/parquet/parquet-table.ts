@@ -4,15 +4,21 @@ import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
 import type { Piece } from '../../planner/steps/relation.ts'
-import { ofEachFile, ofSample, SMALL_FILE_BYTES, type FileLook, type Findings } from '../files/file-look.ts'
+import {
+  inspectEach,
+  withSampleErrors,
+  SMALL_FILE_BYTES,
+  type InspectionContext,
+  type InspectionResult,
+} from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
-export async function parquetTable(inspection: FileLook): Promise<Findings> {
+export async function parquetTable(inspection: InspectionContext): Promise<InspectionResult> {
   const { files, database } = inspection
   const options = passedOn(inspection.options)
-  const footers = await ofEachFile(inspection, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
+  const footers = await inspectEach(inspection, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
   const kinds = new Map<
     string,
     { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
@@ -25,7 +31,7 @@ export async function parquetTable(inspection: FileLook): Promise<Findings> {
     if (kind === undefined) {
       const sample = database.newPath()
       await writeFile(sample, [PARQUET_MAGIC, footer.tailFor([])])
-      const columns = await ofSample(
+      const columns = await withSampleErrors(
         'parquet',
         file.path,
         sample,

@@ -8,7 +8,7 @@ import {
   type Piece,
   type StoredTable,
 } from '../../planner/steps/relation.ts'
-import { blockPieces, pieceAcross } from '../files/file-look.ts'
+import { blockPieces, pieceAcross } from '../files/file-inspection.ts'
 
 /** The footer bytes per table that a plan may embed. It equals the size of a task's own first footer read. */
 const PLANNED_FOOTER_BYTES_MAX = 64 * 1024

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { OFFICE_HEAD_BYTES, spreadsheetOf } from '../../../base/content/office-files.ts'
-import { packingOf } from '../../../base/content/packings.ts'
+import { detectCompression } from '../../../base/content/compression-formats.ts'
 import { TABLE_OPTIONS } from '../files/reader-flags.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Scan } from '../../../rdd/plan/fragment.ts'
@@ -77,7 +77,7 @@ async function isSpreadsheet(file: FoundFile, { resolver, signal }: ConversionCo
   if (headBytes === 0) return isNamedSo
   const head = await buffer(resolver.readStored(file, 0, headBytes, { signal }))
   if (spreadsheetOf(head) !== undefined) return true
-  return isNamedSo && (packingOf(head) === 'zip' || /^\s*<[!?a-z]/i.test(head.toString()))
+  return isNamedSo && (detectCompression(head) === 'zip' || /^\s*<[!?a-z]/i.test(head.toString()))
 }
 
 function checkSize(workbooks: readonly FoundFile[]): void {

@@ -8,7 +8,7 @@ import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named
 import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
-import type { TableLookup } from '../../sources/stored-table.ts'
+import type { TableLookup } from '../../sources/files-source.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'

@@ -5,7 +5,7 @@ import type { CsvSaveOptions } from '../../../rdd/io/formats/csv/csv-text.ts'
 import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../../../rdd/io/formats/formulas.ts'
 import { storedColumns } from '../../../rdd/io/formats/named-files.ts'
 import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet-bytes.ts'
-import type { PackedOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
+import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
@@ -14,8 +14,8 @@ import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 export type SavedFormat = PartitionOptions &
   (
     | ({ format: 'parquet' } & ParquetSaveOptions)
-    | ({ format: 'csv' } & CsvSaveOptions & PackedOptions)
-    | ({ format: 'json' } & PackedOptions)
+    | ({ format: 'csv' } & CsvSaveOptions & CompressionOptions)
+    | ({ format: 'json' } & CompressionOptions)
   )
 
 /** Projects a step to the data columns followed by the partition columns as text, and chooses its file output. */

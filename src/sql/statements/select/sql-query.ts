@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { encodeRows } from '../../../rows/codec/index.ts'
+import { encodeRows } from '../../../rows/index.ts'
 import type { TableFiles } from '../../delta/write/table-layout.ts'
 import { isExchangeable } from '../../duckdb/exchange-types.ts'
 import { duckdbVersion } from '../../duckdb/library.ts'

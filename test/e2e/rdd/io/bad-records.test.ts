@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { beforeEach, expect, test } from 'vitest'
 import { createLocal, type Mesh } from '../../../../src/index.ts'
-import { ownPath } from '../../../support/own-path.ts'
+import { uniquePath } from '../../../support/unique-path.ts'
 import { useCluster } from '../../../support/cluster/use-cluster.ts'
 
 const cluster = useCluster(3, { workers: 1 })
@@ -24,7 +24,7 @@ beforeEach(async () => {
 })
 
 async function stored(content: string | Uint8Array, format: 'lines' | 'csv' | 'binary'): Promise<string> {
-  const path = ownPath('bad')
+  const path = uniquePath('bad')
   await mesh.fs.put(path, content, { format, partitionBytes: 16 * 1024 })
   return path
 }
@@ -55,7 +55,7 @@ test('a valid record that spans two partitions fails the job, and is not dropped
 
 test('past maxErrors a save fails with true lines, attached or detached, and commits nothing', async () => {
   const path = await stored(JSON_TEXT, 'lines')
-  const out = ownPath('out')
+  const out = uniquePath('out')
   const limited = (maxErrors: number) => mesh.jsonLines(path, { ...DROP, maxErrors })
   await expect(limited(3).repartition(2).saveAsJsonLines(out)).rejects.toThrow(/line 700:.*line 5900:/s)
   await expect(limited(1).saveAsJsonLines(out)).rejects.toThrow(/maxErrors: 1.*line 700:.*line 2500:/s)

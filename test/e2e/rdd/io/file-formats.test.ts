@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../../../support/file-bytes.ts'
 import { useSharedCluster } from '../../../support/cluster/use-shared-cluster.ts'
-import { useUniquePaths } from '../../../support/own-path.ts'
+import { useUniquePaths } from '../../../support/unique-path.ts'
 
 const own = useUniquePaths()
 const cluster = useSharedCluster()

@@ -3,10 +3,17 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../../src/node/index.ts'
-import { shoal, type Ran } from '../../../support/cli-process.ts'
-import { LocalCluster } from '../../../support/local-cluster.ts'
-import { isFull } from '../../../support/thorough.ts'
-import { hasS3, PROGRAM_KEYS, serve, setAwsVariables, useS3, withLimits } from '../../../support/use-s3.ts'
+import { shoal, type CommandResult } from '../../../support/cli/cli-process.ts'
+import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
+import { isFull } from '../../../support/test-mode.ts'
+import {
+  hasS3,
+  PROGRAM_KEYS,
+  serve,
+  setAwsVariables,
+  useS3,
+  withLimits,
+} from '../../../support/rdd/use-s3.ts'
 
 const PEER_KEYS = {
   AWS_ACCESS_KEY_ID: 'PEERKEYID',
@@ -32,7 +39,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     ...new Set(s3.seen.filter(isMeant).map(({ signer }) => signer)),
   ]
 
-  const command = (...args: string[]): Promise<Ran> => {
+  const command = (...args: string[]): Promise<CommandResult> => {
     const [peer] = cluster.running()
     const options = ['--peer', peer!.addresses[0]!, '--key', join(peer!.dataDirectory, 'mesh.key')]
     return shoal([...args, ...options], { cwd: cluster.directory, env: s3.variables })

@@ -3,9 +3,9 @@ import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { LocalCluster } from '../../../support/local-cluster.ts'
-import { PackageFolder } from '../../../support/package-folder.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
+import { PackageFolder } from '../../../support/closure/package-folder.ts'
+import { isFull } from '../../../support/test-mode.ts'
 
 test.runIf(isFull)(
   'a package that the program lacks is found on every peer, and a peer without it is named before any task runs',

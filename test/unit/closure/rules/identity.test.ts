@@ -61,7 +61,7 @@ describe('an RDD that is not persisted', () => {
 describe('a persisted RDD', () => {
   test('keeps its elements until unpersist, also when none could be cached', async () => {
     const mesh = createLocal()
-    mesh.runner.keptMax.memory = 0
+    mesh.runner.cacheBytesMax.memory = 0
     const settings = { step: 1 }
     const stepped = mesh.range(0, 4, 1, 2).map(x => x + settings.step)
     const cached = stepped.map(x => x * 10).cache()
@@ -75,7 +75,7 @@ describe('a persisted RDD', () => {
 
   test('keeps them when its parent is unpersisted, and does not cache that again', async () => {
     const mesh = createLocal()
-    mesh.runner.keptMax.memory = 0
+    mesh.runner.cacheBytesMax.memory = 0
     let primes = mesh.range(2, 30).cache()
     const found = []
     let prime
@@ -110,7 +110,7 @@ describe('a persisted RDD', () => {
       .range(4)
       .map(() => Math.random())
       .persist('DISK_ONLY')
-    mesh.runner.keptMax.memory = 0
+    mesh.runner.cacheBytesMax.memory = 0
     const doubled = noise.map(x => 2 * x).cache()
     const first = await doubled.collect()
     await noise[how]()

@@ -1,6 +1,6 @@
 // oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
 import { describe, expect, test } from 'vitest'
-import { decodeRows, encodeRows, writeForOlderReaders } from '../../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows, writeForOlderReaders } from '../../../../src/rows/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal({ onWarning() {} })

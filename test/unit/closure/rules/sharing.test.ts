@@ -26,10 +26,10 @@ describe('the functions of a stage share', () => {
     const SKIP = {}
     const marked = three().map(x => (x === 2 ? SKIP : x))
     const cached = marked.filter(x => x !== SKIP).cache()
-    mesh.runner.keptMax.memory = 0
+    mesh.runner.cacheBytesMax.memory = 0
     await cached.count()
     expect(await cached.union(marked.filter(x => x !== SKIP)).collect()).toEqual([1, 3, 1, 3])
-    mesh.runner.keptMax.memory = Infinity
+    mesh.runner.cacheBytesMax.memory = Infinity
   })
 
   test('a function that is compared, constructed or has properties', async () => {

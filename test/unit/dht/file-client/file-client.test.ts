@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { bodyOf, ShoalError, type Reply } from '../../../../src/base/index.ts'
 import { FileClient } from '../../../../src/dht/index.ts'
 import type { FileClientPort } from '../../../../src/dht/file-client/file-requests.ts'
-import { bytesOf } from '../../../support/dht-mesh.ts'
+import { bytesOf } from '../../../support/dht/dht-mesh.ts'
 
 const STOPPING = new ShoalError('CANCELLED', { what: 'the replicated log' }, 'this peer is stopping')
 const FILE = '0123456789abcdef0123456789abcdef'

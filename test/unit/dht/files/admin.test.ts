@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest'
 import { hasCode, type ErrorCode } from '../../../../src/base/index.ts'
 import { RepairDriver, type RepairMember } from '../../../../src/dht/index.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
 /** Trash, quotas, snapshots, copies and metadata through the client's door, against peers with real disks. */
 

@@ -2,7 +2,7 @@ import { afterEach, expect, it } from 'vitest'
 import { asFileId, asPeerId, pack, type PeerId } from '../../../../src/base/index.ts'
 import { blockIdOf, fileCheck, type CheckedFile } from '../../../../src/dht/index.ts'
 import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
-import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 /** More than two answers take, when the blocks are named. */
 const BLOCKS = 2_100

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { bodyOf, ShoalError, type BlockId } from '../../../../src/base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS } from '../../../../src/dht/index.ts'
-import { bytesOf, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 import { gather } from '../../../support/gather.ts'
 
 const PATHS = Array.from({ length: 12 }, (_, index) => `/f${index}`)

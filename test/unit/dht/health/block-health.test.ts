@@ -11,7 +11,7 @@ import {
   REAL_PARTS,
   type HealthParts,
   type Scenario,
-} from '../../../support/health-scenarios.ts'
+} from '../../../support/dht/health-scenarios.ts'
 
 /** Bugs planted one at a time, each with the scenario that must find it. */
 const MUTANTS: Record<string, { parts: Partial<HealthParts>; foundBy: keyof typeof HEALTH_SCENARIOS }> = {

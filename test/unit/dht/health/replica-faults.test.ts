@@ -16,9 +16,9 @@ import { OrphanCollector } from '../../../../src/dht/health/orphan-collector.ts'
 import { blockIdOf, DiskBlockStore, type BlockStatus, type FileOptions } from '../../../../src/dht/index.ts'
 import { fileCheck } from '../../../../src/dht/messages/file-messages.ts'
 import { Scrubber } from '../../../../src/dht/health/scrubber.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
-import { FaultyFs } from '../../../support/faulty-fs.ts'
-import { repairerOf, patterned, REAL_PARTS } from '../../../support/health-scenarios.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
+import { FaultyFs } from '../../../support/dht/faulty-fs.ts'
+import { repairerOf, patterned, REAL_PARTS } from '../../../support/dht/health-scenarios.ts'
 
 const SIZE_BYTES = 200_000
 const BYTES = patterned(SIZE_BYTES)

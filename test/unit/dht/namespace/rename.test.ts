@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { pack } from '../../../../src/base/index.ts'
 import type { FileClient } from '../../../../src/dht/index.ts'
-import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const OVERWRITE = { overwrite: true }
 let mesh: DhtMesh

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RepairDriver, type RepairMember } from '../../../../src/dht/index.ts'
 import { blockCopy } from '../../../../src/dht/messages/block-messages.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
 const FOUR = ['ada', 'bob', 'cyd', 'dan']
 const QUICK = { readHeadTimeoutMs: 3_000, readIdleMs: 3_000, readRetryMs: 10 }

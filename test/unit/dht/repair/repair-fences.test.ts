@@ -5,8 +5,8 @@ import { slotBatch } from '../../../../src/dht/slots/slot-table.machine.ts'
 import { CopyThrottle } from '../../../../src/dht/transfer/copy-throttle.ts'
 import { blockCopy, blockDelete } from '../../../../src/dht/messages/block-messages.ts'
 import { Repair } from '../../../../src/dht/repair/repair.machine.ts'
-import { chunked, DhtMesh } from '../../../support/dht-mesh.ts'
-import { member, members, RepairMesh } from '../../../support/repair-mesh.ts'
+import { chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
+import { member, members, RepairMesh } from '../../../support/dht/repair-mesh.ts'
 
 const FILE = asFileId('a'.repeat(32))
 const BLOCK = blockIdOf(FILE, 0, '1')

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { asPeerId, below, seededRandom } from '../../../../src/base/index.ts'
-import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../support/repair-mesh.ts'
-import { runs } from '../../../support/thorough.ts'
+import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../support/dht/repair-mesh.ts'
+import { runs } from '../../../support/test-mode.ts'
 
 describe('repair', () => {
   it('assigns an empty mesh in one entry', () => {

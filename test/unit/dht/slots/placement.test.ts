@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { asFileId, asPeerId, type PeerId } from '../../../../src/base/index.ts'
 import { planSteps, type Plan, type SlotMove } from '../../../../src/dht/slots/placement.ts'
 import { Rendezvous, replicaOwners, slotOf, type RingPeer } from '../../../../src/dht/slots/ring.ts'
-import { isFull, runs } from '../../../support/thorough.ts'
+import { isFull, runs } from '../../../support/test-mode.ts'
 
 const SLOTS = 4096
 const RF = 3

@@ -6,8 +6,8 @@ import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { asFileId, bodyOf, type BlockId } from '../../../../src/base/index.ts'
 import { blockIdOf, DiskBlockStore, type StoreFs } from '../../../../src/dht/index.ts'
-import { bytesOf } from '../../../support/dht-mesh.ts'
-import { FaultyFs } from '../../../support/faulty-fs.ts'
+import { bytesOf } from '../../../support/dht/dht-mesh.ts'
+import { FaultyFs } from '../../../support/dht/faulty-fs.ts'
 
 const BLOCKS = Array.from({ length: 8 }, (_, at) => ({
   blockId: blockIdOf(asFileId(String(at).repeat(32)), 0, 'a1'),

@@ -9,7 +9,7 @@ import { WRITE_THROUGH } from '../../../../src/dht/store/store-fs.ts'
 import { CHUNK_BYTES } from '../../../../src/dht/store/block-file.ts'
 import type { DiskBlockStoreOptions } from '../../../../src/dht/store/disk-block-store.ts'
 import { shardsOf } from '../../../../src/dht/store/block-paths.ts'
-import { FaultyFs } from '../../../support/faulty-fs.ts'
+import { FaultyFs } from '../../../support/dht/faulty-fs.ts'
 
 const fileId = asFileId('0123456789abcdef'.repeat(2))
 const blockId = blockIdOf(fileId, 0, 'a1')

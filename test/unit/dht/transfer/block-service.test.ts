@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { asBlockId, asFileId, asPeerId, hasCode, type ErrorCode } from '../../../../src/base/index.ts'
 import { blockIdOf } from '../../../../src/dht/index.ts'
 import { blockCopy, blockDelete, blockRead, blockWrite } from '../../../../src/dht/messages/block-messages.ts'
-import { bytesOf, chunked, DhtMesh } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const BYTES = Buffer.from('some bytes of a block')
 const FILE = asFileId('0123456789abcdef0123456789abcdef')

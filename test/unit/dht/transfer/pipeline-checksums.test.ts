@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { blockPipe } from '../../../../src/dht/messages/block-messages.ts'
-import { chunked, DhtMesh } from '../../../support/dht-mesh.ts'
+import { chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 /** More than the start of a block that its writer keeps. */
 const BYTES = randomBytes(3 * 2 ** 20)

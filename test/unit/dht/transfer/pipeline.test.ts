@@ -4,7 +4,7 @@ import { asPeerId, sleep, WholeBody } from '../../../../src/base/index.ts'
 import type { FileOptions } from '../../../../src/dht/index.ts'
 import { blockPipe } from '../../../../src/dht/messages/block-messages.ts'
 import { pipelineOrder } from '../../../../src/dht/transfer/pipeline-order.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
 const MIB = 2 ** 20
 const CHUNK_BYTES = 128 * 1024

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
 import { asPeerId, sleep } from '../../../../src/base/index.ts'
 import type { BlockStatus, FileOptions } from '../../../../src/dht/index.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
 const BYTES = randomBytes(2 ** 20)
 const HOLDERS = ['ada', 'bob', 'cyd']

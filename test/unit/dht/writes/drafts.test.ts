@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { asBlockId } from '../../../../src/base/index.ts'
 import { draftsPrefixIn, DraftWriter, type DraftPiece, type FileFormat } from '../../../../src/dht/index.ts'
-import { bytesOf, chunked, DhtMesh, eventually, type MeshPeer } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually, type MeshPeer } from '../../../support/dht/dht-mesh.ts'
 
 const PARTITION_BYTES = 100_000
 const TEXT = Buffer.from(Array.from({ length: 20_000 }, (_, i) => `${i},"two\nlines"\n`).join(''))

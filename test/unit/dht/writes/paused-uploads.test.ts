@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import { afterEach, expect, test } from 'vitest'
 import { sleep } from '../../../../src/base/index.ts'
 import type { FileOptions } from '../../../../src/dht/index.ts'
-import { bytesOf, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 
 const PIECE = 100_000
 const BYTES = randomBytes(4 * PIECE)

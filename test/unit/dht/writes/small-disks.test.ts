@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, expect, it } from 'vitest'
-import { bytesOf, chunked, DhtMesh } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const BLOCK_BYTES = 64 * 1024
 const NAMES = ['ada', 'bob', 'cyd', 'dan', 'eve', 'fay']

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { pack, sleep, unpack } from '../../../../src/base/index.ts'
 import { Namespace, type DhtCommand } from '../../../../src/dht/index.ts'
-import { bytesOf, DhtMesh } from '../../../support/dht-mesh.ts'
+import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const NAMES = ['ada', 'bob', 'cyd']
 const LEASED = ['begin-file', 'add-blocks', 'commit-file']

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { bytesOf, DhtMesh } from '../../../support/dht-mesh.ts'
+import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f']
 

@@ -4,7 +4,7 @@ import { asPeerId, bodyOf, collect, message, silentLogger } from '../../../../sr
 import { ClientTransport } from '../../../../src/net/client/client-transport.ts'
 import { AddressBook } from '../../../../src/net/libp2p/address-book.ts'
 import type { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
-import { LinkedTransports } from '../../../support/linked-transports.ts'
+import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const note = message({ name: 'test.note', request: z.number(), reply: z.void(), from: 'peers' })
 const sink = message({ name: 'test.sink', request: z.object({}), reply: z.number(), from: 'peers' })

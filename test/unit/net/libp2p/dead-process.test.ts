@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { asMeshId, message, silentLogger } from '../../../../src/base/index.ts'
 import type { PeerId } from '../../../../src/base/index.ts'
 import { PeerTransport } from '../../../../src/net/index.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 
 const secret = Buffer.alloc(32, 5)
 const meshId = asMeshId('0'.repeat(32))
@@ -20,9 +20,9 @@ const script = `
   const { z } = await import('zod')
   const { asMeshId, message, silentLogger } = await import(${url('src/base/index.ts')})
   const { PeerTransport } = await import(${url('src/net/index.ts')})
-  const { passingIdentity } = await import(${url('src/net/security/identity.ts')})
+  const { ephemeralIdentity } = await import(${url('src/net/security/identity.ts')})
   const transport = await PeerTransport.open({
-    key: passingIdentity().key, secret: Buffer.alloc(32, 5), meshId: asMeshId('0'.repeat(32)),
+    key: ephemeralIdentity().key, secret: Buffer.alloc(32, 5), meshId: asMeshId('0'.repeat(32)),
     name: 'child', logger: silentLogger,
   })
   const endless = async function* () { while (true) yield new Uint8Array(100000) }
@@ -55,7 +55,7 @@ async function streaming() {
     cwd: join(import.meta.dirname, '../../../..'),
   })
   transport = await PeerTransport.open({
-    key: passingIdentity().key,
+    key: ephemeralIdentity().key,
     secret,
     meshId,
     name: 'parent',

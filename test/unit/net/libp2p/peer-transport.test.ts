@@ -17,12 +17,12 @@ import { Dispatcher } from '../../../../src/net/rpc/dispatcher.ts'
 import { ClientTransport } from '../../../../src/net/client/client-transport.ts'
 import { encodeFrame, FRAME } from '../../../../src/net/rpc/frame-codec.ts'
 import { FRAME_PROTOCOL } from '../../../../src/net/hello.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { createHost } from '../../../../src/net/libp2p/libp2p-host.ts'
 import { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
 import type { PeerTransportOptions } from '../../../../src/net/libp2p/peer-transport.ts'
-import { transportContract } from '../../../support/transport-contract.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { transportContract } from '../../../support/net/transport-contract.ts'
+import { isFull } from '../../../support/test-mode.ts'
 
 const secret = randomBytes(32)
 const meshId = asMeshId('0123456789abcdef0123456789abcdef')
@@ -35,7 +35,7 @@ afterEach(async () => {
 
 async function start(options: Partial<PeerTransportOptions> = {}): Promise<PeerTransport> {
   const transport = await PeerTransport.open({
-    key: passingIdentity().key,
+    key: ephemeralIdentity().key,
     secret,
     meshId,
     name: 'test',
@@ -294,7 +294,7 @@ describe('peer transport', () => {
 
   test('an address at which another peer answers is UNREACHABLE, not taken for the one that was meant', async () => {
     const [a, b] = await Promise.all([start(), start()])
-    const absent = passingIdentity()
+    const absent = ephemeralIdentity()
     b.handle(echo, ({ head }) => head)
     a.addAddresses(absent.id, [b.addresses()[0]!.split('/p2p/')[0]!])
     await expect(a.call(absent.id, echo, { n: 1 })).rejects.toMatchObject({ code: 'UNREACHABLE' })
@@ -359,7 +359,7 @@ describe('peer transport', () => {
     member.handle(echo, ({ head }) => head)
     healthy.addAddresses(member.self, member.addresses())
     await healthy.call(member.self, echo, { n: 1 })
-    const raw = await rawHost(passingIdentity().key)
+    const raw = await rawHost(ephemeralIdentity().key)
     const tooLong = encodeFrame(FRAME.hello, 0)
     tooLong.fill(0xff, 0, 4)
     for (const bytes of [randomBytes(5_000), Buffer.from('GET / HTTP/1.1\r\n\r\n'), tooLong]) {
@@ -390,7 +390,7 @@ describe('peer transport', () => {
   })
 
   test('a peer that comes back at its address is dialled again without being called', async () => {
-    const { key } = passingIdentity()
+    const { key } = ephemeralIdentity()
     const a = await start({ limits: { redialIntervalMs: 50 } })
     const first = await start({ key })
     const [address] = first.addresses()

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { bodyOf, collect, message, ShoalError } from '../../../../src/base/index.ts'
 import { BULK_PROTOCOL } from '../../../../src/net/hello.ts'
 import type { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
-import { LinkedTransports } from '../../../support/linked-transports.ts'
+import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const MIB = 1 << 20
 const note = message({ name: 'test.note', request: z.null(), reply: z.void(), from: 'peers' })

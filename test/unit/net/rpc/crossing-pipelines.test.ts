@@ -3,7 +3,7 @@ import { asFileId } from '../../../../src/base/index.ts'
 import { blockIdOf } from '../../../../src/dht/index.ts'
 import { blockPipe } from '../../../../src/dht/messages/block-messages.ts'
 import { BODY_BUDGETS } from '../../../../src/net/config.ts'
-import { LinkedTransports } from '../../../support/linked-transports.ts'
+import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const BLOCK = {
   blockId: blockIdOf(asFileId('0'.repeat(32)), 0, 'abcdef01'),

@@ -17,8 +17,8 @@ import {
   FRAME,
 } from '../../../../src/net/rpc/frame-codec.ts'
 import { decodeError } from '../../../../src/net/rpc/wire-error.ts'
-import { MemoryPort } from '../../../support/duplex-pair.ts'
-import type { DuplexPairOptions } from '../../../support/duplex-pair.ts'
+import { MemoryPort } from '../../../support/net/duplex-pair.ts'
+import type { DuplexPairOptions } from '../../../support/net/duplex-pair.ts'
 
 const MIB = 1 << 20
 type Answer = (request: ChannelRequest) => Promise<RawAnswer> | RawAnswer

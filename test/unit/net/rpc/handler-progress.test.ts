@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { message } from '../../../../src/base/index.ts'
-import { LinkedTransports } from '../../../support/linked-transports.ts'
+import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const work = message({ name: 'test.work', request: z.object({}), reply: z.object({}) })
 

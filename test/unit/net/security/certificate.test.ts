@@ -4,10 +4,10 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils'
 import { describe, expect, test } from 'vitest'
 import { certifiedPeer, makeCertificate } from '../../../../src/net/security/certificate.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 
 function certificate(): { made: X509Certificate; id: string } {
-  const { key, id } = passingIdentity()
+  const { key, id } = ephemeralIdentity()
   return { made: new X509Certificate(makeCertificate(key).cert), id }
 }
 
@@ -26,7 +26,7 @@ describe('a certificate', () => {
   })
 
   test('of another peer than the one dialled is refused', () => {
-    const { id } = passingIdentity()
+    const { id } = ephemeralIdentity()
     expect(() => certifiedPeer(certificate().made, id)).toThrow(`not ${id}`)
   })
 

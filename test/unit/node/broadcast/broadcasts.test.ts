@@ -73,14 +73,14 @@ describe('a broadcast', () => {
     // Not one piece is whole in this time.
     for (const sentBytes of [100, 200, 300]) {
       await waitFor('the tracker to count the bytes', () => second!.movedBytes >= sentBytes - 100)
-      nowMs += 0.6 * BROADCAST.patienceMs
+      nowMs += 0.6 * BROADCAST.stallTimeoutMs
       const before = resume
       resume = mesh.holdUploadAt(sentBytes + 100)
       before()
     }
     await waitFor('the tracker to count the bytes', () => second!.movedBytes >= 300)
     expect(hasFailed).toBe(false)
-    vi.spyOn(systemClock, 'nowMs').mockImplementation(() => (nowMs += BROADCAST.patienceMs))
+    vi.spyOn(systemClock, 'nowMs').mockImplementation(() => (nowMs += BROADCAST.stallTimeoutMs))
     await expect(reading).rejects.toMatchObject({ code: 'BROADCAST_LOST' })
   })
 

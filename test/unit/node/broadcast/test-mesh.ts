@@ -7,7 +7,7 @@ import { reportBroadcast } from '../../../../src/node/broadcast/messages.ts'
 import { SharedClient } from '../../../../src/node/jobs/requester/shared-client.ts'
 import { dropBroadcast, type BroadcastRef, type Requester } from '../../../../src/rdd/index.ts'
 import { SharedVariables } from '../../../../src/rdd/shared/shared-variables.ts'
-import { MemoryNetwork } from '../../../support/memory-transport.ts'
+import { MemoryNetwork } from '../../../support/net/memory-transport.ts'
 
 export const SESSION = 'session'
 

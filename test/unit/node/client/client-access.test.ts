@@ -3,10 +3,10 @@ import { expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { openAccess } from '../../../../src/node/client/client-access.ts'
 import { PeerTransport } from '../../../../src/net/index.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 
 function openPeer(): Promise<PeerTransport> {
-  const { key } = passingIdentity()
+  const { key } = ephemeralIdentity()
   return PeerTransport.open({ key, secret: randomBytes(32), name: 'peer', logger: silentLogger })
 }
 

@@ -7,8 +7,8 @@ import { serveFindFiles } from '../../../../src/node/client/file-search.ts'
 import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
-import { filesSource } from '../../../../src/sql/sources/stored-table.ts'
-import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { filesSource } from '../../../../src/sql/sources/files-source.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const LONG = Buffer.from(Array.from({ length: 60_000 }, (_, line) => `${line}\n`).join(''))
 let mesh, database, barriers

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { FileClient } from '../../../../src/dht/index.ts'
 import { LOCATE_SMALL_MAX } from '../../../../src/dht/messages/file-messages.ts'
-import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 import { search } from '../../../../src/node/client/file-search.ts'
 
 const EMPTY_FILES = LOCATE_SMALL_MAX

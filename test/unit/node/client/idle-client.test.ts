@@ -5,13 +5,13 @@ import { bodyOf, collect, message, silentLogger } from '../../../../src/base/ind
 import { openAccess } from '../../../../src/node/client/client-access.ts'
 import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
 import { PeerTransport } from '../../../../src/net/index.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 
 const put = message({ name: 'test.put', from: 'everyone', request: z.object({}), reply: z.number() })
 
 test('a program that was paused until its peer dropped it can still write', async () => {
   const secret = randomBytes(32)
-  const { key } = passingIdentity()
+  const { key } = ephemeralIdentity()
   await using peer = await PeerTransport.open({ key, secret, name: 'peer', logger: silentLogger })
   peer.handle(put, async ({ body }) => (await collect(body, 100)).length)
   const { access, close } = await openAccess({ peers: peer.addresses(), meshKey: secret })

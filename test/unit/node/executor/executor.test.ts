@@ -35,7 +35,7 @@ import {
   type RDD,
   type TaskId,
 } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { SqlContext } from '../../../../src/sql/index.ts'
 

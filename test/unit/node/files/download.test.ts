@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../../../src/dht/index.ts'
 import { downloadFiles, downloadTree } from '../../../../src/node/files/download.ts'
-import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { DhtMesh } from '../../../support/dht/dht-mesh.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 const FILES = { a: 'first', b: '', c: 'x'.repeat(SMALL_BLOCK_BYTES + 1), d: 'fourth', e: 'fifth' }

@@ -10,7 +10,7 @@ import { seededRandom } from '../../../../src/base/index.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { scanLocal } from '../../../../src/node/files/local-tree.ts'
 import { uploadTrees } from '../../../../src/node/files/upload-tree.ts'
-import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht-mesh.ts'
+import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 let mesh: DhtMesh

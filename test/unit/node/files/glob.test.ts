@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isPattern, nameMatcher, spellings, unescaped } from '../../../../src/base/glob.ts'
+import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../../src/base/glob.ts'
 
 /** The same meaning, by the obvious translation. */
 function asExpression(pattern: string): RegExp {
@@ -46,7 +46,7 @@ describe('patterns of names', () => {
 
   it('refuses what is not closed, and says how the character itself is written', () => {
     expect(() => nameMatcher('[ab')).toThrow(/not closed.*\\\[/)
-    expect(() => spellings('/a{b,c')).toThrow(/not closed.*\\\{/)
+    expect(() => expandBraces('/a{b,c')).toThrow(/not closed.*\\\{/)
   })
 })
 
@@ -58,20 +58,20 @@ describe('braces', () => {
     ['/x{/a,/b/c,}', ['/x/a', '/x/b/c', '/x']],
     ['/{a,{b,c}d}', ['/a', '/bd', '/cd']],
     ['/\\{a,b\\}', ['/\\{a,b\\}']],
-  ])('%s', (pattern, expected) => expect(spellings(pattern)).toEqual(expected))
+  ])('%s', (pattern, expected) => expect(expandBraces(pattern)).toEqual(expected))
 
   it('are bounded', () => {
-    expect(() => spellings('/{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}')).toThrow(
+    expect(() => expandBraces('/{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}')).toThrow(
       /more than 1000/,
     )
-    expect(() => spellings(`/${'{a}'.repeat(5_000)}`)).toThrow(/too long for so many braces/)
+    expect(() => expandBraces(`/${'{a}'.repeat(5_000)}`)).toThrow(/too long for so many braces/)
     const names = Array.from({ length: 1_000 }, (_, i) => `${i}`.padEnd(255, 'x'))
-    expect(spellings(`/${'folder/'.repeat(100)}{${names.join()}}`)).toHaveLength(1_000)
+    expect(expandBraces(`/${'folder/'.repeat(100)}{${names.join()}}`)).toHaveLength(1_000)
   })
 })
 
 it('a backslash makes a pattern a plain path', () => {
   expect(['/a*', '/a?', '/[a]', '/{a}'].map(isPattern)).toEqual([true, true, true, true])
   expect(isPattern('/a\\*b')).toBe(false)
-  expect(unescaped('/a\\*b\\\\')).toBe('/a*b\\')
+  expect(unescapeGlob('/a\\*b\\\\')).toBe('/a*b\\')
 })

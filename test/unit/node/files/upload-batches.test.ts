@@ -7,7 +7,7 @@ import type { FileClientPort } from '../../../../src/dht/file-client/file-reques
 import { blockWriteMany, filePutMany } from '../../../../src/dht/index.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import type { TreeUploadOptions } from '../../../../src/node/files/upload-tree.ts'
-import { bytesOf, DhtMesh } from '../../../support/dht-mesh.ts'
+import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 
 const CONTENTS = new Map([
   ...Array.from({ length: 20 }, (_, at): [string, string] => [`f${at}.csv`, `a,b\n${at},${at}\n`]),

@@ -5,7 +5,7 @@ import { nameFromHost } from '../../../../src/cli/peer/peer-name.ts'
 import { INVITATIONS_MAX, type InvitationCommand } from '../../../../src/node/log/invitations.machine.ts'
 import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
 import { decodeInvitation, encodeInvitation } from '../../../../src/net/invitations.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { AttemptLimiter } from '../../../../src/node/peer/attempt-limiter.ts'
 
 const HOUR_MS = 3_600_000
@@ -13,7 +13,7 @@ const HOUR_MS = 3_600_000
 describe('a code', () => {
   const invitation = {
     meshTag: '00ff10ab',
-    inviter: passingIdentity().id,
+    inviter: ephemeralIdentity().id,
     secret: randomBytes(16),
     endpoints: [
       { host: '10.0.0.1', port: 4001 },

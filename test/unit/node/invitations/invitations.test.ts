@@ -7,13 +7,13 @@ import { hasCode, type Logger } from '../../../../src/base/index.ts'
 import { rotateKey } from '../../../../src/node/control.ts'
 import { createPeer, type Peer } from '../../../../src/node/index.ts'
 import { invite } from '../../../../src/node/invitations.ts'
-import { dialEntrance } from '../../../../src/net/client/client-dial.ts'
+import { dialProtocol } from '../../../../src/net/client/client-dial.ts'
 import { INVITATIONS } from '../../../../src/net/config.ts'
 import { decodeInvitation, redeemInvitation, type Invitation } from '../../../../src/net/invitations.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { ANSWER_BYTES, INVITATION_PROTOCOL } from '../../../../src/net/security/invitation.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 let folder: Awaited<ReturnType<typeof tempFolder>>
@@ -61,7 +61,7 @@ async function invitationOf(peer: Peer): Promise<Invitation> {
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 /** The key, or the reason of the refusal. */
-async function outcomeOf(invitation: Invitation, joiner = passingIdentity()): Promise<string> {
+async function outcomeOf(invitation: Invitation, joiner = ephemeralIdentity()): Promise<string> {
   try {
     return hex((await redeemInvitation(invitation, joiner)).meshKey)
   } catch (error) {
@@ -74,10 +74,10 @@ async function outcomeOf(invitation: Invitation, joiner = passingIdentity()): Pr
 async function answerTo(peer: Peer, bytes: Uint8Array): Promise<Buffer> {
   const dial = {
     protocol: INVITATION_PROTOCOL,
-    identity: passingIdentity(),
+    identity: ephemeralIdentity(),
     signal: AbortSignal.timeout(30_000),
   }
-  return await dialEntrance(peer.addresses()[0]!, dial, async socket => {
+  return await dialProtocol(peer.addresses()[0]!, dial, async socket => {
     const chunks: Buffer[] = []
     socket.on('error', () => {}).on('data', (chunk: Buffer) => chunks.push(chunk))
     socket.write(bytes)
@@ -90,7 +90,7 @@ test('one of many simultaneous joiners gets the key, and only it can repeat that
   const first = await start('p1')
   const key = hex(first.meshKey())
   const [invitation, unused] = [await invitationOf(first), await invitationOf(first)]
-  const joiners = [passingIdentity(), passingIdentity(), passingIdentity(), passingIdentity()]
+  const joiners = [ephemeralIdentity(), ephemeralIdentity(), ephemeralIdentity(), ephemeralIdentity()]
   const outcomes = await Promise.all(joiners.map(joiner => outcomeOf(invitation, joiner)))
   expect(outcomes.toSorted()).toEqual([key, 'used', 'used', 'used'])
 
@@ -138,7 +138,7 @@ test('a rotation voids a code, and so does time', async () => {
   const { validMs } = INVITATIONS
   onTestFinished(() => void Object.assign(INVITATIONS, { validMs }))
   Object.assign(INVITATIONS, { validMs: 1 })
-  const [brief, joiner] = [await invitationOf(peer), passingIdentity()]
+  const [brief, joiner] = [await invitationOf(peer), ephemeralIdentity()]
   await waitFor('the expiry', async () => (await outcomeOf(brief, joiner)) === 'expired')
 })
 

@@ -4,7 +4,7 @@ import { createPeer } from '../../../../src/node/index.ts'
 import { invite } from '../../../../src/node/invitations.ts'
 import { INVITATIONS } from '../../../../src/net/config.ts'
 import { decodeInvitation, redeemInvitation } from '../../../../src/net/invitations.ts'
-import { passingIdentity } from '../../../../src/net/security/identity.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 test('a code expires while the mesh is asleep', async () => {
@@ -20,7 +20,7 @@ test('a code expires while the mesh is asleep', async () => {
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + INVITATIONS.validMs)
   onTestFinished(() => clock.mockRestore())
 
-  await expect(redeemInvitation(decodeInvitation(code), passingIdentity())).rejects.toMatchObject({
+  await expect(redeemInvitation(decodeInvitation(code), ephemeralIdentity())).rejects.toMatchObject({
     code: 'INVITATION_REFUSED',
     details: { reason: 'expired' },
   })

@@ -3,9 +3,9 @@ import { changedInput } from '../../../../src/node/jobs/detached/changed-inputs.
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan, RemoteFiles, type Plan, type RDD } from '../../../../src/rdd/index.ts'
-import { metaData, PROTOCOL, WrittenLog } from '../../../support/delta-logs.ts'
-import { Duck } from '../../../support/duckdb.ts'
-import { hasS3, useS3 } from '../../../support/use-s3.ts'
+import { metaData, PROTOCOL, WrittenLog } from '../../../support/sql/delta-logs.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
+import { hasS3, useS3 } from '../../../support/rdd/use-s3.ts'
 import { SqlContext } from '../../../../src/sql/index.ts'
 
 /** The plan that a detached save of these rows stores. */

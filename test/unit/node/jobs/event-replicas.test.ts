@@ -4,7 +4,7 @@ import { EVENT_REPLICAS } from '../../../../src/node/config.ts'
 import { EventLog } from '../../../../src/node/jobs/events/event-log.ts'
 import { EventReplicator, storeReplicatedEvents } from '../../../../src/node/jobs/events/event-replicas.ts'
 import { jobEvents, parseJobEvents, replicateEvents, type JobEvent } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork } from '../../../support/memory-transport.ts'
+import { MemoryNetwork } from '../../../support/net/memory-transport.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { serveJobEvents } from '../../../../src/node/jobs/events/event-service.ts'
 

@@ -13,9 +13,9 @@ import {
   SCHEDULER,
   type Inventory,
   type JobChange,
-  type GatheredChanges,
+  type JobChangeBatch,
 } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
@@ -44,7 +44,7 @@ let meshVersion: number
 let network: MemoryNetwork
 let recorded: JobChange[]
 let running: string[]
-let record: (command: GatheredChanges) => Promise<unknown>
+let record: (command: JobChangeBatch) => Promise<unknown>
 let leader: JobLeader
 let told: object[]
 

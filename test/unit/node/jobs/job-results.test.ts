@@ -28,8 +28,8 @@ import {
   type PartialResult,
   type Plan,
 } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
-import { lower } from '../../../support/use-door.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
+import { lower } from '../../../support/web/use-http-server.ts'
 
 function planOf(partitions: number): Plan {
   const node = {

@@ -5,7 +5,7 @@ import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-repli
 import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
 import { JobService } from '../../../../src/node/jobs/leader/job-service.ts'
 import { encodePlan, submitJob } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 
 const PLAN = encodePlan({
   version: 1,

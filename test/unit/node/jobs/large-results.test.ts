@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 test('large results wait for a slow reader in files, which go with the job', async () => {

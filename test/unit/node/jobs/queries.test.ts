@@ -5,7 +5,7 @@ import { groupJobs } from '../../../../src/node/control.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { insideOf } from '../../../../src/rdd/dataset/rdd.ts'
 import { frozen, partialRows } from '../../../../src/rdd/dataset/run.ts'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 /** A query is one entry of the list of jobs. */

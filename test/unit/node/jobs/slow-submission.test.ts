@@ -10,7 +10,7 @@ import { LeaderCaller } from '../../../../src/node/log/leader-caller.ts'
 import { relayToLeader } from '../../../../src/node/messages/relay-messages.ts'
 import { Relay } from '../../../../src/node/peer/relay.ts'
 import { encodePlan, type Plan } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 
 /** A client, its relay and the leader of jobs, in virtual time. A large plan takes longer than any of their timeouts. */
 

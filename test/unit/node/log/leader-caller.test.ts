@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { message, seededRandom, ShoalError, systemClock, type PeerId } from '../../../../src/base/index.ts'
 import { LeaderCaller } from '../../../../src/node/log/leader-caller.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 
 const ask = message({
   name: 'test.ask',

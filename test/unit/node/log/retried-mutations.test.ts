@@ -4,7 +4,7 @@ import type { NamespaceCommand } from '../../../../src/dht/index.ts'
 import { ReplicatedLog } from '../../../../src/gossip/log/raft-driver.ts'
 import { ReplicatedState, type LogCommand } from '../../../../src/node/log/replicated-state.machine.ts'
 import { packParts, unpackParts } from '../../../../src/node/log/state-bytes.ts'
-import { MemoryNetwork } from '../../../support/memory-transport.ts'
+import { MemoryNetwork } from '../../../support/net/memory-transport.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { MemoryLogStore } from '../../gossip/memory-log-store.ts'
 

@@ -18,8 +18,8 @@ import { BundleSweeper } from '../../../../src/node/packages/bundle-sweeper.ts'
 import { BundleUploader, type BundleUploaderOptions } from '../../../../src/node/packages/bundle-uploader.ts'
 import { BUNDLES } from '../../../../src/node/packages/config.ts'
 import { Packages, type Bundle, type Plan } from '../../../../src/rdd/index.ts'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
-import { PackageFolder } from '../../../support/package-folder.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
+import { PackageFolder } from '../../../support/closure/package-folder.ts'
 
 let mesh: InProcessMesh
 let fs: FileSystem

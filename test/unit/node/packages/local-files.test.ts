@@ -3,7 +3,7 @@ import { join, relative } from 'node:path'
 import { expect, test } from 'vitest'
 import { installedPackages, SHOAL_ROOT } from '../../../../src/node/packages/installed-packages.ts'
 import { matchingFiles } from '../../../../src/node/packages/local-files.ts'
-import { PackageFolder } from '../../../support/package-folder.ts'
+import { PackageFolder } from '../../../support/closure/package-folder.ts'
 
 test('patterns and folders leave out secrets, which are sent only by their exact names', async () => {
   using folder = new PackageFolder()

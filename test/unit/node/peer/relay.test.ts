@@ -4,7 +4,7 @@ import { LeaderCaller } from '../../../../src/node/log/leader-caller.ts'
 import { relayToLeader, relayToPeer } from '../../../../src/node/messages/relay-messages.ts'
 import { Relay } from '../../../../src/node/peer/relay.ts'
 import { cancelJob, fetchResult, jobUpdate, runTasks, submitJob } from '../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 
 /** A client behind peer `relay`; `leader` leads; `executor` has results. */
 class Scene {

@@ -1,8 +1,8 @@
 import { assert, integer, property } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ClassRegistry } from '../../../../src/rdd/plan/class-registry.ts'
-import { reviveClosure } from '../../../../src/closure/index.ts'
-import { declareClass, decodeRows, encodeRows } from '../../../../src/rows/codec/index.ts'
+import { deserializeClosure } from '../../../../src/closure/index.ts'
+import { declareClass, decodeRows, encodeRows } from '../../../../src/rows/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 class Point {
@@ -141,7 +141,7 @@ describe('declared classes', () => {
     registry.add(Vector, {})
     const [{ id, closure }] = registry.classes as [{ id: string; closure: Uint8Array }]
     expect(id).toMatch(/^Vector#[0-9a-f]{16}$/)
-    const copy = reviveClosure(closure)
+    const copy = deserializeClosure(closure)
     expect(copy).not.toBe(Vector)
     const again = new ClassRegistry()
     again.add(Vector, {})

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { callsIn, countedRows, TWO_PASSES } from '../../../support/counted-calls.ts'
+import { callsIn, countedRows, TWO_PASSES } from '../../../support/rdd/counted-calls.ts'
 import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
 
 let mesh: LocalDatasets
@@ -23,7 +23,7 @@ function watchCaches(): () => Promise<unknown[]> {
   return () => {
     const cached = calls.flatMap(([plan]) => plan.nodes.filter(node => node.cached))
     expect(cached).not.toEqual([])
-    return mesh.runner.kept(cached.map(node => node.fingerprint))
+    return mesh.runner.cacheReports(cached.map(node => node.fingerprint))
   }
 }
 
@@ -63,7 +63,7 @@ describe('the cache of a save', () => {
   })
 
   test('without cache space, rows are recomputed but not counted again', async () => {
-    mesh.runner.keptMax.disk = 0
+    mesh.runner.cacheBytesMax.disk = 0
     const counted = mesh.accumulator(0)
     await countedRows(mesh, file)
       .map(row => (counted.add(1), row))

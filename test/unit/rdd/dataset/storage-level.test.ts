@@ -50,13 +50,13 @@ describe('storage levels', () => {
     const local = createLocal({ memoryLimitBytes: 4 << 20 })
     // About 12 MB, three times what a task may hold.
     const large = (): ReturnType<typeof local.range> => local.range(0, 1_500_000, 1, 1).map(n => n + 0.5)
-    local.runner.keptMax.memory = 1 << 20
+    local.runner.cacheBytesMax.memory = 1 << 20
     const computed = await large().sum()
     const toDisk = large().persist('MEMORY_AND_DISK')
     expect([await toDisk.sum(), await toDisk.sum()]).toEqual([computed, computed])
     expect(await toDisk.explain()).toMatch(/cached in memory and on disk: 1 of 1 are \(11.\d MiB on disk\)/)
     toDisk.unpersist()
-    local.runner.keptMax.disk = 1 << 20
+    local.runner.cacheBytesMax.disk = 1 << 20
     for (const level of ['MEMORY_ONLY', 'MEMORY_AND_DISK', 'DISK_ONLY'] as const) {
       const nowhere = large().persist(level)
       expect([await nowhere.sum(), await nowhere.count()]).toEqual([computed, 1_500_000])
@@ -120,8 +120,8 @@ describe('local checkpoints', () => {
 
   test('that do not fit fail, and change nothing', async () => {
     const local = createLocal()
-    local.runner.keptMax.memory = 0
-    local.runner.keptMax.disk = 0
+    local.runner.cacheBytesMax.memory = 0
+    local.runner.cacheBytesMax.disk = 0
     const numbers = local.range(0, 10, 1, 2).map(n => n + 1)
     await expect(numbers.localCheckpoint()).rejects.toMatchObject({ code: 'CACHE_FULL' })
     expect([numbers.isCheckpointed(), numbers.isCached]).toEqual([false, false])

@@ -6,7 +6,7 @@ import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
 
 function table(limitBytes = 1 << 30): AggregationTable {
-  return new AggregationTable(new TaskMemory(limitBytes).holding('reduceByKey'), { freezes: true })
+  return new AggregationTable(new TaskMemory(limitBytes).reservation('reduceByKey'), { freezes: true })
 }
 
 function add(into: AggregationTable, key: unknown, value: number): void {
@@ -105,7 +105,7 @@ describe('aggregation table', () => {
 
   it('holds what it is given when it does not freeze', () => {
     const memory = new TaskMemory(10_000)
-    const made = new AggregationTable(memory.holding('reduceByKey'), { freezes: false })
+    const made = new AggregationTable(memory.reservation('reduceByKey'), { freezes: false })
     for (let i = 0; i < 1000; i++) add(made, i, 1)
     expect(made.size).toBe(1000)
     expect(memory.usedBytes).toBeGreaterThanOrEqual(64_000)

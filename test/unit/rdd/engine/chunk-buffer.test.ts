@@ -12,7 +12,7 @@ test('every read returns the same chunks, whether or not some have spilled', () 
   ] as const) {
     const spills = new MemorySpill()
     const spill = new TaskSpill(() => spills.open())
-    const buffer = new ChunkBuffer(new TaskMemory(limitBytes, undefined, spill).holding('cartesian'))
+    const buffer = new ChunkBuffer(new TaskMemory(limitBytes, undefined, spill).reservation('cartesian'))
     const chunks = Array.from({ length: 50 }, (_, i) => new Uint8Array(20 * i).fill(i))
     for (const chunk of chunks) buffer.append(chunk, 1)
     expect(spill.records > 0).toBe(isOnDisk)

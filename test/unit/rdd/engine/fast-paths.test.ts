@@ -2,13 +2,13 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { capture, encodeClosure, onlyKeys, tokeniserOf } from '../../../../src/closure/index.ts'
 import { encodePairBatch } from '../../../../src/rows/codec/encode-column.ts'
-import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rows/index.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
 import { hashKey } from '../../../../src/rows/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rows/values/keyed-map.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
-import { runs } from '../../../support/thorough.ts'
+import { runs } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Each fast way of the engine against a plain one, order included. */
@@ -43,7 +43,7 @@ describe('the index of keys', () => {
   test('gives the places, keys and hashes of a plain map while integers move from slots to ids', () => {
     const rising = fc.constantFrom(1, 7, 1_000).map(step => Array.from({ length: 3_000 }, (_, i) => i * step))
     const property = fc.property(many(anyKey, 1_500), rising, (some, ids) => {
-      const table = new AggregationTable(new TaskMemory(1 << 30).holding('test'), { freezes: false })
+      const table = new AggregationTable(new TaskMemory(1 << 30).reservation('test'), { freezes: false })
       const model = new KeyedMap<unknown, number>()
       const keys = [...some, ...ids, ...some, ...ids]
       const expected = keys.map(key => {

@@ -10,7 +10,7 @@ const PROGRAM = `
   import { TaskMemory } from '${ENGINE}../task/task-memory.ts'
   import { AggregationTable } from '${ENGINE}tables/aggregation-table.ts'
   const { findString } = AggregationTable.prototype
-  const job = () => new AggregationTable(new TaskMemory(0).holding(''), { freezes: false }).findString('a');
+  const job = () => new AggregationTable(new TaskMemory(0).reservation(''), { freezes: false }).findString('a');
   %PrepareFunctionForOptimization(findString);
   for (let i = 0; i < 100; i++) job();
   %OptimizeFunctionOnNextCall(findString);

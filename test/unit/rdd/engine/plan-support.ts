@@ -1,8 +1,8 @@
-import { decodeRows, encodeRows } from '../../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../../src/rows/index.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { TaskRunner } from '../../../../src/rdd/engine/index.ts'
 import type { Action, FunctionRef, Plan, PlanNode } from '../../../../src/rdd/plan/plan.ts'
-import { MemoryKept } from '../../../../src/rdd/local/memory-kept.ts'
+import { MemoryCache } from '../../../../src/rdd/local/memory-cache.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import type { SpillFile, TaskInput, TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 
@@ -62,7 +62,7 @@ export interface PortOptions {
 export class MemoryPorts implements TaskPorts {
   readonly memoryLimitBytes: number
   readonly cancelled: () => boolean
-  readonly kept = new MemoryKept()
+  readonly cache = new MemoryCache()
   /** By shuffle node, then map partition. */
   readonly outputs = new Map<number, { bytes: Uint8Array; offsets: number[] }[]>()
   readonly written: Uint8Array[] = []

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { decodeRows } from '../../../../src/rows/codec/index.ts'
+import { decodeRows } from '../../../../src/rows/index.ts'
 import { ResultRows } from '../../../../src/rdd/engine/result-rows.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
@@ -11,7 +11,7 @@ import { createLocal } from '../../../../src/sql/index.ts'
 function results(limitBytes: number): { rows: ResultRows; spills: MemorySpill } {
   const spills = new MemorySpill()
   const memory = new TaskMemory(limitBytes, undefined, new TaskSpill(() => spills.open()))
-  return { rows: new ResultRows(memory.holding('the result'), () => spills.open()), spills }
+  return { rows: new ResultRows(memory.reservation('the result'), () => spills.open()), spills }
 }
 
 test('a result larger than the memory of its task is in a file, byte for byte as it would be in memory', () => {
@@ -46,7 +46,7 @@ function large(writesMax: number, limitBytes = 1 << 30) {
       close: () => file.close(),
     }
   }
-  const holding = new TaskMemory(limitBytes, undefined, new TaskSpill(open)).holding('the result')
+  const holding = new TaskMemory(limitBytes, undefined, new TaskSpill(open)).reservation('the result')
   const rows = new ResultRows(holding, open, 1 << 16)
   let peakBytes = 0
   for (let i = 0; i < 50_000; i++) {

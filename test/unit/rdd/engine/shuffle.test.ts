@@ -1,13 +1,13 @@
 import { deepStrictEqual } from 'node:assert'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { encodeRows } from '../../../../src/rows/codec/index.ts'
+import { encodeRows } from '../../../../src/rows/index.ts'
 import { ENGINE } from '../../../../src/rdd/task/config.ts'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { keyEquals } from '../../../../src/rows/values/key-equality.ts'
 import type { CombineSpec, PartitionerSpec } from '../../../../src/rdd/plan/plan.ts'
 import { collect, MemoryPorts, PlanMaker, rowsOf, runPlan } from './plan-support.ts'
-import { runs } from '../../../support/thorough.ts'
+import { runs } from '../../../support/test-mode.ts'
 
 type Pair = [unknown, unknown]
 

@@ -2,11 +2,11 @@ import { deepStrictEqual } from 'node:assert'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
-import { decodeRows } from '../../../../src/rows/codec/index.ts'
+import { decodeRows } from '../../../../src/rows/index.ts'
 import type { CombineSpec } from '../../../../src/rdd/plan/plan.ts'
 import type { TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 import { MemoryPorts, PlanMaker, rowsOf, runPlan, taskInput } from './plan-support.ts'
-import { runs } from '../../../support/thorough.ts'
+import { runs } from '../../../support/test-mode.ts'
 
 type Pair = [unknown, unknown]
 type Make = (maker: PlanMaker) => void

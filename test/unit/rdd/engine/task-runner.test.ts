@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { capture, encodeClosure } from '../../../../src/closure/index.ts'
-import { encodeRows } from '../../../../src/rows/codec/index.ts'
+import { encodeRows } from '../../../../src/rows/index.ts'
 import { TaskRunner } from '../../../../src/rdd/engine/index.ts'
 import type { Step } from '../../../../src/rdd/plan/plan.ts'
 import { collect, MemoryPorts, PlanMaker, rowsOf, runPlan, taskInput } from './plan-support.ts'
@@ -302,7 +302,7 @@ describe('task runner: cache', () => {
     const runner = maker.runner()
     const action = { kind: 'collect' } as const
     deepStrictEqual((await runPlan(maker, action, ports, runner)).map(rowsOf), [[1, 4], [9]])
-    expect(ports.kept.report('node1')).toMatchObject({ partitions: 2 })
+    expect(ports.cache.report('node1')).toMatchObject({ partitions: 2 })
     const again = await runPlan(maker, action, ports, runner)
     deepStrictEqual(again.map(rowsOf), [[1, 4], [9]])
     expect(computed).toBe(3)

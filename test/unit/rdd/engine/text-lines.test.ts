@@ -96,7 +96,10 @@ describe('text lines', () => {
     const lines = Array.from({ length: 3000 }, (_, i) => `${i} ${'x'.repeat(i % 100)}`)
     lines.splice(1500, 0, 'y'.repeat(200_000))
     const bytes = Buffer.from(lines.join('\n'))
-    const reader = new TextLines({ start: 0, end: bytes.length }, new TaskMemory(1 << 30).holding('textFile'))
+    const reader = new TextLines(
+      { start: 0, end: bytes.length },
+      new TaskMemory(1 << 30).reservation('textFile'),
+    )
     const pieces = [...reader.push(bytes), ...reader.end()].map(String)
     expect(pieces.join('')).toBe(bytes.toString())
     for (const piece of pieces.slice(0, -1)) expect(piece.endsWith('\n')).toBe(true)
@@ -108,7 +111,7 @@ describe('text lines', () => {
     const bytes = Buffer.from(Array.from({ length: 40_000 }, (_, i) => `line ${i}`).join('\n'))
     const cutBy = (chunkBytes: number): number[] => {
       const range = { start: 100, end: bytes.length }
-      const reader = new TextLines(range, new TaskMemory(1 << 30).holding('textFile'))
+      const reader = new TextLines(range, new TaskMemory(1 << 30).reservation('textFile'))
       const sizes: number[] = []
       for (let at = firstByteOf(range); at < bytes.length;) {
         const next = Math.min(at - (at % chunkBytes) + chunkBytes, bytes.length)
@@ -124,7 +127,7 @@ describe('text lines', () => {
   it('the last byte that is asked for ends the last line', async () => {
     const bytes = Buffer.from('one\ntwo\nthree\nfour\n')
     const range = { start: 1, end: 5 }
-    const reader = new TextLines(range, new TaskMemory(1 << 30).holding('textFile'))
+    const reader = new TextLines(range, new TaskMemory(1 << 30).reservation('textFile'))
     let last = 0
     function* byteByByte(start: number, end: number): Generator<Uint8Array> {
       for (last = start; last < end; last++) yield bytes.subarray(last, last + 1)

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeRows, PairEncoder } from '../../../../src/rows/codec/index.ts'
+import { decodeRows, PairEncoder } from '../../../../src/rows/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const NO_BYTES = new DataView(new ArrayBuffer())

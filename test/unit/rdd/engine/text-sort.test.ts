@@ -1,13 +1,13 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeRows, encodeRows, PairEncoder, textPairBatches } from '../../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows, PairEncoder, textPairBatches } from '../../../../src/rows/index.ts'
 import { encodeTextPairs } from '../../../../src/rows/codec/text-pairs.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { TextSort } from '../../../../src/rdd/engine/text/text-sort.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/thorough.ts'
+import { runs } from '../../../support/test-mode.ts'
 
 type TextPair = [key: string, value: string]
 
@@ -39,7 +39,7 @@ function sorted(
     const memory = new TaskMemory(options.limitBytes, undefined, spill, ({ buffer }) => {
       if (buffer instanceof ArrayBuffer) buffer.transfer(0)
     })
-    const holding = memory.holding('sortBy')
+    const holding = memory.reservation('sortBy')
     const sort = new TextSort(holding, ascending, options.fanIn)
     for (let i = 0; i < options.repeat; i++) {
       for (const each of textPairBatches(encodeRows([...rows]))) if ('texts' in each) sort.add(each.texts)

@@ -464,7 +464,10 @@ describe('another leader', () => {
   test('ends when the job was over before the next leader had its plan', () => {
     const old = new TracedScene(1, TWO)
     old.submit(jobOf({ stages: [2] }))
-    const view = viewJob('s/1', [...old.emitted, new JobTracer({ term: 2 }).endedUnled('s/1', 'done', 5)])
+    const view = viewJob('s/1', [
+      ...old.emitted,
+      new JobTracer({ term: 2 }).endedBeforeSubmission('s/1', 'done', 5),
+    ])
     expect(view).toMatchObject({
       status: 'done',
       running: [],

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
 import type { ParquetType } from '../../../../src/rdd/io/formats/parquet/parquet-types.ts'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const duck = await Duck.open()

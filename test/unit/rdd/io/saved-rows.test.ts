@@ -1,8 +1,17 @@
 import * as fc from 'fast-check'
 import { parquetMetadata } from 'hyparquet'
 import { describe, expect, test } from 'vitest'
-import { DATE, filled, JSON_VALUE, LONG, NAME, NUMBER, rowsOf, TEXT } from '../../../support/saved-values.ts'
-import { runs } from '../../../support/thorough.ts'
+import {
+  DATE,
+  filled,
+  JSON_VALUE,
+  LONG,
+  NAME,
+  NUMBER,
+  rowsOf,
+  TEXT,
+} from '../../../support/rdd/saved-values.ts'
+import { runs } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Rows that are generated, saved and read are equal, for each format; and what a format cannot say is refused by name. */

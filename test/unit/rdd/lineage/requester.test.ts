@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { encodeRows } from '../../../../src/rows/codec/index.ts'
+import { encodeRows } from '../../../../src/rows/index.ts'
 import type { JobRunner, PartialResult, RunOptions } from '../../../../src/rdd/plan/job-runner.ts'
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { keptVersion } from '../../../../src/rdd/plan/kept-version.ts'
+import { cacheVersion } from '../../../../src/rdd/plan/cache-version.ts'
 import type { Plan, PlanNode } from '../../../../src/rdd/plan/plan.ts'
 import type { ShuffleLocations } from '../../../../src/rdd/plan/task.ts'
 
@@ -47,7 +47,7 @@ const PLAN = planOf(range('r'), shuffle(0, 'first'), shuffle(0, 'second'), union
 
 test('a partition has another version when a shuffle that it reads has, and only then', () => {
   const versionAt = (partition: number, first: number, second: number): string | undefined =>
-    keptVersion(PLAN, { node: 3, partition }, [at(1, 'first', first), at(2, 'second', second)])
+    cacheVersion(PLAN, { node: 3, partition }, [at(1, 'first', first), at(2, 'second', second)])
   expect(versionAt(0, 5, 6)).not.toBe(versionAt(0, 7, 6))
   expect(versionAt(0, 5, 6)).toBe(versionAt(0, 5, 7))
   expect(versionAt(2, 5, 6)).not.toBe(versionAt(2, 5, 7))
@@ -64,7 +64,7 @@ test('it is the same in another plan, where the nodes have other numbers', () =>
   })
   const one = planOf(range('r'), shuffle(0, 'first'), shuffle(0, 'second'), joined(1, 2))
   const other = planOf(range('x'), range('r'), shuffle(1, 'second'), shuffle(1, 'first'), joined(3, 2))
-  expect(keptVersion(one, { node: 3, partition: 1 }, [at(1, 'first', 5), at(2, 'second', 6)])).toBe(
-    keptVersion(other, { node: 4, partition: 1 }, [at(2, 'second', 6), at(3, 'first', 5)]),
+  expect(cacheVersion(one, { node: 3, partition: 1 }, [at(1, 'first', 5), at(2, 'second', 6)])).toBe(
+    cacheVersion(other, { node: 4, partition: 1 }, [at(2, 'second', 6), at(3, 'first', 5)]),
   )
 })

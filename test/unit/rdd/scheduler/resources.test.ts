@@ -53,7 +53,7 @@ function tickAt(scene: Scene, nowMs: number): SchedulerEffect[] {
 
 describe('tasks that need a label', () => {
   test('run one at a time on the peer that has it, not at the leader or at their input', () => {
-    for (const near of [{}, { preferred: { 0: { 0: ['a'] } } }, { keptAt: { 0: { 0: ['a'] } } }]) {
+    for (const near of [{}, { preferred: { 0: { 0: ['a'] } } }, { cachedAt: { 0: { 0: ['a'] } } }]) {
       const scene = mesh()
       expect(begun(scene.submit(needing(jobOf({ stages: [3], ...near }), GPU)))).toEqual(['g: 0.0'])
       expect(begun(scene.ended('g', taskId(0, 0), resultOf()))).toEqual(['g: 0.1'])

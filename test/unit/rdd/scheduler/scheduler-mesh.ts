@@ -166,7 +166,7 @@ export class ModelMesh {
 
   #report(peer: ModelPeer, jobId: string, id: TaskId, outcome: EndedOutcome): void {
     peer.reports.push({ type: 'task-ended', peer: peer.name, jobId, id, outcome })
-    const { refillTasks, reportGatherMs, reportGatherLongMs } = EXECUTOR
+    const { refillTasks, reportLingerMs: reportLingerMs, reportLingerLongMs: reportLingerLongMs } = EXECUTOR
     const queued = peer.queue.length
     const isLow = queued === 0 || (queued <= refillTasks && peer.reports.length >= 2 * refillTasks)
     const tell = (): void => {
@@ -175,7 +175,7 @@ export class ModelMesh {
       if (reports.length > 0) this.#send(() => this.#step(reports))
     }
     if (isLow) this.time.after(0, tell)
-    else this.time.after(queued <= refillTasks ? reportGatherMs : reportGatherLongMs, tell)
+    else this.time.after(queued <= refillTasks ? reportLingerMs : reportLingerLongMs, tell)
   }
 
   #look(): void {

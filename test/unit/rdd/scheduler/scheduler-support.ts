@@ -145,7 +145,7 @@ interface JobShape {
   /** Partitions of each stage: each but the last writes a shuffle that the next one reads. */
   stages: number[]
   preferred?: JobSpec['preferred']
-  keptAt?: JobSpec['keptAt']
+  cachedAt?: JobSpec['cachedAt']
   fillsCache?: boolean
   runsOnce?: number[]
   accepted?: number[]
@@ -153,7 +153,7 @@ interface JobShape {
 
 /** A chain of stages. Shuffle node of stage s is s · 2 + 1; its key is the same for every job of the session. */
 export function jobOf(shape: JobShape): JobSpec {
-  const { jobId = 's/1', session = 's', preferred = {}, keptAt = {}, accepted = [] } = shape
+  const { jobId = 's/1', session = 's', preferred = {}, cachedAt = {}, accepted = [] } = shape
   const { fillsCache = false, runsOnce = [] } = shape
   const last = shape.stages.length - 1
   const shuffles: JobSpec['shuffles'] = {}
@@ -178,7 +178,7 @@ export function jobOf(shape: JobShape): JobSpec {
     stages,
     shuffles,
     preferred,
-    keptAt,
+    cachedAt,
     fillsCache,
     runsOnce,
     holders: {},

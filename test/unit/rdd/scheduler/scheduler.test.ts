@@ -44,8 +44,8 @@ describe('placement', () => {
 
   test('a task waits for the busy peer that keeps its input, for localityWaitMs and no longer', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
-    const keptAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'] } }
-    expect(begun(scene.submit(jobOf({ stages: [3], keptAt })))).toEqual(['a: 0.0'])
+    const cachedAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'] } }
+    expect(begun(scene.submit(jobOf({ stages: [3], cachedAt })))).toEqual(['a: 0.0'])
     expect(begun(scene.tickAt(SCHEDULER.localityWaitMs - 1))).toEqual([])
     // Its peer gets on with the work, so the others wait on.
     expect(begun(scene.ended('a', taskId(0, 0), resultOf()))).toEqual(['a: 0.1'])
@@ -55,7 +55,7 @@ describe('placement', () => {
 
   test('nobody waits for a peer that keeps the input and is gone, or on which the task failed', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
-    const job = jobOf({ stages: [2], keptAt: { 0: { 0: ['a'], 1: ['gone'] } } })
+    const job = jobOf({ stages: [2], cachedAt: { 0: { 0: ['a'], 1: ['gone'] } } })
     expect(begun(scene.submit(job))).toEqual(['a: 0.0', 'b: 0.1'])
     scene.ended('b', taskId(0, 1), resultOf())
     expect(begun(scene.ended('a', taskId(0, 0), userError('once')))).toEqual(['b: 0.0'])
@@ -92,9 +92,9 @@ describe('placement', () => {
 
   test('tasks whose input an executor keeps are queued there, as many as it does in cachedQueueMs', () => {
     const scene = new Scene(1, PEERS)
-    const keptAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'], 3: ['a'], 4: ['b'] } }
+    const cachedAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'], 3: ['a'], 4: ['b'] } }
     const iterate = (jobId: string, durationMs: number): string[] => {
-      const first = scene.submit(jobOf({ jobId, stages: [5], keptAt }))
+      const first = scene.submit(jobOf({ jobId, stages: [5], cachedAt }))
       const queue = starts(first)
       for (let start = queue.shift(); start !== undefined; start = queue.shift())
         queue.push(...starts(scene.ended(start.peer, start.id, took(durationMs), jobId)))

@@ -85,8 +85,8 @@ describe('a peer with a slow link', () => {
     const preferred = { 0: { 0: ['c', 'a'], 1: ['c'] } }
     const begun = starts(sceneWith({ c: FAST / 20 }).submit(jobOf({ stages: [2, 2], preferred })))
     expect(begun.map(({ peer }) => peer)).toEqual(['a', 'c'])
-    const keptAt = { 0: { 0: ['c'] } }
-    expect(starts(sceneWith({ c: FAST / 20 }).submit(jobOf({ stages: [1, 2], keptAt })))).toMatchObject([
+    const cachedAt = { 0: { 0: ['c'] } }
+    expect(starts(sceneWith({ c: FAST / 20 }).submit(jobOf({ stages: [1, 2], cachedAt })))).toMatchObject([
       { peer: 'c' },
     ])
   })

@@ -58,10 +58,10 @@ describe('a worker is idle for no longer than a moment while tasks wait elsewher
   test('tasks whose input another peer keeps wait for it as long as it gets on with them', () => {
     const mesh = new ModelMesh({ self: 'p0' })
     for (const peer of ['p0', 'p1', 'p2']) mesh.join(peer, 1)
-    const keptAt = {
+    const cachedAt = {
       0: Object.fromEntries(Array.from({ length: 12 }, (_, partition) => [partition, ['p1']])),
     }
-    mesh.submit(jobOf({ stages: [12], keptAt, runsOnce: [0] }), new Array<number>(12).fill(7_000))
+    mesh.submit(jobOf({ stages: [12], cachedAt, runsOnce: [0] }), new Array<number>(12).fill(7_000))
     mesh.run(ENDS_MS)
     expect(mesh.done.size).toBe(12)
     expect(mesh.idleMaxMs).toBeLessThanOrEqual(2 * SCHEDULER.localityWaitMs + MOMENT_MS)

@@ -86,7 +86,7 @@ test('all actions of a cached table give the same rows, until it is unpersisted'
   const mesh = createLocal()
   const table = mesh.sql(RANDOM)
   const before = await table.collect()
-  mesh.runner.keptMax.memory = 0
+  mesh.runner.cacheBytesMax.memory = 0
   const rows = await table.cache().collect()
   expect(rows).not.toEqual(before)
   expect(await table.collect()).toEqual(rows)
@@ -120,7 +120,7 @@ test.each(['checkpoint', 'localCheckpoint'])('queries read the rows of a %s', as
 test('a cached table keeps rows of types that Parquet lacks, and warns when it is saved', async () => {
   const warnings = []
   const mesh = createLocal({ onWarning: text => warnings.push(text) })
-  mesh.runner.keptMax.memory = 0
+  mesh.runner.cacheBytesMax.memory = 0
   const table = mesh.sql('select [random(), 1]::double[2] as point').cache()
   expect(await table.collect()).toEqual(await table.collect())
   await table.saveAsJsonLines('/points')

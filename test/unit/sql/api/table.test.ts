@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const files = { '/pets/a.csv': 'name,age\nRex,3\nTom,5\n', '/pets/b.csv': 'name,age\nKit,1\n' }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { metaData, commitOf, PROTOCOL } from '../../../support/delta-logs.ts'
-import { copyIn, hasDeltalake, python } from '../../../support/deltalake.ts'
+import { metaData, commitOf, PROTOCOL } from '../../../support/sql/delta-logs.ts'
+import { copyIn, hasDeltalake, python } from '../../../support/sql/deltalake.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 

@@ -15,8 +15,8 @@ import {
   removeOf,
   structOf,
   WrittenLog,
-} from '../../../support/delta-logs.ts'
-import { Duck } from '../../../support/duckdb.ts'
+} from '../../../support/sql/delta-logs.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())

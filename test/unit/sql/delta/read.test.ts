@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from 'vitest'
-import { escaped } from '../../../../src/base/glob.ts'
+import { escapeGlob } from '../../../../src/base/glob.ts'
 import type { DeltaType } from '../../../../src/sql/delta/log/schema.ts'
 import { canonicalValue } from '../../../../src/sql/delta/read/partition-values.ts'
-import { metaData, PROTOCOL, removeOf, structOf, WrittenLog } from '../../../support/delta-logs.ts'
-import { Duck } from '../../../support/duckdb.ts'
+import { metaData, PROTOCOL, removeOf, structOf, WrittenLog } from '../../../support/sql/delta-logs.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -14,8 +14,8 @@ function start(path = '/t') {
   const mesh = createLocal({ onWarning: text => expect.fail(text) })
   const log = new WrittenLog(mesh.files, duck, path)
   const expectRows = async (rows: object[]): Promise<void> => {
-    expect(await mesh.parquet([escaped(path)]).collect()).toEqual(rows)
-    const sql = mesh.sql('from read_parquet($path)', { values: { path: escaped(path) } })
+    expect(await mesh.parquet([escapeGlob(path)]).collect()).toEqual(rows)
+    const sql = mesh.sql('from read_parquet($path)', { values: { path: escapeGlob(path) } })
     expect(await sql.collect()).toEqual(rows)
   }
   return { mesh, log, expectRows }

@@ -6,7 +6,7 @@ import type { Snapshot } from '../../../../src/sql/delta/log/snapshot.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import type { TableMode } from '../../../../src/rdd/dataset/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { writeTable } from '../../../../src/sql/api/table.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { partitionKey } from '../../../../src/sql/delta/write/partition-values.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()

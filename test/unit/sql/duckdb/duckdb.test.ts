@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import {
   DATE,
   filled,
@@ -11,8 +11,8 @@ import {
   rowsOf,
   TEXT,
   type Row,
-} from '../../../support/saved-values.ts'
-import { runs } from '../../../support/thorough.ts'
+} from '../../../support/rdd/saved-values.ts'
+import { runs } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Another program as the judge of our files: what Shoal saves DuckDB reads, and what DuckDB writes Shoal reads, with the same values. */

@@ -6,7 +6,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { duckdbVersion, loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull, runs } from '../../../support/thorough.ts'
+import { isFull, runs } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Queries over more rows than a task holds. One DuckDB says what is right. */

@@ -3,7 +3,7 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import * as random from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull, runs } from '../../../support/thorough.ts'
+import { isFull, runs } from '../../../support/test-mode.ts'
 
 const { mesh, checked, rows } = measurements()
 

@@ -8,7 +8,7 @@ import {
   randomUsingChain,
 } from '../../../support/sql/random-joins.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 
 /** In one process, each step runs all steps before it again. */
 const tuning = { parts: 2, mergeRows: 1000 }

@@ -6,7 +6,7 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import { randomValues } from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull, runs } from '../../../support/thorough.ts'
+import { isFull, runs } from '../../../support/test-mode.ts'
 
 /** The seeds of these queries differ in each run. Each bound is at least seven standard deviations wide. */
 

@@ -3,7 +3,7 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import { distinctAggregates, groupingSets, statistics } from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 
 const { mesh, checked } = measurements()
 const IN_PLACE = WAYS['in place']

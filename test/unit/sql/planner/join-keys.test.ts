@@ -8,7 +8,7 @@ import { comparedType } from '../../../../src/sql/planner/keys/key-types.ts'
 import { Binder } from '../../../../src/sql/parser/binder.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
 
 const pick = (salt: number, count: number): string => `(hash(i, ${salt}) % ${count})::bigint`

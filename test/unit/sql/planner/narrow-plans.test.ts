@@ -3,7 +3,7 @@ import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judg
 import { PART_BYTES } from '../../../../src/sql/planner/steps/tuning.ts'
 import { nastyTables } from '../../../support/sql/nasty-tables.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import type { LocalDatasets } from '../../../../src/sql/index.ts'
 
 /** With `tuning.parts` a join never gives up workers. Here tasks may be tiny instead, so that small tables get such plans. */

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Each rule of the planner, and the case next to it for which the rule does not hold. One DuckDB says what is right. */

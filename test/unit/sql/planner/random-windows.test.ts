@@ -1,7 +1,7 @@
 import { test } from 'vitest'
 import { RANDOM_WINDOWS } from '../../../support/sql/random-windows.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { isFull } from '../../../support/test-mode.ts'
 
 test.runIf(isFull).for(Object.entries(RANDOM_WINDOWS))(
   'random SELECTs have the answer of one DuckDB: %s',

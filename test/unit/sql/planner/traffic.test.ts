@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { below, seededRandom, shuffled } from '../../../../src/base/random.ts'
-import { pieceAcross } from '../../../../src/sql/sources/files/file-look.ts'
+import { pieceAcross } from '../../../../src/sql/sources/files/file-inspection.ts'
 import { bytesOfPieces, type Piece } from '../../../../src/sql/planner/steps/relation.ts'
 import { assignToReplicas } from '../../../../src/sql/planner/steps/replica-assignment.ts'
 import { assignPieces } from '../../../../src/sql/planner/steps/scan-assignment.ts'

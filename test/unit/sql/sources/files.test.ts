@@ -4,7 +4,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { withPlainLineEnds } from '../../../../src/sql/sources/files/clean-text.ts'
 import { assignPieces } from '../../../../src/sql/planner/steps/scan-assignment.ts'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const tuning = { wholeBytes: 0, parts: 3 }

@@ -3,9 +3,9 @@ import { gzipSync } from 'node:zlib'
 import { expect, test, vi } from 'vitest'
 import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { JOINED } from '../../../../src/sql/sources/files/joined-files.ts'
-import { Duck } from '../../../support/duckdb.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
 import { Dice } from '../../../support/sql/dice.ts'
-import { runs } from '../../../support/thorough.ts'
+import { runs } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 type Content = string | Uint8Array

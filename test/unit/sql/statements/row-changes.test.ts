@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Duck } from '../../../support/duckdb.ts'
-import { isFull } from '../../../support/thorough.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** The statement that a refusal suggests has to do what DuckDB does with the refused one. */

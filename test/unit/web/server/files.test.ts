@@ -11,12 +11,12 @@ import type { Mesh } from '../../../../src/node/index.ts'
 import { tablePath } from '../../../../src/sql/sources/catalog/catalog.ts'
 import { PAGE } from '../../../../src/web/api/config.ts'
 import { PREVIEW } from '../../../../src/web/config.ts'
-import { doorToken } from '../../../../src/web/door-token.ts'
-import { openDoor, type Door } from '../../../../src/web/door.ts'
+import { accessToken } from '../../../../src/web/access-token.ts'
+import { startHttpServer, type HttpServer } from '../../../../src/web/http-server.ts'
 import { codeOf, queryOf } from '../../../../src/web/page/model/file-code.ts'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
-import { isFull } from '../../../support/thorough.ts'
-import { lower } from '../../../support/use-door.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
+import { isFull } from '../../../support/test-mode.ts'
+import { lower } from '../../../support/web/use-http-server.ts'
 
 const CSV = 'shop,amount\nnorth,3\n"south, east",4\n'
 const JSON_LINES = '{"shop":"north","amount":3}\n{"shop":"south, east","amount":4}\n'
@@ -31,15 +31,15 @@ const PARQUET = new Uint8Array(
 
 let peers: InProcessMesh
 let mesh: Mesh
-let server: Door
+let server: HttpServer
 let token: string
 
 beforeAll(async () => {
   peers = await InProcessMesh.start(1)
   const peer = peers.peers[0]!
   mesh = peer.mesh
-  token = doorToken(peer.meshKey())
-  server = await openDoor({
+  token = accessToken(peer.meshKey())
+  server = await startHttpServer({
     mesh,
     meshId: peer.meshId,
     meshKey: () => peer.meshKey(),

@@ -3,19 +3,24 @@ import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { HTTP_SERVER } from '../../../../src/web/config.ts'
-import { loginTicket, doorToken } from '../../../../src/web/door-token.ts'
-import { allRoutes, openDoor, type Door, type DoorOptions } from '../../../../src/web/door.ts'
+import { loginTicket, accessToken } from '../../../../src/web/access-token.ts'
+import {
+  allRoutes,
+  startHttpServer,
+  type HttpServer,
+  type HttpServerOptions,
+} from '../../../../src/web/http-server.ts'
 import { QueryPool } from '../../../../src/web/sql/query-pool.ts'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
-import { lower } from '../../../support/use-door.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
+import { lower } from '../../../support/web/use-http-server.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 const KEY = Buffer.alloc(32, 7)
-const TOKEN = doorToken(KEY)
+const TOKEN = accessToken(KEY)
 const BEARER = { authorization: `Bearer ${TOKEN}` }
 const stop = new AbortController()
 let mesh: InProcessMesh
-let server: Door
+let server: HttpServer
 
 beforeAll(async () => {
   mesh = await InProcessMesh.start(1)
@@ -28,9 +33,9 @@ afterAll(async () => {
   await mesh[Symbol.asyncDispose]()
 })
 
-async function openAnother(options: Partial<DoorOptions> = {}): Promise<Door> {
+async function openAnother(options: Partial<HttpServerOptions> = {}): Promise<HttpServer> {
   const [peer] = mesh.peers
-  return await openDoor({
+  return await startHttpServer({
     mesh: peer!.mesh,
     meshId: peer!.meshId,
     meshKey: () => KEY,
@@ -150,7 +155,7 @@ test('the token follows a new key of the mesh', async () => {
   expect((await ask('/nowhere', BEARER, 'GET', other.port)).status).toBe(404)
   key = Buffer.alloc(32, 8)
   expect((await ask('/nowhere', BEARER, 'GET', other.port)).status).toBe(401)
-  expect((await ask(`/nowhere?token=${doorToken(key)}`, {}, 'GET', other.port)).status).toBe(404)
+  expect((await ask(`/nowhere?token=${accessToken(key)}`, {}, 'GET', other.port)).status).toBe(404)
 })
 
 test('a taken port is skipped, and the one of last time comes first', async () => {

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import type { Mesh } from '../../../../src/node/index.ts'
-import { ownPath } from '../../../support/own-path.ts'
-import { useHttpServer } from '../../../support/use-door.ts'
+import { uniquePath } from '../../../support/unique-path.ts'
+import { useHttpServer } from '../../../support/web/use-http-server.ts'
 
 const ROOT = new URL('../../../../', import.meta.url)
 let mesh: Mesh
@@ -45,7 +45,7 @@ test('metrics need the token, and report the state of the mesh', async () => {
 
 test('operations on files are counted, with their bytes', async () => {
   const before = await values()
-  const path = ownPath('counted')
+  const path = uniquePath('counted')
   await mesh.fs.put(path, '0123456789')
   await text(mesh.fs.get(path, { start: 6 }))
   await expect(text(mesh.fs.get(`${path}-not`))).rejects.toMatchObject({ code: 'NOT_FOUND' })

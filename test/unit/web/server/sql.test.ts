@@ -12,12 +12,12 @@ import { silentLogger } from '../../../../src/base/index.ts'
 import { JOB_CLIENT } from '../../../../src/node/config.ts'
 import type { Peer } from '../../../../src/node/index.ts'
 import { SQL_API } from '../../../../src/web/config.ts'
-import { doorToken } from '../../../../src/web/door-token.ts'
-import { openDoor, type Door } from '../../../../src/web/door.ts'
-import { InProcessMesh } from '../../../support/in-process-mesh.ts'
-import { isFull } from '../../../support/thorough.ts'
-import { lower } from '../../../support/use-door.ts'
-import { PROGRAM_KEYS, serve, setAwsVariables } from '../../../support/use-s3.ts'
+import { accessToken } from '../../../../src/web/access-token.ts'
+import { startHttpServer, type HttpServer } from '../../../../src/web/http-server.ts'
+import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
+import { isFull } from '../../../support/test-mode.ts'
+import { lower } from '../../../support/web/use-http-server.ts'
+import { PROGRAM_KEYS, serve, setAwsVariables } from '../../../support/rdd/use-s3.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 const PARQUET = 'application/vnd.apache.parquet'
@@ -27,7 +27,7 @@ const LARGE = "select i, repeat('x', 600) as pad from range(100000) t(i)"
 
 let peers: InProcessMesh
 let peer: Peer
-let server: Door
+let server: HttpServer
 
 beforeAll(async () => {
   peers = await InProcessMesh.start(1)
@@ -41,8 +41,8 @@ afterAll(async () => {
   await peers[Symbol.asyncDispose]()
 })
 
-async function newServer(): Promise<Door> {
-  return await openDoor({
+async function newServer(): Promise<HttpServer> {
+  return await startHttpServer({
     mesh: peer.mesh,
     meshId: peer.meshId,
     meshKey: () => peer.meshKey(),
@@ -54,11 +54,11 @@ async function newServer(): Promise<Door> {
   })
 }
 
-const bearer = (): string => `Bearer ${doorToken(peer.meshKey())}`
+const bearer = (): string => `Bearer ${accessToken(peer.meshKey())}`
 
 async function post(
   body: string | object,
-  { accept = '*/*', signal, at = server }: { accept?: string; signal?: AbortSignal; at?: Door } = {},
+  { accept = '*/*', signal, at = server }: { accept?: string; signal?: AbortSignal; at?: HttpServer } = {},
 ): Promise<Response> {
   return await fetch(`${at.url}api/v1/sql`, {
     method: 'POST',

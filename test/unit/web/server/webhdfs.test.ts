@@ -8,10 +8,10 @@ import { ShoalError } from '../../../../src/base/index.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { HTTP_SERVER, WEBHDFS } from '../../../../src/web/config.ts'
 import { hadoopTokenFile } from '../../../../src/web/hadoop-token.ts'
-import { ownPath } from '../../../support/own-path.ts'
-import { lower, useHttpServer } from '../../../support/use-door.ts'
+import { uniquePath } from '../../../support/unique-path.ts'
+import { lower, useHttpServer } from '../../../support/web/use-http-server.ts'
 import { waitFor } from '../../../support/wait-for.ts'
-import { WebHdfsClient } from '../../../support/webhdfs-client.ts'
+import { WebHdfsClient } from '../../../support/web/webhdfs-client.ts'
 
 const MIB = 2 ** 20
 const LARGE = Buffer.alloc(2.5 * MIB, 'a line of a file\n')
@@ -28,7 +28,7 @@ useHttpServer((mesh, client) => {
 })
 
 beforeEach(async () => {
-  dir = ownPath('web')
+  dir = uniquePath('web')
   file = `${dir}/f`
   await fs.put(file, '0123456789', { parents: true })
 })

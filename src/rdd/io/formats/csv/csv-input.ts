@@ -4,7 +4,7 @@ import { corruptFile } from '../../../../base/content/corrupt-file.ts'
 import { CsvQuotes } from '../../../../base/content/csv-quotes.ts'
 import { textBytes } from '../../../../base/content/text-bytes.ts'
 import { LineText } from '../../../task/blocks/line-text.ts'
-import { newlinesIn } from '../../../task/blocks/text-place.ts'
+import { newlinesIn } from '../../../task/blocks/line-location.ts'
 import { DROP_ADVICE, isDropping } from '../bad-record-options.ts'
 import { wholeLines } from '../corrupt-files.ts'
 import { offsetAfterLines, headOf, type CsvHead } from './csv-head.ts'
@@ -231,7 +231,7 @@ class RecordCutter {
     let cut = 0
     for (let from = 0; from < chunk.length;) {
       const { isQuoted } = this.#quotes
-      const to = this.#quotes.stretchEnd(chunk, from)
+      const to = this.#quotes.runEnd(chunk, from)
       if (!isQuoted && to > from) {
         const newline = chunk.lastIndexOf(NEWLINE, to - 1)
         if (newline >= from) cut = newline + 1

@@ -1,9 +1,9 @@
-import type { TextReading } from '../../../../base/content/text-bytes.ts'
+import type { TextDecodingOptions } from '../../../../base/content/text-bytes.ts'
 import type { BadRecordOptions } from '../bad-record-options.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
-export interface CsvOptions extends TextReading, ValueNotation, BadRecordOptions {
+export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecordOptions {
   /** The first record of each file names the columns: rows are objects. @default false: rows are arrays of strings */
   header?: boolean
   /** Column names for files without a header. */

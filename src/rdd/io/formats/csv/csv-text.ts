@@ -1,6 +1,6 @@
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
-import { isRecord, inferSchema, shallowCopy, type RowsSeen } from '../rows-seen.ts'
+import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../row-schema.ts'
 
 export interface CsvSaveOptions {
   /** Starts each part file with the column names, which are `column_1`, `column_2`, … for array rows. @default false */
@@ -25,7 +25,7 @@ export interface CsvLayout extends CsvSaveOptions {
 }
 
 /** Takes the columns from an inferred schema. @throws TypeError if object rows are mixed with others */
-export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowsSeen): CsvLayout {
+export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowSchema): CsvLayout {
   if (options.columns !== undefined) return options
   if (columns.length > 0) {
     if (longest >= 0) throw mixedRows()

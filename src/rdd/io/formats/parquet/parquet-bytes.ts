@@ -3,7 +3,7 @@ import type { SchemaElement } from 'hyparquet'
 import type { ColumnSource, schemaFromColumnData } from 'hyparquet-writer'
 import { typeExample, OPERATOR, ParquetColumn, type Warner } from './parquet-column.ts'
 import type { ColumnType, ParquetType } from './parquet-types.ts'
-import { isRecord, inferSchema, shallowCopy, type ColumnKind, type RowsSeen } from '../rows-seen.ts'
+import { isRecord, inferSchema, shallowCopy, type ColumnKind, type RowSchema } from '../row-schema.ts'
 
 export interface ParquetSaveOptions {
   /**
@@ -22,7 +22,7 @@ export interface ParquetSaveOptions {
 }
 
 /** Maps an inferred schema to Parquet types. A column without values is a STRING. */
-export function parquetColumns({ columns }: RowsSeen): Record<string, ParquetType> {
+export function parquetColumns({ columns }: RowSchema): Record<string, ParquetType> {
   return Object.fromEntries(columns.map(([name, kind]) => [name, TYPES[kind ?? 'string']]))
 }
 

@@ -1,10 +1,10 @@
 import { types } from 'node:util'
 import type { ColumnSource } from 'hyparquet-writer'
-import { shortly } from '../../../task/failed-element.ts'
+import { abbreviate } from '../../../task/failed-element.ts'
 import type { StreamContext } from '../../../task/stream-step.ts'
 import { jsonText } from '../json-text.ts'
 import { parseColumnType, type ColumnType, type ParquetType, type ScalarType } from './parquet-types.ts'
-import { isRecord } from '../rows-seen.ts'
+import { isRecord } from '../row-schema.ts'
 
 /** The default operator name in messages. */
 export const OPERATOR = 'saveAsParquet'
@@ -181,7 +181,7 @@ function described(value: unknown): string {
       return `the text ${JSON.stringify(value.slice(0, 40))}`
     case 'object':
       if (value instanceof Date && Number.isNaN(value.getTime())) return 'an invalid date'
-      return `${Array.isArray(value) ? 'an array' : 'an object'}, ${isWritten(value) ? value[JSON_TEXT].slice(0, 80) : shortly(value)},`
+      return `${Array.isArray(value) ? 'an array' : 'an object'}, ${isWritten(value) ? value[JSON_TEXT].slice(0, 80) : abbreviate(value)},`
     case 'number':
     case 'bigint':
     case 'boolean':

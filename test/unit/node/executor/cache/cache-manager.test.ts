@@ -12,8 +12,13 @@ import {
   unframed,
 } from '../../../../../src/node/executor/worker/cache-files.ts'
 import { CacheManager } from '../../../../../src/node/executor/cache/cache-manager.ts'
-import { StorageLevel, keptLevel, type KeptContent, type KeptLevel } from '../../../../../src/rdd/index.ts'
-import { MemoryNetwork } from '../../../../support/memory-transport.ts'
+import {
+  StorageLevel,
+  cacheLevelOf,
+  type CacheContent,
+  type CacheLevel,
+} from '../../../../../src/rdd/index.ts'
+import { MemoryNetwork } from '../../../../support/net/memory-transport.ts'
 import { waitFor } from '../../../../support/wait-for.ts'
 
 const directories: string[] = []
@@ -124,11 +129,11 @@ describe('copies', () => {
     return kept
   }
 
-  async function keep(kept: CacheManager, level: KeptLevel): Promise<void> {
+  async function keep(kept: CacheManager, level: CacheLevel): Promise<void> {
     const owner = {}
     const key = { fingerprint: 'f', partition: 3 }
     await kept.cache.reserve(owner, 'memory', key, 30)
-    const content: KeptContent = { ...key, level, sizeBytes: 30, chunks: [chunk(10, 1), chunk(20, 2)] }
+    const content: CacheContent = { ...key, level, sizeBytes: 30, chunks: [chunk(10, 1), chunk(20, 2)] }
     kept.put(owner, { id: 's/1', session: 's' }, content)
     await kept.replicated('s/1')
   }
@@ -138,7 +143,7 @@ describe('copies', () => {
 
   test('are made before the task counts as done, and reported to the leader by their holder', async () => {
     const [a, b] = [await peer('a', 100), await peer('b', 100)]
-    await keep(a, keptLevel(StorageLevel.MEMORY_ONLY_2))
+    await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect(b.cache.get(key)).toMatchObject({ sizeBytes: 30, session: 's' })
     expect(told).toEqual(['b 3'])
     network.kill('a')
@@ -155,11 +160,11 @@ describe('copies', () => {
 
   test('go to disk or to another peer when memory is full', async () => {
     const [a, b, c] = [await peer('a', 100), await peer('b', 10), await peer('c', 100)]
-    await keep(a, keptLevel(StorageLevel.MEMORY_AND_DISK_2))
+    await keep(a, cacheLevelOf(StorageLevel.MEMORY_AND_DISK_2))
     expect(b.cache.get(key)).toMatchObject({ chunks: undefined, file: { sizeBytes: 46 } })
     expect(c.cache.get(key)).toBeUndefined()
     b.cache.dropSession('s')
-    await keep(a, keptLevel(StorageLevel.MEMORY_ONLY_2))
+    await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect([b.cache.get(key), c.cache.get(key)?.sizeBytes]).toEqual([undefined, 30])
     for (const kept of [a, b, c]) kept.cache.assertInvariants()
     expect([b.cache.memoryBytes, b.cache.diskBytes]).toEqual([0, 0])
@@ -167,13 +172,13 @@ describe('copies', () => {
 
   test('that nobody takes are done without', async () => {
     const a = await peer('a', 100)
-    await keep(a, keptLevel(StorageLevel.MEMORY_ONLY_2))
+    await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect(a.cache.get(key)).toMatchObject({ sizeBytes: 30 })
   })
 
   test('a reader of a damaged file has it dropped where it is', async () => {
     const [a, b] = [await peer('a', 100), await peer('b', 0)]
-    await keep(a, keptLevel(StorageLevel.MEMORY_AND_DISK_2))
+    await keep(a, cacheLevelOf(StorageLevel.MEMORY_AND_DISK_2))
     const { path } = b.cache.get(key)!.file!
     const bytes = readFileSync(path)
     bytes[12]! ^= 1

@@ -4,7 +4,7 @@ import { FailedStart } from '../../../../../src/node/executor/pool/worker-proces
 import { WorkerHandle } from '../../../../../src/node/executor/pool/worker-handle.ts'
 import type { TaskHosts } from '../../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool } from '../../../../../src/node/executor/pool/worker-pool.ts'
-import { planOf, servicesOf } from '../../../../support/task-threads.ts'
+import { planOf, servicesOf } from '../../../../support/node/task-threads.ts'
 
 test('where no worker starts a task says why, and counts as one that never began', async () => {
   const hosts: TaskHosts = {

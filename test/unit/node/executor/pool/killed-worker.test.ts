@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../../../../src/base/index.ts'
 import { WorkerPool, type PoolOutcome } from '../../../../../src/node/executor/pool/worker-pool.ts'
-import { planOf, processesOf } from '../../../../support/task-threads.ts'
+import { planOf, processesOf } from '../../../../support/node/task-threads.ts'
 
 /** Runs a task that never yields in a worker process, and calls `end` once it has begun. */
 async function outcomeAfter(end: (pool: WorkerPool, pid: number) => void): Promise<PoolOutcome> {

@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { RunningTask, TaskHost, TaskHosts } from '../../../../../src/node/executor/pool/task-host.ts'
 import { waitFor } from '../../../../support/wait-for.ts'
-import { SimulatedWorkers } from '../../../../support/simulated-workers.ts'
-import { planOf, processesOf, threadsOf } from '../../../../support/task-threads.ts'
+import { SimulatedWorkers } from '../../../../support/node/simulated-workers.ts'
+import { planOf, processesOf, threadsOf } from '../../../../support/node/task-threads.ts'
 
 /** What the pool relies on, of whatever kind its workers are; of the simulated ones too, which its own test plays with. */
 

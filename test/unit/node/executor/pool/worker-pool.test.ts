@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { resourcesFit, resourcesSum, silentLogger, type Resources } from '../../../../../src/base/index.ts'
 import type { Place, RunningTask } from '../../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool, type PoolOutcome } from '../../../../../src/node/executor/pool/worker-pool.ts'
-import { SimulatedWorkers, type TaskEnd } from '../../../../support/simulated-workers.ts'
+import { SimulatedWorkers, type TaskEnd } from '../../../../support/node/simulated-workers.ts'
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })

@@ -5,14 +5,14 @@ import type { Place } from '../../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool } from '../../../../../src/node/executor/pool/worker-pool.ts'
 import type { WorkerServices } from '../../../../../src/node/executor/pool/worker-services.ts'
 import type { CachedPartition } from '../../../../../src/node/executor/worker/partition-cache.ts'
-import { decodeRows } from '../../../../../src/rows/codec/index.ts'
+import { decodeRows } from '../../../../../src/rows/index.ts'
 import { MEMORY_LEVEL } from '../../../../../src/rdd/plan/storage-level.ts'
-import { keptBlockId } from '../../../../../src/rdd/plan/task.ts'
-import { planOf, threadsOf } from '../../../../support/task-threads.ts'
+import { cachedBlockId } from '../../../../../src/rdd/plan/task.ts'
+import { planOf, threadsOf } from '../../../../support/node/task-threads.ts'
 import { tempFolder } from '../../../../support/temp-folder.ts'
 import {
   encodeRows,
-  type KeptContent,
+  type CacheContent,
   type PrintedLine,
   type TaskInput,
 } from '../../../../../src/rdd/index.ts'
@@ -148,7 +148,7 @@ describe('tasks in threads', () => {
       pool.shareCached({ ...key, ...kept })
     }
     const threadOf = async (partition: number): Promise<unknown> => {
-      const input = inputOf(partition, { holders: { [keptBlockId(keys[partition]!)]: ['p'] } })
+      const input = inputOf(partition, { holders: { [cachedBlockId(keys[partition]!)]: ['p'] } })
       const outcome = await pool.run({ jobId: 's/1', input }, plan)
       return outcome.type === 'result' ? decodeRows(outcome.bytes)[0] : outcome
     }
@@ -215,10 +215,10 @@ describe('tasks in threads', () => {
         .cache()
         .collect(),
     )
-    const kept: KeptContent[] = []
+    const kept: CacheContent[] = []
     const used: number[] = []
     const overrides: Partial<WorkerServices> = {
-      keepPartition: (_task, content) => void kept.push(content),
+      cachePartition: (_task, content) => void kept.push(content),
       usedPartition: ({ partition }) => void used.push(partition),
     }
     const first = await poolOf(overrides).run({ jobId: 's/1', input: inputOf(0) }, plan)
@@ -346,7 +346,7 @@ describe('errors that no code catches', () => {
     'an unhandled %s after the end of its task is reported, and fails no other',
     async how => {
       const told = Promise.withResolvers<{ jobId: string | undefined; text: string }>()
-      const pool = poolOf({ onStray: (attempt, text) => told.resolve({ jobId: attempt?.jobId, text }) })
+      const pool = poolOf({ onUncaught: (attempt, text) => told.resolve({ jobId: attempt?.jobId, text }) })
       expect(await pool.run({ jobId: 's/1', input }, await leaving(how, 150, 0))).toMatchObject({ rows: 1 })
       const unhurried = await planOf(context =>
         context

@@ -3,7 +3,7 @@ import { ShoalError, silentLogger, type PeerId } from '../../../../../src/base/i
 import { EXECUTOR } from '../../../../../src/node/config.ts'
 import { TaskReports } from '../../../../../src/node/executor/results/task-reports.ts'
 import { tasksEnded, type EndedOutcome } from '../../../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../../support/net/memory-transport.ts'
 import { waitFor } from '../../../../support/wait-for.ts'
 
 const WORKERS = 3
@@ -116,14 +116,14 @@ test('while tasks wait for a worker, reports wait for each other; the leader hea
 })
 
 test('reports wait longer while the queue is long, and no longer once it is short', async () => {
-  const { refillTasks, reportGatherMs } = EXECUTOR
+  const { refillTasks, reportLingerMs: reportLingerMs } = EXECUTOR
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   add(0, '', WORKERS * refillTasks + 1)
-  await vi.advanceTimersByTimeAsync(reportGatherMs)
+  await vi.advanceTimersByTimeAsync(reportLingerMs)
   await new Promise(setImmediate)
   add(1, '', WORKERS * refillTasks)
-  await vi.advanceTimersByTimeAsync(reportGatherMs)
+  await vi.advanceTimersByTimeAsync(reportLingerMs)
   vi.useRealTimers()
   await waitFor('the report', () => messages.length > 0)
   expect(messages).toEqual([[0, 1]])

@@ -7,10 +7,10 @@ import { compress } from '../../../../../src/node/executor/shuffle/compression.t
 import { ShuffleExchange } from '../../../../../src/node/executor/shuffle/shuffle-exchange.ts'
 import { readFilePart } from '../../../../../src/node/executor/worker/file-part.ts'
 import type { StreamChunk } from '../../../../../src/node/executor/worker/worker-protocol.ts'
-import { isFar, type Place } from '../../../../../src/node/far-peers.ts'
+import { isOnOtherHost, type PeerLocation } from '../../../../../src/node/peer-location.ts'
 import { encodeRows, fetchBuckets } from '../../../../../src/rdd/index.ts'
 import { gather } from '../../../../support/gather.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../../support/memory-transport.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../../support/net/memory-transport.ts'
 import { tempFolder } from '../../../../support/temp-folder.ts'
 
 const SHUFFLE = 's/f'
@@ -22,7 +22,7 @@ const BUCKET = encodeRows(
 let folder: Awaited<ReturnType<typeof tempFolder>>
 let here: MemoryTransport
 let there: MemoryTransport
-const places = new Map<string, Place>()
+const places = new Map<string, PeerLocation>()
 
 beforeEach(async () => {
   folder = await tempFolder('exchange')
@@ -58,7 +58,9 @@ async function exchange(transport: MemoryTransport, bucket?: Uint8Array): Promis
     }
     await store.sealMapOutput(sealed, bucket)
   }
-  return new ShuffleExchange(transport, store, peer => isFar(places.get(transport.self), places.get(peer)))
+  return new ShuffleExchange(transport, store, peer =>
+    isOnOtherHost(places.get(transport.self), places.get(peer)),
+  )
 }
 
 async function fetched(

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest'
 import { FileService, SMALL_BLOCK_BYTES } from '../../../../../src/dht/index.ts'
 import { BlockReadAhead } from '../../../../../src/node/executor/worker/block-read-ahead.ts'
-import { InProcessMesh } from '../../../../support/in-process-mesh.ts'
-import { isFull } from '../../../../support/thorough.ts'
+import { InProcessMesh } from '../../../../support/cluster/in-process-mesh.ts'
+import { isFull } from '../../../../support/test-mode.ts'
 
 describe('read-ahead', () => {
   /** Batches have three blocks, and `d` is not small. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readFilePart } from '../../../../../src/node/executor/worker/file-part.ts'
-import { decodeRows, encodeRows } from '../../../../../src/rows/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../../../src/rows/index.ts'
 
 test('a bucket in a file is read in whole batches of any size, and one that is cut off is noticed', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-part-'))

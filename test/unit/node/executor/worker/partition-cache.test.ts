@@ -9,14 +9,14 @@ import {
 import {
   FRAME_HEAD_BYTES,
   StorageLevel,
-  keptLevel,
-  type KeptContent,
-  type KeptLevel,
+  cacheLevelOf,
+  type CacheContent,
+  type CacheLevel,
 } from '../../../../../src/rdd/index.ts'
 
-const MEMORY = keptLevel(StorageLevel.MEMORY_ONLY)
-const BOTH = keptLevel(StorageLevel.MEMORY_AND_DISK)
-const DISK = keptLevel(StorageLevel.DISK_ONLY)
+const MEMORY = cacheLevelOf(StorageLevel.MEMORY_ONLY)
+const BOTH = cacheLevelOf(StorageLevel.MEMORY_AND_DISK)
+const DISK = cacheLevelOf(StorageLevel.DISK_ONLY)
 
 /** A cache whose files are names in a set. */
 class Bench {
@@ -53,7 +53,7 @@ class Bench {
   async keep(
     name: string,
     bytes: number,
-    level: KeptLevel = MEMORY,
+    level: CacheLevel = MEMORY,
     session = 's',
     version?: string,
   ): Promise<boolean> {
@@ -66,7 +66,7 @@ class Bench {
     const place: CacheTier = level.memory ? 'memory' : 'disk'
     try {
       if (!(await this.cache.reserve(owner, place, key, bytes))) return false
-      const content: KeptContent = level.memory
+      const content: CacheContent = level.memory
         ? { ...key, level, sizeBytes: bytes, chunks: [new Uint8Array(new SharedArrayBuffer(bytes))] }
         : { ...key, level, sizeBytes: bytes, file: `${name} ${++this.#made}`, fileBytes: bytes }
       if ('file' in content) this.files.add(content.file)

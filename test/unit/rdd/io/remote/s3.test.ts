@@ -5,7 +5,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
 import { commitOutput, newOutput, stagePartition } from '../../../../../src/rdd/io/remote/s3-output.ts'
-import { commandEnvironment, QUICK_IMPORTS } from '../../../../support/cli-process.ts'
+import { commandEnvironment, QUICK_IMPORTS } from '../../../../support/cli/cli-process.ts'
 import {
   hasS3,
   PROGRAM_KEYS,
@@ -14,7 +14,7 @@ import {
   useS3,
   withLimits,
   type Seen,
-} from '../../../../support/use-s3.ts'
+} from '../../../../support/rdd/use-s3.ts'
 import { createLocal } from '../../../../../src/sql/index.ts'
 
 const LINES = Array.from({ length: 3000 }, (_, n) => `${n},${'é'.repeat(n % 17)}x`)

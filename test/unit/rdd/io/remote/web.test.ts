@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http'
 import { inspect } from 'node:util'
 import { brotliCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { serve, withLimits } from '../../../../support/use-s3.ts'
+import { serve, withLimits } from '../../../../support/rdd/use-s3.ts'
 import { createLocal } from '../../../../../src/sql/index.ts'
 
 const LINES = ['n,text', ...Array.from({ length: 3000 }, (_, n) => `${n},é${n}`)]

@@ -1,0 +1,64 @@
+import { toWire, type Logger } from '../../base/index.ts'
+import { VERSION_MONITOR } from '../config.ts'
+import { type VersionCommand, MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
+import type { VersionStatus } from '../messages/log-messages.ts'
+import { VERSION } from '../version.ts'
+
+export interface KnownVersion {
+  name: string
+  /** The newest version that the peer knows; undefined when it did not answer. */
+  version: number | undefined
+}
+
+export interface VersionMonitorParts {
+  /** The newest version that this program knows. */
+  newest: number
+  /** The version in the log. */
+  current: () => number
+  /** Asks each member that the log has as up. */
+  known: () => Promise<readonly KnownVersion[]>
+  propose: (command: VersionCommand) => Promise<unknown>
+  log: Logger
+}
+
+/** Runs on the leader, and raises the mesh version as soon as all peers support a newer one. */
+export class VersionMonitor {
+  readonly #parts: VersionMonitorParts
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(parts: VersionMonitorParts) {
+    this.#parts = parts
+  }
+
+  start(): void {
+    const check = (): void => {
+      this.raise().catch((error: unknown) => {
+        this.#parts.log.debug({ error: toWire(error) }, 'the version of the mesh was not raised')
+      })
+    }
+    this.#timer = setInterval(check, VERSION_MONITOR.everyMs).unref()
+    check()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  /** Raises the version as far as all peers know it. */
+  async raise(): Promise<VersionStatus> {
+    const { newest, current, known, propose, log } = this.#parts
+    const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? await known() : []
+    const version = Math.min(newest, ...peers.map(peer => peer.version ?? MESH_VERSION_MIN))
+    if (version > current()) {
+      await propose({ type: 'raise-version', version, program: VERSION })
+      log.info({ version }, 'all peers know a newer version of messages and log entries, and use it')
+    }
+    return {
+      version: current(),
+      outdated: peers.flatMap(peer =>
+        peer.version !== undefined && peer.version < newest ? [peer.name] : [],
+      ),
+      silent: peers.flatMap(peer => (peer.version === undefined ? [peer.name] : [])),
+    }
+  }
+}

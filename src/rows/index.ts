@@ -1,0 +1,19 @@
+/**
+ * Rows as bytes, and rows as values. `codec` serializes batches of rows in a columnar format, for shuffles, caches and object
+ * files. `values` defines how values hash, compare and add up.
+ *
+ * Read first: `codec/batch-format.ts`, `codec/row-encoder.ts`, `values/hashing.ts`.
+ */
+
+export { ByteWriter } from './codec/byte-writer.ts'
+export { classOf, declareClass, declaredPrototype, isDeclared } from './codec/declared-classes.ts'
+export { isForOlderReaders, writeForOlderReaders } from './codec/extra-properties.ts'
+export { estimateBytes } from './codec/estimate-bytes.ts'
+export { decodeBatches, decodePairBatches, decodeRows, wholeBatchBytes } from './codec/row-decoder.ts'
+export { encodeRows, encodeSmallBuckets, joined, PairEncoder, RowEncoder } from './codec/row-encoder.ts'
+export { GATHER_ROWS, prefetchTexts, ROW_BITS, ROW_MASK, textsOf } from './codec/text-column.ts'
+export { encodeTextPairs, textPairBatches, type TextPairs } from './codec/text-pairs.ts'
+export { TextSlices } from './codec/text-slices.ts'
+export { decodeJoinedPairs } from './codec/tiny-pairs.ts'
+export { takeUndeclared } from './codec/undeclared-classes.ts'
+export { areWholeBatches, BatchCutter, wholeBatches } from './codec/whole-batches.ts'

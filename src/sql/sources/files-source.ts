@@ -1,0 +1,189 @@
+import { createHash } from 'node:crypto'
+import { LRUCache } from 'lru-cache'
+import { badContent } from '../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../base/deadline.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { tableOrFiles } from '../delta/read/delta-path.ts'
+import type { Database } from '../duckdb/database.ts'
+import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import type { FoundFile } from '../../rdd/plan/inputs/file-layout.ts'
+import type { Scan } from '../../rdd/plan/fragment.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
+import { listingAhead, warnOfTableFormats, type Lister } from '../../rdd/plan/table-formats.ts'
+import type { StoredTable } from '../planner/steps/relation.ts'
+import { withoutWorkbooks } from './workbook/workbook-files.ts'
+import { csvTable } from './csv/csv-table.ts'
+import { deltaSource } from './delta/delta-source.ts'
+import { fileConstants } from './files/file-constants.ts'
+import { inspectedFiles, type InspectionContext } from './files/file-inspection.ts'
+import { jsonTable } from './json/json-table.ts'
+import { parquetTable } from './parquet/parquet-table.ts'
+import { checkOptionsFor, readerOptions } from './files/reader-options.ts'
+import type { TableSource } from './table-source.ts'
+import { headOf } from './files/text-sample.ts'
+
+/** Files as a query names them. */
+export interface NamedFiles {
+  paths: readonly string[]
+  /** @default by the name of the first file, else by its content */
+  format?: Scan['format'] | 'xlsx' | 'delta'
+  /** The version of a Delta table. @default the latest */
+  version?: number | undefined
+  /** Reader options, as SQL. */
+  options?: ReadonlyMap<string, string>
+}
+
+export interface TableLookup extends AbortOptions {
+  resolver: FileResolver
+  database: Database
+  /** Sends a warning to the requester. */
+  warn: (message: string) => void
+}
+
+const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
+const EXTENSIONS = [
+  ['parquet', /\.(?:parquet|pq)$/i],
+  ['csv', /\.[ct]sv(?:\.gz|\.zst)?$/i],
+  ['json', /\.(?:json|jsonl|ndjson)(?:\.gz|\.zst)?$/i],
+] as const
+
+/** Per table. Further warnings appear once these are fixed. */
+const WARNINGS_MAX = 20
+
+/** Keyed by file versions. The size is counted as pieces times columns. */
+const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
+
+/** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
+export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
+  const { paths, format, version, options = new Map<string, string>() } = named
+  const { resolver, database, signal } = lookup
+  for (const path of paths) refuseScheme(path)
+  const expected = format ?? formatByName(shownPath(paths[0] ?? ''))
+  const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
+  let directories: Lister | undefined
+  const resolve = (): Promise<FoundFile[]> => {
+    if (cut === 'binary') directories = listingAhead(paths, resolver, { signal })
+    return resolver.resolveFiles(paths, { signal, cut, isSampled: true })
+  }
+  const mustBeTable = format === 'delta' || version !== undefined
+  const found =
+    mustBeTable || (cut === 'binary' && format !== 'xlsx')
+      ? await tableOrFiles(resolver, paths, { version, mustBeTable, signal, invalid: sqlInvalid }, resolve)
+      : await resolve()
+  if (!Array.isArray(found))
+    return await deltaSource(
+      { snapshot: found, isLatest: version === undefined, resolver },
+      options,
+      database,
+    )
+  const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
+  const relation = await storedTable(found, plain, directories, lookup)
+  return { columns: async () => relation.columns, relation: async () => ({ relation, steps: [] }) }
+}
+
+/**
+ * Infers the schema of files, or takes it from the cache.
+ * @param directories Lists the parent directories of possible Parquet files.
+ */
+async function storedTable(
+  listed: FoundFile[],
+  { paths, ...named }: NamedFiles & { format?: Scan['format'] | 'xlsx' },
+  directories: Lister | undefined,
+  { resolver, database, signal, warn }: TableLookup,
+): Promise<StoredTable> {
+  const shown = paths.map(shownPath)
+  if (listed.length === 0)
+    throw new ShoalError('NOT_FOUND', { path: shown.join(',') }, `there is no file in ${shown.join(', ')}`)
+  const { found, format, options } = await withoutWorkbooks(listed, named, {
+    resolver,
+    database,
+    signal,
+    warn,
+  })
+  if (directories !== undefined) await warnOfTableFormats(found, directories, warn, { signal })
+  const inspect = async (): Promise<StoredTable> =>
+    tableOf(
+      {
+        ...inspectedFiles(found, resolver, { signal }),
+        database,
+        options: await readerOptions(options, database),
+      },
+      format,
+    )
+  const key = createHash('sha256')
+    .update(JSON.stringify([found, format, [...options]]))
+    .digest('hex')
+  // The cache key does not include parameter values.
+  const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
+  const table = tableCache.get(key) ?? (await inspect())
+  if (isCacheable)
+    tableCache.set(key, table, { size: (table.pieces.length + found.length) * table.columns.length + 1 })
+  for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
+  return found === listed ? { ...table, scan: { ...table.scan, paths: shown } } : table
+}
+
+async function tableOf(
+  inspection: InspectionContext,
+  named: Scan['format'] | undefined,
+): Promise<StoredTable> {
+  const format = named ?? (await formatOf(inspection))
+  checkOptionsFor(format, inspection.options)
+  const { columns: stored, readings, readingOf, ...layout } = await TABLES[format](inspection)
+  const constants = await fileConstants(inspection)
+  const columns = new Map(stored.map(column => [folded(column.name), column]))
+  const { filename, encoding } = inspection.options
+  if (filename !== undefined && columns.has(folded(filename)))
+    throw sqlInvalid(
+      `${inspection.files[0]!.path} has a column "${filename}" of its own: name another, as in filename = 'path'`,
+    )
+  for (const { name, type } of constants) columns.set(folded(name), { name, type })
+  const files = inspection.files.map(({ path, fileId, blocks }, index) => ({
+    path,
+    fileId,
+    blocks,
+    reading: Math.max(0, readingOf[index]!),
+    constants: constants.map(({ values }) => values[index] ?? null),
+  }))
+  const scan = {
+    format,
+    encoding,
+    files,
+    readings,
+    constants: constants.map(({ name }) => name),
+    guessedWhole: [],
+  }
+  return { kind: 'stored', columns: [...columns.values()], scan, ...layout }
+}
+
+async function formatOf({ files }: InspectionContext): Promise<Scan['format']> {
+  const first = files.find(({ sizeBytes }) => sizeBytes > 0) ?? files[0]!
+  let format = formatByName(first.path)
+  if (format === undefined) {
+    const head = await headOf(first, 'json', 'utf-8')
+    format = head.startsWith('PAR1') ? 'parquet' : /^\s*[{[]/.test(head) ? 'json' : 'csv'
+    if (format === 'csv' && head.includes('\0'))
+      throw badContent(first.path, 'it is neither Parquet, nor CSV, nor JSON')
+  }
+  const odd = files.find(({ path }) => (formatByName(path) ?? format) !== format)
+  if (odd !== undefined)
+    throw badContent(
+      odd.path,
+      `it has another format than ${first.path}: choose the files with a pattern, such as '*.${format}'`,
+    )
+  return format
+}
+
+function formatByName(path: string): Scan['format'] | undefined {
+  return EXTENSIONS.find(([, extension]) => extension.test(path))?.[0]
+}
+
+function refuseScheme(path: string): void {
+  const scheme = /^([a-z][a-z\d+]*):\/\//i.exec(path)?.[1]?.toLowerCase()
+  if (scheme === undefined || scheme === 'file' || isRemotePath(path)) return
+  const fetch = scheme === 'gs' ? 'gcloud storage cat ADDRESS' : 'curl -fL ADDRESS'
+  throw sqlRefused(
+    `a query reads the mesh, s3:// and https://, not ${scheme}:// addresses: store the file first, with \`${fetch} | shoal fs put - /PATH\``,
+  )
+}

@@ -1,0 +1,148 @@
+import { bodyOf } from '../../../base/body.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { unreadable } from './file-errors.ts'
+import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
+import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
+import type { ReaderOptions } from './reader-options.ts'
+
+export interface InspectedFile extends FoundFile, ByteSource {
+  /** The whole file, while it is prefetched. */
+  content?: Uint8Array
+}
+
+export interface InspectedFiles {
+  files: readonly InspectedFile[]
+  /** As `FileResolver.readSmall`. */
+  readSmall(files: readonly InspectedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
+}
+
+/** The inputs for inspecting files to determine their schema and pieces. */
+export interface InspectionContext extends InspectedFiles {
+  options: ReaderOptions
+  database: Database
+}
+
+export interface InspectionResult extends Pick<
+  StoredTable,
+  'columns' | 'pieces' | 'columnFractions' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
+> {
+  readings: Reading[]
+  /** For each file, the index of its reading. */
+  readingOf: number[]
+}
+
+const FILES_AT_ONCE = 16
+/** A file up to this size is fetched whole by the first read of its Parquet footer. */
+export const SMALL_FILE_BYTES = 64 * 1024
+
+export function inspectedFiles(
+  found: readonly FoundFile[],
+  resolver: FileResolver,
+  { signal }: AbortOptions,
+): InspectedFiles {
+  const files = found.map(file => {
+    const sizeBytes = sizeOf(file.blocks)
+    return {
+      ...file,
+      sizeBytes,
+      bytes: (start: number, end: number) =>
+        resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
+    }
+  })
+  return { files, readSmall: (some, end) => resolver.readSmall?.(some, { end, signal }) }
+}
+
+/** @param firstBytes How much of each small file to prefetch in batches. */
+export async function inspectEach<T>(
+  inspection: InspectedFiles,
+  firstBytes: number,
+  inspect: (file: InspectedFile) => Promise<T>,
+): Promise<T[]> {
+  const found: T[] = []
+  const waiting: InspectedFile[] = []
+  const inspectWaiting = async (): Promise<number> =>
+    found.push(...(await Promise.all(waiting.splice(0).map(inspect))))
+  for await (const file of prefetched(inspection, inspection.files, firstBytes))
+    if (waiting.push(file) === FILES_AT_ONCE) await inspectWaiting()
+  await inspectWaiting()
+  return found
+}
+
+/** Yields the files, lazily prefetching the heads of the small ones in batches. */
+export async function* prefetched(
+  inspection: InspectedFiles,
+  files: readonly InspectedFile[],
+  firstBytes: number,
+): AsyncGenerator<InspectedFile, void> {
+  const heads = files.length > 1 ? inspection.readSmall(files, firstBytes) : undefined
+  if (heads === undefined) return yield* files
+  let index = 0
+  for await (const head of heads) {
+    const file = files[index++]!
+    yield head === undefined ? file : withHead(file, head)
+  }
+}
+
+function withHead(file: InspectedFile, head: Uint8Array): InspectedFile {
+  return {
+    ...file,
+    ...(head.length === file.sizeBytes && { content: head }),
+    bytes: (start, end) =>
+      Math.min(end, file.sizeBytes) <= head.length
+        ? bodyOf(head.subarray(start, end))
+        : file.bytes(start, end),
+  }
+}
+
+/** One piece per block if the file is splittable, or else one for the whole file. */
+export function blockPieces(
+  { blocks, holders = [] }: FoundFile,
+  file: number,
+  isSplittable: boolean,
+): Piece[] {
+  let end = 0
+  const pieces = blocks.map(({ blockId, bytes }, index) => ({
+    file,
+    start: end,
+    end: (end += bytes),
+    blockId,
+    holders: holders[index] ?? [],
+  }))
+  return isSplittable ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
+}
+
+/** Bytes [start, end) of a file as one piece. @param blocks The blocks that the range overlaps. */
+export function pieceAcross(blocks: readonly Piece[], start: number, end: number): Piece {
+  const first = blocks[0]!
+  if (blocks.length === 1) return { ...first, start, end }
+  const spans = blocks.map(({ holders, ...block }) => ({
+    bytes: Math.min(end, block.end) - Math.max(start, block.start),
+    holders,
+  }))
+  const holders = first.holders.filter(peer => blocks.every(block => block.holders.includes(peer)))
+  return { ...first, start, end, holders, spans }
+}
+
+/** Reports a DuckDB error about a sample as an error of the original file, or of the options. */
+export async function withSampleErrors<T>(
+  format: Scan['format'],
+  path: string,
+  sample: string,
+  asked: Promise<T>,
+): Promise<T> {
+  try {
+    return await asked
+  } catch (error) {
+    if (!(error instanceof DuckError)) throw error
+    if (error.kind !== 'Binder' && error.kind !== 'Catalog')
+      throw unreadable(format, path, sample, error.reason)
+    throw sqlInvalid(
+      `reading ${path}: ${error.reason.split('\nCandidates')[0]!.replace('sniff_csv', 'read_csv')}`,
+    )
+  }
+}

@@ -1,0 +1,419 @@
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer, type Server } from 'node:net'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { zstdDecompressSync } from 'node:zlib'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { complaint } from '../../../scripts/surface/list.ts'
+import { connect, createPeer, viewJob, type Mesh } from '../../../src/index.ts'
+import { CliMesh } from '../../support/cli/cli-mesh.ts'
+import { commandEnvironment, type CommandResult } from '../../support/cli/cli-process.ts'
+import { tempFolder } from '../../support/temp-folder.ts'
+import { unpackTar } from '../../support/releases/tar.ts'
+import { isFull } from '../../support/test-mode.ts'
+import { waitFor } from '../../support/wait-for.ts'
+import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
+import { findMesh } from '../../../src/node/client/find-mesh.ts'
+
+/**
+ * docs/compatibility.md: what a release stored opens, whole, however long ago that was. The README of each fixture says what it
+ * holds.
+ */
+
+const FIXTURES = new URL('../../fixtures/', import.meta.url)
+const OUTPUTS = fileURLToPath(new URL('../../../scripts/surface/outputs.ts', import.meta.url))
+
+/** The mesh of the fixture whose tests run. */
+let stored: CliMesh
+
+async function unpack(archive: string, folder: string): Promise<void> {
+  await unpackTar(zstdDecompressSync(readFileSync(new URL(archive, FIXTURES))), folder)
+}
+
+async function open(fixture: string): Promise<void> {
+  stored = new CliMesh('compatibility')
+  await unpack(`${fixture}/mesh.tar.zst`, stored.cwd)
+  await stored.up('--workers', '1', '--http', '127.0.0.1:0')
+}
+
+async function run(...args: string[]): Promise<CommandResult> {
+  const ran = await stored.run(...args)
+  expect(ran, ran.stderr).toMatchObject({ code: 0 })
+  return ran
+}
+
+async function expectChecksums(fixture: string, count: number): Promise<void> {
+  const sums = readFileSync(new URL(`${fixture}/checksums.txt`, FIXTURES), 'utf8')
+  const paths = sums.split('\n').flatMap(line => line.split('  ')[1] ?? [])
+  expect(paths).toHaveLength(count)
+  expect((await run('fs', 'checksum', ...paths)).stdout).toBe(sums)
+}
+
+describe('a mesh of 0.3.0', () => {
+  const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n)
+  const byKey = pairs => pairs.toSorted(([a], [b]) => a - b)
+  const TOWNS = ['Faro', 'Brno', 'Ys/Bay é', null]
+  const ROWS = upTo(30).map(n => ({ n, town: TOWNS[n % 3] }))
+  const TOTALS = TOWNS.map((town, at) => ({ town, total: 1_300 + 26 * at }))
+  const LINES = upTo(3_000).map(n => `line é ${n}`)
+  let mesh: Mesh
+  const query = (text: string) => mesh.sql(text, { integers: 'number' }).collect()
+  const read = async (path: string) => Buffer.concat(await Array.fromAsync(mesh.fs.get(path)))
+
+  beforeAll(async () => {
+    await open('mesh-0.3')
+    mesh = await connect({ from: stored.cwd })
+  })
+  afterAll(async () => {
+    await mesh?.close()
+    await stored[Symbol.asyncDispose]()
+  })
+
+  test('files have the content that they had, in every replica', async () => {
+    await expectChecksums('mesh-0.3', 9)
+    await run('fs', 'verify', '/')
+  })
+
+  test('an unfinished job finds its bundle, modules, classes, broadcast and variables, and keeps its saved parts', async () => {
+    await mesh.detachedJob('6857c1d65ad0/1').wait()
+    const saved = await query("from '/later/modules' order by n")
+    expect(saved).toMatchObject(
+      upTo(40).map(n => ({
+        n,
+        odd: n % 2,
+        text: `pike ${1_000 * n} number function ${4 * n + 80} perch 19 9 kg false number`,
+      })),
+    )
+    expect(saved.filter(({ early }) => early)).toHaveLength(29)
+  })
+
+  test('an unfinished query ends', async () => {
+    await mesh.detachedJob('ffc987e6ab3c/1').wait()
+    expect(await mesh.jsonLines('/later/query').collect()).toEqual([
+      { town: 'Ys/Bay é', n: 7, total: 98 },
+      { town: null, n: 7, total: 105 },
+      { town: 'Faro', n: 8, total: 112 },
+      { town: 'Brno', n: 8, total: 120 },
+    ])
+  })
+
+  describe.each([
+    ['before', 'b2cdd94a3583/1', 'f410951bcedc/1', 'd19fdb3089cc/1'],
+    ['after', 'bdaa1b6fb48d/1', '9cfc01196d59/1', '7c484814729e/1'],
+  ])('written %s the snapshot of the log', (when, sumsJob, queryJob, failedJob) => {
+    test('packed, appended, concatenated, truncated and renamed files', async () => {
+      const files = `/${when}/files`
+      const small = upTo(60).flatMap(n => (n % 12 === 0 ? [] : `${when} ${n}`))
+      expect((await mesh.textFile(`/${when}/small`).collect()).sort()).toEqual(small.sort())
+      expect(await mesh.textFile([`${files}/appended`, `${files}/joined`]).collect()).toEqual([
+        ...LINES,
+        ...LINES,
+      ])
+      await mesh.fs.undelete(`${files}/cut`, { to: `${files}/uncut` })
+      const whole = await read(`${files}/uncut`)
+      expect(String(whole)).toBe(`${LINES.join('\n')}\n`)
+      expect(whole.subarray(0, 30_006).equals(await read(`${files}/.snapshot/early/appended`))).toBe(true)
+      await mesh.fs.append(`${files}/renamed`, 'more\n')
+      expect(String(await read(`${files}/renamed`))).toBe('new\nmore\n')
+    })
+
+    test('saved datasets, and a dropped table', async () => {
+      for (const format of ['parquet', 'csv', 'jsonl'])
+        expect(await query(`select n, town from '/${when}/${format}' order by n`), format).toEqual(ROWS)
+      expect(String(await read(`/${when}/named/a/b.bin`))).toBe('A\0B')
+      const [[array, bare]] = await mesh.objectFile(`/${when}/objects`).collect()
+      expect([[...array], array.extra, bare.a, Object.getPrototypeOf(bare)]).toEqual([[1], 2, 1, null])
+      await mesh.fs.undelete(`/tables/${when}_dropped`)
+      expect(await query(`from ${when}_dropped order by n`)).toEqual([{ n: 1 }, { n: 2 }])
+    })
+
+    test('waiting results, and their events', async () => {
+      expect(Object.fromEntries(await mesh.detachedJob(sumsJob).result({ keep: true }))).toEqual({
+        0: 1_683,
+        1: 1_617,
+        2: 1_650,
+      })
+      expect(await mesh.detachedJob(queryJob).result({ keep: true })).toEqual(TOTALS)
+      const { events } = await mesh.jobHistory(sumsJob)
+      expect([events[0]?.type, events.at(-1)?.type]).toEqual(['job-started', 'job-ended'])
+    })
+
+    test('a failed save resumes, so its recomputed shuffle has the logged checksum', async () => {
+      const job = mesh.detachedJob(failedJob)
+      expect(await job.status()).toMatchObject({ status: 'failed' })
+      await job.resume()
+      await job.wait()
+      const saved = byKey(await mesh.jsonLines(`/${when}/resumed`).collect())
+      expect(saved.map(row => row.slice(0, 2))).toEqual(upTo(40).map(n => [n, 2_000 * n + 40_000]))
+      expect(saved.filter(([, , isEarly]) => isEarly)).toHaveLength(30)
+    })
+  })
+
+  test('tables and views keep their rows, versions and constraints', async () => {
+    expect(await query('select * replace (price::double as price) from sales order by id')).toEqual(
+      upTo(104).map(id => ({
+        id,
+        town: TOWNS[id % 4],
+        price: id / 4,
+        day: new Date(Date.UTC(2020, 0, 1 + id)),
+        tags: [id, null],
+      })),
+    )
+    expect(await mesh.table('sales', { version: 7 }).count()).toBe(7)
+    expect(await query('from "Best é"')).toEqual([TOTALS[3]])
+    expect(await query("select n, town from '/lake/use' order by n")).toEqual([
+      ...ROWS.filter(({ town }) => town !== 'Faro'),
+      { n: 99, town: 'Faro' },
+    ])
+    const insert = id => mesh.execute(`insert into sales (id, town) values (${id}, 'Faro')`)
+    await expect(insert(null)).rejects.toMatchObject({ code: 'SQL_FAILED' })
+    expect(await insert(104)).toMatchObject({ version: 105 })
+  })
+
+  test('used invitations stay used', async ({ skip }) => {
+    const { peers } = await findMesh({ from: stored.cwd })
+    skip(
+      !peers.some(address => address.includes('/tcp/36297/')),
+      'another socket has the port that they name',
+    )
+    await using empty = await tempFolder('invited')
+    for (const code of readFileSync(new URL('mesh-0.3/invitations.txt', FIXTURES), 'utf8').trim().split('\n'))
+      expect(await stored.run('join', code, '--client', '--dir', empty.path)).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/\bused\b/),
+      })
+  })
+
+  test('commands print the fields, and end with the codes, that scripts of a release know', async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
+      cwd: stored.cwd,
+      env: commandEnvironment(),
+    })
+    expect(complaint('outputs', stdout.trim().split('\n'))).toBe('')
+  })
+})
+
+describe.runIf(isFull)('a mesh of 0.2.0', () => {
+  const TOKENS = { present: 'ee6f1980076a60141fb17c49c41d43a6', former: '08d26494d5776f5afc6aa05a763fd9eb' }
+  const TOWNS = ['Faro', 'Brno', 'Ys, Bay']
+  const SUMS = TOWNS.toSorted().map(town => ({ town, litres: 4_950 }))
+
+  beforeAll(() => open('mesh-0.2'))
+  afterAll(() => stored[Symbol.asyncDispose]())
+
+  test('files, those of a snapshot too, have the content that they had', async () => {
+    await expectChecksums('mesh-0.2', 6)
+  })
+
+  test('what WebHDFS set is kept, and what it removed comes back from the trash', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const { fs } = mesh
+    expect(await fs.stat('/web/use.csv')).toMatchObject({
+      owner: 'ann',
+      mode: 0o640,
+      modifiedMs: 1.6e12,
+      format: 'csv',
+    })
+    expect(await fs.stat('/web/long é.txt')).toMatchObject({ replication: 2, partitions: 3 })
+    expect(await fs.quota('/web')).toMatchObject({ names: { limit: 50 } })
+    await run('fs', 'undelete', '/web/removed.csv')
+    const { sizeBytes } = await fs.stat('/web/removed.csv')
+    expect((await run('fs', 'cat', '/web/removed.csv')).stdoutBytes).toHaveLength(sizeBytes)
+    // A second try finds it where the first one did.
+    await fs.rm('/web/removed.csv')
+  })
+
+  test('data sets that SQL and jobs saved have the rows that they had', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    expect(await mesh.sql("from '/sql/parquet' order by id").collect()).toEqual(
+      Array.from({ length: 300 }, (_, n) => ({
+        id: BigInt(n),
+        town: TOWNS[n % 3],
+        price: ((n * 7) % 100) / 4,
+        day: new Date(Date.UTC(2020, 0, 1 + n)),
+        pair: [BigInt(n), null],
+        box: { n: BigInt(n) },
+        rest: n % 5 === 0 ? null : BigInt(n % 5),
+      })),
+    )
+    expect(await mesh.parquet('/sql/parquet').count()).toBe(300)
+    expect(await mesh.sql("from '/sql/csv'", { integers: 'number' }).collect()).toEqual(SUMS)
+    expect(await mesh.jsonLines('/sql/jsonl').collect()).toEqual(SUMS)
+    expect(await mesh.objectFile('/saved/objects').collect()).toEqual(
+      Array.from({ length: 50 }, (_, n) => [
+        n,
+        { big: BigInt(n) ** 15n, when: new Date(n), set: new Set([`s${n}`]) },
+      ]),
+    )
+  })
+
+  test('the results of detached jobs still wait, and their events are known', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const sums = mesh.detachedJob<[number, number][]>('b7b87e977e15/1')
+    await waitFor('its expiry to be postponed', async () => {
+      const { keptUntilMs = 0 } = await sums.status()
+      return keptUntilMs > Date.now()
+    })
+    expect((await sums.result({ keep: true })).toSorted(([a], [b]) => a - b)).toEqual([
+      [0, 1_683],
+      [1, 1_617],
+      [2, 1_650],
+    ])
+    expect(await mesh.detachedJob('c75660275a33/1').result({ keep: true })).toEqual(SUMS)
+    const { events } = await mesh.jobHistory(sums.jobId)
+    expect([events.length, events[0]?.type, events.at(-1)?.type]).toEqual([24, 'job-started', 'job-ended'])
+  })
+
+  test('unfinished detached jobs end well', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    // Three of its four parts were saved already, so keys must go to the partitions that they went to then.
+    await mesh.detachedJob('ef63c8f745af/1').wait()
+    const joined = await mesh.jsonLines<[number, unknown]>('/later/join').collect()
+    expect(joined.toSorted(([a], [b]) => a - b)).toEqual(
+      Array.from({ length: 40 }, (_, n) => [n, [n * n, n * n]]),
+    )
+    await mesh.detachedJob('bf2525be41c1/1').wait()
+    expect(await mesh.jsonLines('/later/query').collect()).toEqual(SUMS)
+  })
+
+  test('only the token of the rotated key opens WebHDFS, and the key can be rotated again', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const url = await waitFor('HTTP', async () => (await mesh.report()).peers[0]?.vitals?.http)
+    const statusWith = async (token: string): Promise<number> => {
+      const answer = await new WebHdfsClient(url, token).ask('GET', '/web/use.csv', 'OPEN')
+      await answer.arrayBuffer()
+      return answer.status
+    }
+    expect([await statusWith(TOKENS.present), await statusWith(TOKENS.former)]).toEqual([200, 401])
+    await run('key', 'rotate')
+    const { token } = await stored.json<{ token: string }>('token')
+    expect([await statusWith(token), await statusWith(TOKENS.present)]).toEqual([200, 401])
+  })
+})
+
+describe.runIf(isFull)('a mesh of 0.1.0', () => {
+  /** Where its peers listened, and will look for each other first. */
+  const OLD_PORTS = [33_851, 37_155, 45_437]
+  const DETACHED_JOB = '47473b823c11/1'
+  const ROWS = Array.from({ length: 200 }, (_, n) => ({
+    n,
+    square: n * n,
+    text: `row ${n} é 漢 "q"`,
+    odd: n % 2 === 1,
+  }))
+  const strangers: Server[] = []
+
+  /** Somebody else has the port by now, takes connections and never answers. The test itself: no real stranger is bothered. */
+  async function takePort(port: number): Promise<void> {
+    await waitFor(`port ${port} of this machine, which another program has`, async () => {
+      const server = createServer().listen(port, '127.0.0.1')
+      await once(server, 'listening')
+      return strangers.push(server)
+    })
+  }
+
+  beforeAll(async () => {
+    await Promise.all(OLD_PORTS.map(takePort))
+    await open('mesh-0.1')
+  })
+
+  afterAll(async () => {
+    for (const server of strangers) server.close()
+    await stored[Symbol.asyncDispose]()
+  })
+
+  test('files, those of a snapshot too, have the content that they had', async () => {
+    await expectChecksums('mesh-0.1', 4)
+  })
+
+  test('saved data sets of every format have the rows that they had', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const objects = await mesh.objectFile<{ n: number }>('/saved/objects').collect()
+    expect(objects.toSorted((a, b) => a.n - b.n)).toEqual(
+      ROWS.map(row => ({
+        ...row,
+        text: `${row.text}, \t`,
+        when: new Date(1.6e12 + row.n * 86_400_000),
+        big: BigInt(row.n) ** 20n,
+        none: row.n % 3 === 0 ? null : row.n / 3,
+      })),
+    )
+    expect(await mesh.objectFile('/saved/odd-objects').collect()).toEqual([
+      new Map([['a', new Set([1, 2])]]),
+      new Float64Array([1.5, -0]),
+      [undefined, Number.NaN, -0],
+      'x'.repeat(3_000),
+    ])
+    const byNumber = mesh.parquet('/saved/parquet').sortBy(row => row['n'])
+    expect(await byNumber.collect()).toEqual(ROWS)
+    expect(await mesh.jsonLines('/saved/jsonl').collect()).toEqual(ROWS)
+    for (const path of ['/saved/text', '/saved/text-gz'])
+      expect(await mesh.textFile(path).collect()).toEqual(
+        Array.from({ length: 1_000 }, (_, n) => `line ${n}`),
+      )
+  })
+
+  test('the result of a detached job still waits, and its events are known', async () => {
+    const { stdout } = await run('job', 'result', DETACHED_JOB, '--keep', '--json')
+    const result = Array.from({ length: 10 }, (_, n) => ({ n, when: new Date(n * 1_000).toISOString() }))
+    expect(JSON.parse(stdout)).toEqual({ result })
+    await using mesh = await connect({ from: stored.cwd })
+    expect(await mesh.jobs()).toContainEqual(
+      expect.objectContaining({ jobId: DETACHED_JOB, name: 'collect', status: 'done' }),
+    )
+    const { events } = await mesh.jobHistory('a60b6efb20d7/1')
+    expect(viewJob('a60b6efb20d7/1', events)).toMatchObject({
+      name: 'saveAsObjectFile',
+      status: 'done',
+      stages: [{ tasks: 4 }],
+    })
+  })
+
+  test('the trash, a quota, a snapshot and numbers of copies are kept', async () => {
+    await run('fs', 'undelete', '/saved/csv/part-00000.csv')
+    await using mesh = await connect({ from: stored.cwd })
+    const cells = ROWS.map(({ n, square, text, odd }) => [String(n), String(square), text, String(odd)])
+    expect(await mesh.csv('/saved/csv').collect()).toEqual(cells)
+    // A second try finds it where the first one did.
+    await mesh.fs.rm('/saved/csv/part-00000.csv')
+    expect(await mesh.fs.quota('/books')).toMatchObject({
+      names: { limit: 50 },
+      bytes: { limit: 10 * 2 ** 30 },
+    })
+    expect(await mesh.fs.snapshots('/books')).toMatchObject([{ name: 'first' }])
+    expect(await mesh.fs.ls('/books')).toMatchObject([
+      { name: 'n.txt', replication: 3, partitions: 7, mode: 0o640 },
+      { name: 'odd name é.txt', replication: 2, partitions: 1 },
+    ])
+  })
+})
+
+test('a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job', async () => {
+  await using alone = await tempFolder('compatibility-alone')
+  await unpack('peer-0.1/peer.tar.zst', alone.path)
+  // What the last part of the job waits for; worker threads begin with a copy.
+  process.env['RELEASED'] = 'yes'
+  await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
+  await peer.ready()
+  const { fs } = peer.mesh
+  const namesIn = async (path: string): Promise<string[]> => (await fs.ls(path)).map(({ name }) => name)
+  const result = await peer.mesh.detachedJob<[string, number][]>('8d830130f7de/1').result()
+  expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
+    ['0', 6],
+    ['1', 3],
+    ['4', 3],
+    ['5', 3],
+    ['6', 3],
+    ['7', 3],
+  ])
+  expect(await namesIn('/kept')).toEqual(['0.txt', '4.txt', '5.txt', '6.txt', '7.txt', 'one.txt'])
+  expect(await namesIn('/kept/.snapshot/before')).toContain('3.txt')
+  expect(await peer.mesh.textFile('/kept/0.txt').collect()).toEqual(['0 file', '0 more'])
+  expect(await peer.mesh.textFile('/kept/.snapshot/before/0.txt').collect()).toEqual(['0 file'])
+  expect(await fs.quota('/kept')).toMatchObject({ names: { limit: 100 } })
+  expect((await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b)).toEqual(
+    Array.from({ length: 30 }, (_, n) => n),
+  )
+})

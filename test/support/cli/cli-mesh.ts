@@ -1,0 +1,92 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { shoal, type CommandResult } from './cli-process.ts'
+import { WarmShoal } from './warm-shoal.ts'
+
+/**
+ * A mesh that `shoal up` starts in a temporary folder. Its peers outlive that command, so this class kills them, also
+ * when the tests are interrupted.
+ */
+export class CliMesh implements AsyncDisposable {
+  readonly cwd: string
+  readonly #warm = new WarmShoal()
+  readonly #end = (): void => {
+    for (const name of this.pids().keys()) this.kill(name)
+    rmSync(this.cwd, { recursive: true, force: true, maxRetries: 5 })
+  }
+
+  /** Starts no peers; call `up`. */
+  constructor(name: string) {
+    this.cwd = mkdtempSync(join(tmpdir(), `shoal-${name}-`))
+    process.once('exit', this.#end)
+  }
+
+  /** @throws what `shoal up` says when it fails */
+  async up(...args: readonly string[]): Promise<string> {
+    const ran = await shoal(['up', ...args], { cwd: this.cwd })
+    if (ran.code !== 0) throw new Error(`shoal up ended with ${ran.code}: ${ran.stderr}`)
+    return ran.stdout
+  }
+
+  /** A command that needs no process of its own (see `WarmShoal`). */
+  async run(...args: readonly string[]): Promise<CommandResult> {
+    return await this.#warm.run(args, this.cwd)
+  }
+
+  /** Like `run`, in another working directory. */
+  async runIn(cwd: string, ...args: readonly string[]): Promise<CommandResult> {
+    return await this.#warm.run(args, cwd)
+  }
+
+  /** Runs a command in its own process, with `input` on standard input. */
+  async runWithInput(input: string | Uint8Array, ...args: readonly string[]): Promise<CommandResult> {
+    return await shoal(args, { cwd: this.cwd, input })
+  }
+
+  /** @throws when it fails */
+  async json<T>(...args: readonly string[]): Promise<T> {
+    const ran = await this.run(...args, '--json')
+    if (ran.code !== 0) throw new Error(`shoal ${args.join(' ')} ended with ${ran.code}: ${ran.stderr}`)
+    return JSON.parse(ran.stdout) as T
+  }
+
+  /** The processes that hold the data directories, by the names of their peers. */
+  pids(): Map<string, number> {
+    const peers = join(this.cwd, '.shoal', 'peers')
+    const found = new Map<string, number>()
+    if (!existsSync(peers)) return found
+    for (const peer of readdirSync(peers)) {
+      for (const name of readdirSync(join(peers, peer))) {
+        const pid = Number(/^lock\.(\d+)\./.exec(name)?.[1])
+        if (isShoal(pid)) found.set(peer, pid)
+      }
+    }
+    return found
+  }
+
+  /** Sends SIGKILL, if the peer is running. */
+  kill(name: string): void {
+    const pid = this.pids().get(name)
+    try {
+      if (pid !== undefined) process.kill(pid, 'SIGKILL')
+    } catch {
+      // It has ended since.
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#warm[Symbol.dispose]()
+    this.#end()
+    process.off('exit', this.#end)
+  }
+}
+
+/** The pid in a lock file may have been reused by another process. */
+export function isShoal(pid: number): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('shoal.js')
+  } catch {
+    return false
+  }
+}

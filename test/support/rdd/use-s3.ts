@@ -1,0 +1,218 @@
+import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import {
+  createServer,
+  request,
+  type IncomingMessage,
+  type RequestListener,
+  type ServerResponse,
+} from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { devNull } from 'node:os'
+import { buffer } from 'node:stream/consumers'
+import { S3 } from '@aws-sdk/client-s3'
+import { afterAll, afterEach, beforeAll } from 'vitest'
+import { REMOTE } from '../../../src/rdd/io/remote/config.ts'
+import { ciToolPath, requiresTools } from '../ci-tools.ts'
+
+const MOTO = process.env['MOTO_SERVER'] ?? ciToolPath('moto', 'moto_server')
+
+export const hasS3 = requiresTools || existsSync(MOTO)
+if (!hasS3)
+  console.warn('skipped: the tests of S3, which need moto. Install it as .ci/run does, or set MOTO_SERVER')
+
+export const PROGRAM_KEYS = {
+  AWS_ACCESS_KEY_ID: 'PROGRAMKEYID',
+  AWS_SECRET_ACCESS_KEY: 'program-secret-3f9a',
+  AWS_SESSION_TOKEN: 'program-token-77c1',
+}
+
+/** A web server on loopback. */
+export async function serve(listener: RequestListener): Promise<{ url: string } & AsyncDisposable> {
+  const server = createServer(listener).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    async [Symbol.asyncDispose]() {
+      server.closeAllConnections()
+      await server[Symbol.asyncDispose]()
+    },
+  }
+}
+
+/** Other limits for this process, until the result is disposed of. */
+export function withLimits(limits: Partial<Record<keyof typeof REMOTE, number>>): Disposable {
+  const before = { ...REMOTE }
+  Object.assign(REMOTE, limits)
+  return { [Symbol.dispose]: () => void Object.assign(REMOTE, before) }
+}
+
+export interface Seen {
+  method: string
+  url: string
+  range: string | undefined
+  /** The access key that signed it. */
+  signer: string | undefined
+}
+
+/** `break` sends half of the body, and `lose` nothing of the answer; then both close the connection. */
+type Fault = 'throttle' | 'deny' | 'break' | 'lose' | undefined
+
+/** Moto behind a proxy that records requests and injects faults. */
+export class TestS3 {
+  seen: Seen[] = []
+  fault: (request: Seen) => Fault | Promise<Fault> = () => undefined
+  /** All that a process needs to use this server and no other host. */
+  variables: Record<string, string> = {}
+  readonly #resources = new AsyncDisposableStack()
+  #direct: S3 | undefined
+  #buckets = 0
+
+  /** A client that bypasses the proxy. */
+  get direct(): S3 {
+    return this.#direct!
+  }
+
+  async start(): Promise<void> {
+    const child = spawn(MOTO, ['-H', '127.0.0.1', '-p', '0'], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+      env: { AWS_EC2_METADATA_DISABLED: 'true' },
+    })
+    await once(child, 'spawn')
+    const kill = (): void => void child.kill('SIGKILL')
+    process.once('exit', kill)
+    this.#resources.defer(() => {
+      process.off('exit', kill)
+      kill()
+    })
+    const endpoint = await addressOf(child)
+    const proxy = this.#resources.use(
+      await serve(
+        (incoming, outgoing) =>
+          void this.#forward(endpoint, incoming, outgoing).catch(() => outgoing.destroy()),
+      ),
+    )
+    this.variables = {
+      AWS_ENDPOINT_URL: proxy.url,
+      AWS_EC2_METADATA_DISABLED: 'true',
+      AWS_CONFIG_FILE: devNull,
+      AWS_SHARED_CREDENTIALS_FILE: devNull,
+      ...PROGRAM_KEYS,
+    }
+    const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+    this.#direct = new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true })
+    this.#resources.defer(() => this.direct.destroy())
+  }
+
+  async stop(): Promise<void> {
+    await this.#resources.disposeAsync()
+  }
+
+  /** A new bucket, as `s3://name`. */
+  async bucket(objects: Record<string, string | Uint8Array> = {}): Promise<string> {
+    const name = `bucket-${++this.#buckets}`
+    await this.direct.createBucket({ Bucket: name })
+    for (const [key, content] of Object.entries(objects)) await this.put(`s3://${name}/${key}`, content)
+    return `s3://${name}`
+  }
+
+  async put(path: string, content: string | Uint8Array): Promise<void> {
+    await this.direct.putObject({ ...named(path), Body: Buffer.from(content) })
+  }
+
+  async get(path: string): Promise<Buffer> {
+    return Buffer.from(await (await this.direct.getObject(named(path))).Body!.transformToByteArray())
+  }
+
+  async keys(bucket: string): Promise<string[]> {
+    const { Contents = [] } = await this.direct.listObjectsV2({ Bucket: named(bucket).Bucket })
+    return Contents.map(({ Key }) => Key!)
+  }
+
+  /** The keys of the uploads that are neither completed nor aborted. */
+  async uploads(bucket: string): Promise<string[]> {
+    const { Uploads = [] } = await this.direct.listMultipartUploads({ Bucket: named(bucket).Bucket })
+    return Uploads.map(({ Key }) => Key!)
+  }
+
+  async #forward(endpoint: string, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    const { method = '', url = '' } = incoming
+    const { expect: _, ...headers } = incoming.headers
+    const seen = {
+      method,
+      url,
+      range: headers.range,
+      signer: /Credential=(\w+)/.exec(headers.authorization ?? '')?.[1],
+    }
+    const sent = await buffer(incoming)
+    this.seen.push(seen)
+    const fault = await this.fault(seen)
+    if (fault === 'throttle' || fault === 'deny') {
+      const [status, code] = fault === 'deny' ? [403, 'AccessDenied'] : [503, 'SlowDown']
+      outgoing
+        .writeHead(status)
+        .end(`<Error><Code>${code}</Code><Message>Not for ${seen.signer}.</Message></Error>`)
+      return
+    }
+    const forwarded = request(endpoint, { method, path: url, headers, agent: false }).end(sent)
+    const [answer] = (await once(forwarded, 'response')) as [IncomingMessage]
+    const body = await buffer(answer)
+    if (fault === 'lose') return void outgoing.destroy()
+    outgoing.writeHead(answer.statusCode!, answer.headers)
+    if (fault === 'break')
+      outgoing.write(body.subarray(0, Math.ceil(body.length / 2)), () => outgoing.destroy())
+    else outgoing.end(body)
+  }
+}
+
+/** An S3 server for the tests of a file or group. Meanwhile this process has its variables, and no other `AWS_*` ones. */
+export function useS3(): TestS3 {
+  const s3 = new TestS3()
+  let before: Record<string, string | undefined> = {}
+  beforeAll(async () => {
+    before = setAwsVariables({ AWS_EC2_METADATA_DISABLED: 'true' })
+    await s3.start()
+    setAwsVariables(s3.variables)
+  })
+  afterEach(() => {
+    s3.fault = () => undefined
+    s3.seen = []
+    setAwsVariables(s3.variables)
+  })
+  afterAll(async () => {
+    setAwsVariables(before)
+    await s3.stop()
+  })
+  return s3
+}
+
+/** Replaces all of them, and returns the earlier ones. */
+export function setAwsVariables(
+  variables: Record<string, string | undefined>,
+): Record<string, string | undefined> {
+  const before = Object.entries(process.env).filter(([name]) => name.startsWith('AWS_'))
+  for (const [name] of before) delete process.env[name]
+  for (const [name, value] of Object.entries(variables)) if (value !== undefined) process.env[name] = value
+  return Object.fromEntries(before)
+}
+
+function named(path: string): { Bucket: string; Key: string } {
+  const [Bucket = '', ...names] = path.slice('s3://'.length).split('/')
+  return { Bucket, Key: names.join('/') }
+}
+
+function addressOf(child: ChildProcess): Promise<string> {
+  const { promise, resolve, reject } = Promise.withResolvers<string>()
+  let printed = ''
+  const read = (chunk: Buffer): void => {
+    printed += chunk.toString()
+    const [, address] = /Running on (http:\/\/127\.0\.0\.1:\d+)\s/.exec(printed) ?? []
+    if (address === undefined) return
+    child.stderr?.off('data', read).resume()
+    resolve(address)
+  }
+  child.stderr?.on('data', read)
+  child.once('error', reject).once('exit', () => reject(new Error(`moto exited: ${printed}`)))
+  return promise
+}
