@@ -1,8 +1,8 @@
 import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 
 import type { PackageReference } from './packages/package-exports.ts'
-import type { PackageDependency } from './packages/packages.ts'
 import type { ImportedName } from './worker-modules.ts'
+import type { PackageDependency } from './package-dependency.ts'
 
 /**
  * A captured closure as plain data: a table of nodes, and values that point into it. Only capture creates function

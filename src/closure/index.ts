@@ -15,14 +15,10 @@ export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-gra
 export { isPlainData } from './capture/plain-data.ts'
 export { withoutHelperNames } from './deserialize/parsing-calls.ts'
 export { deserializeClosure, deserializeValue, type DeserializeContext } from './deserialize/deserialize.ts'
-export { packagesInBytes, SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
-export {
-  distinctDependencies,
-  packageMissing,
-  Packages,
-  usePackagesOf,
-  type PackageDependency,
-} from './packages/packages.ts'
+export { SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
+export { packagesInBytes } from './package-dependency.ts'
+export { distinctDependencies, packageMissing, Packages, usePackagesOf } from './packages/packages.ts'
+export type { PackageDependency } from './package-dependency.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
 export { linkClosures } from './capture/link-closures.ts'

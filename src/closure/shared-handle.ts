@@ -1,7 +1,4 @@
-import type { PackageDependency } from './packages/packages.ts'
-
-/** The packages that a shared variable's encoded value depends on. A closure that holds these bytes needs them too. */
-export const packagesInBytes = new WeakMap<object, readonly PackageDependency[]>()
+import type { PackageDependency } from './package-dependency.ts'
 
 /** The serialized form of a broadcast or accumulator. */
 export interface ShippedHandle {

@@ -15,11 +15,12 @@ import { withNativeImports } from '../program/vite-imports.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
-import { importDependency, type PackageDependency } from '../packages/packages.ts'
+import { importDependency } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
 import { isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
+import type { PackageDependency } from '../package-dependency.ts'
 
 /** The closure graph under construction, which receives the values that functions refer to. */
 export interface CaptureGraph {

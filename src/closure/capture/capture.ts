@@ -28,8 +28,9 @@ import { textsOf, withInferredNames } from './environment-reads.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
-import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
+import { SharedHandle } from '../shared-handle.ts'
 import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
+import { packagesInBytes } from '../package-dependency.ts'
 
 export interface CaptureOptions {
   /** Bytes of text and values. @default 1 MiB */

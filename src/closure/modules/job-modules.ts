@@ -3,7 +3,7 @@ import { environmentWarnings } from '../capture/environment-reads.ts'
 import { encodeClosure } from '../closure-codec.ts'
 import { settingsMissing } from '../forbidden-effects.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
-import { distinctDependencies, dependenciesOf, type PackageDependency } from '../packages/packages.ts'
+import { distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import { indexScopesOf } from '../program/scope-index.ts'
 import { ownModules, type OwnModule } from '../program/own-modules.ts'
 import type { SharedHandle } from '../shared-handle.ts'
@@ -22,6 +22,7 @@ import { Reachability } from './reachability.ts'
 import { settingsOf } from './settings.ts'
 import { shipmentOf } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
+import type { PackageDependency } from '../package-dependency.ts'
 
 /** What the functions of one action need beside their closures. */
 export interface JobModules {

@@ -2,9 +2,10 @@ import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
-import { dependenciesOf, type PackageDependency } from '../packages/packages.ts'
+import { dependenciesOf } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
+import type { PackageDependency } from '../package-dependency.ts'
 
 /**
  * A module may name a data set that only the program reads. Larger files are sent only if `runtimeEnv.files` lists

@@ -13,17 +13,7 @@ import {
   type Manifest,
 } from './package-files.ts'
 import { undeclaredAdvice, undeclaredPackage } from './undeclared-package.ts'
-
-/** A package that closures depend on. */
-export interface PackageDependency {
-  name: string
-  /** The version of the package where the closure was captured; undefined when the package is not there. */
-  version?: string
-  /**
-   * The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it installed.
-   */
-  root?: string
-}
+import type { PackageDependency } from '../package-dependency.ts'
 
 /** A package that a peer lacks, or has in an incompatible version. */
 export interface MissingPackage {

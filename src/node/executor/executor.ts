@@ -214,19 +214,14 @@ export class Executor {
   async #reportCacheChanges(): Promise<void> {
     const leader = this.#ports.leader()
     if (leader === undefined) return
-    const cacheUsage = this.#cached.takeChanges()
-    if (cacheUsage.length === 0) return
+    const kept = this.#cached.takeChanges()
+    if (kept.length === 0) return
     const options = { timeoutMs: EXECUTOR.cacheReportTimeoutMs }
     try {
-      await this.#ports.transport.call(
-        leader,
-        partitionsCached,
-        { term: this.#endpoint.term, cacheUsage },
-        options,
-      )
+      await this.#ports.transport.call(leader, partitionsCached, { term: this.#endpoint.term, kept }, options)
     } catch {
       // They go with the next task report instead.
-      this.#cached.restoreChanges(cacheUsage)
+      this.#cached.restoreChanges(kept)
     }
   }
 

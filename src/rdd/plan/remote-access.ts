@@ -3,7 +3,6 @@ import type * as schema from './schema/plan-schema.ts'
 
 /** How plans name objects in S3 and on web servers, and what tasks need to read them. */
 
-export type S3Credentials = z.infer<typeof schema.s3Keys>
 export type S3Access = z.infer<typeof schema.s3Access>
 export type RemoteAccess = NonNullable<z.infer<typeof schema.plan>['remote']>
 

@@ -166,7 +166,7 @@ export class ModelMesh {
 
   #report(peer: ModelPeer, jobId: string, id: TaskId, outcome: EndedOutcome): void {
     peer.reports.push({ type: 'task-ended', peer: peer.name, jobId, id, outcome })
-    const { refillTasks, reportLingerMs: reportLingerMs, reportLingerLongMs: reportLingerLongMs } = EXECUTOR
+    const { refillTasks, reportLingerMs, reportLingerLongMs } = EXECUTOR
     const queued = peer.queue.length
     const isLow = queued === 0 || (queued <= refillTasks && peer.reports.length >= 2 * refillTasks)
     const tell = (): void => {

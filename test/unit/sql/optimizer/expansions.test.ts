@@ -60,7 +60,9 @@ test.runIf(isFull)(
     await checked(`select * exclude ("avg", std, q25, q50, q75), std::double from (summarize ${source})`)
     const summary = mesh.sql(`summarize ${source}`, { tuning: WAYS['in place'] })
     for (const { column_name: name, q25, q50, q75 } of await summary.collect()) {
-      const shares = [q25, q50, q75].map(value => `count_if(${name} <= '${value}') / count(${name})`)
+      const shares = [q25, q50, q75].map(
+        value => `count_if(${String(name)} <= '${String(value)}') / count(${String(name)})`,
+      )
       const [found] = await rows(`select ${shares.join(', ')} from (${source})`)
       expect(found!.map(Number)).toEqual([0.25, 0.5, 0.75].map(share => expect.closeTo(share, 2)))
     }

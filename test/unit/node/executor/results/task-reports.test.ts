@@ -116,7 +116,7 @@ test('while tasks wait for a worker, reports wait for each other; the leader hea
 })
 
 test('reports wait longer while the queue is long, and no longer once it is short', async () => {
-  const { refillTasks, reportLingerMs: reportLingerMs } = EXECUTOR
+  const { refillTasks, reportLingerMs } = EXECUTOR
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   add(0, '', WORKERS * refillTasks + 1)
