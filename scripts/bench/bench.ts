@@ -6,7 +6,7 @@
 import { Argument, Command, Option } from 'commander'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
-import { door, webHdfs } from './http.ts'
+import { http, webHdfs } from './http.ts'
 import { failover } from './failures/failover.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'
@@ -54,7 +54,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   cores,
   'delta-log': deltaLog,
   files,
-  door,
+  http,
   webhdfs: webHdfs,
   failover,
   membership,

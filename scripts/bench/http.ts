@@ -17,7 +17,7 @@ const SETTLE_MS = 30_000
 const SAMPLE_MS = 20_000
 
 /** The cost of an unused HTTP server to a peer: at start-up, and when idle. */
-export async function door(figures: Figures): Promise<void> {
+export async function http(figures: Figures): Promise<void> {
   await using meshes = new AsyncDisposableStack()
   const pids: Record<'open' | 'shut', number[]> = { open: [], shut: [] }
   const start = (kind: keyof typeof pids) => async (): Promise<number> => {
@@ -28,7 +28,7 @@ export async function door(figures: Figures): Promise<void> {
   }
   const { open, shut } = await interleaved(ROUNDS, { open: start('open'), shut: start('shut') })
   figures.add({
-    name: 'shoal up of one peer with its door',
+    name: 'shoal up of one peer with its HTTP server',
     value: ms(open),
     against: `without ${ms(shut)}`,
     score: open / shut,
@@ -38,18 +38,18 @@ export async function door(figures: Figures): Promise<void> {
   const before = new Map([...pids.open, ...pids.shut].map(pid => [pid, cpuSeconds(pid)]))
   await sleep(SAMPLE_MS)
   const compare = (name: string, unit: string, atMost: number, measure: (pid: number) => number): void => {
-    const [withDoor, without] = [median(pids.open.map(measure)), median(pids.shut.map(measure))]
+    const [withHttp, without] = [median(pids.open.map(measure)), median(pids.shut.map(measure))]
     figures.add({
       name,
-      value: `${withDoor.toFixed(2)} ${unit}`,
+      value: `${withHttp.toFixed(2)} ${unit}`,
       against: `without ${without.toFixed(2)} ${unit}`,
-      score: withDoor - without,
+      score: withHttp - without,
       target: { atMost },
     })
   }
-  compare('idle peer with its door, memory', 'MB', 16, pid => residentBytes(pid) / 1e6)
+  compare('idle peer with its HTTP server, memory', 'MB', 16, pid => residentBytes(pid) / 1e6)
   compare(
-    'idle peer with its door, CPU',
+    'idle peer with its HTTP server, CPU',
     '% of a core',
     0.1,
     pid => (100_000 * (cpuSeconds(pid) - before.get(pid)!)) / SAMPLE_MS,

@@ -31,7 +31,7 @@ async function measure(): Promise<void> {
     tasks: 'processes',
   })
   await peer.ready()
-  await using door = await startHttpServer({
+  await using httpServer = await startHttpServer({
     mesh: peer.mesh,
     meshId: peer.meshId,
     meshKey: () => peer.meshKey(),
@@ -43,7 +43,7 @@ async function measure(): Promise<void> {
   await using browser = await launchChromium()
   const page = await browser.newPage()
   page.setDefaultTimeout(120_000)
-  await page.goto(`${door.url}sql?token=${accessToken(peer.meshKey())}`)
+  await page.goto(`${httpServer.url}sql?token=${accessToken(peer.meshKey())}`)
   await page.getByText('No tables yet').waitFor()
   await page.evaluate(WATCH_TASKS)
   const editor = page.getByRole('textbox', { name: 'SQL' })

@@ -31,7 +31,7 @@ async function measure(): Promise<void> {
   await peer.ready()
   const { mesh, meshId } = peer
   const key = randomBytes(32)
-  await using door = await startHttpServer({
+  await using httpServer = await startHttpServer({
     mesh,
     meshId,
     meshKey: () => key,
@@ -63,7 +63,7 @@ async function measure(): Promise<void> {
 
   const run = (name: string): Promise<number> => mesh.range(0, TASKS, 1, TASKS).count({ name })
   const aloneMs = await longestStall(() => run('alone'))
-  const firstMs = await longestStall(() => page.goto(`${door.url}files?token=${accessToken(key)}`))
+  const firstMs = await longestStall(() => page.goto(`${httpServer.url}files?token=${accessToken(key)}`))
   figures.add({ name: 'first visit of a checkout: longest stall of the peer', value: ms(firstMs) })
   await page.getByText('Upload').waitFor()
   await view(`a job of ${TASKS} tasks`, `/jobs/${(await mesh.jobs())[0]!.jobId}`, 'Who did what')

@@ -50,7 +50,7 @@ export function expandBraces(pattern: string): string[] {
   let chars = 0
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     chars += next.length
-    if (chars > EXPANDED_CHARS_MAX) throw invalidPath(pattern, 'it is too long for so many braces')
+    if (chars > EXPANDED_CHARS_MAX) throw invalidPath(pattern, 'its braces expand to too much text')
     const brace = firstBrace(next)
     if (brace === undefined) found.push(next)
     else {

@@ -12,10 +12,10 @@ import type {
   Primitive,
   Property,
   SourceLocation,
-  SymbolValue,
   Value,
 } from './closure-graph.ts'
 import { packageName } from './packages/package-files.ts'
+import type { SymbolValue } from './value-shape.ts'
 
 /**
  * The binary closure format: a version, the root and the nodes, with each value as a tag and its content. Closures are

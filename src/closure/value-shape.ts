@@ -1,4 +1,3 @@
-import type { SymbolValue } from './closure-graph.ts'
 import { isDeepStrictEqual, types } from 'node:util'
 
 /** Inspects values without running user code, through descriptors and brand checks instead of property reads. */
@@ -64,6 +63,12 @@ export function isViewWithProperties(view: ArrayBufferView): boolean {
 }
 
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object
+
+export interface SymbolValue {
+  kind: 'symbol'
+  key: string
+  wellKnown: boolean
+}
 
 /** Serializes a registered or well-known symbol; undefined for a unique one. */
 export function symbolValue(symbol: symbol): SymbolValue | undefined {

@@ -162,7 +162,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rdd/io/formats': [
     {
       csv: 'csv-files csv-options csv-reader csv-text',
-      parquet: 'parquet-bytes parquet-column parquet-reader parquet-types parquet-values',
+      parquet: 'parquet-bytes parquet-column parquet-reader parquet-types parquet-values table-rows',
     },
   ],
   'src/rdd/lineage': [{ operators: '*' }],

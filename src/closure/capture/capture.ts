@@ -4,15 +4,7 @@ import { isForOlderReaders } from '../../rows/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
 import { CaptureCursor, type Position } from './capture-cursor.ts'
-import type {
-  CapturedClosure,
-  Node,
-  ObjectParts,
-  Primitive,
-  Property,
-  SymbolValue,
-  Value,
-} from '../closure-graph.ts'
+import type { CapturedClosure, Node, ObjectParts, Primitive, Property, Value } from '../closure-graph.ts'
 import { closureLimits } from '../config.ts'
 import { CaptureTrace, linkClosures } from './link-closures.ts'
 import { rebuildable, describeUnserializable } from '../native-objects.ts'
@@ -29,7 +21,16 @@ import type { PackageReference } from '../packages/package-exports.ts'
 import { capturedName, distinctDependencies, dependenciesOf } from '../packages/packages.ts'
 import type { ImportedName } from '../worker-modules.ts'
 import { SharedHandle } from '../shared-handle.ts'
-import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
+import {
+  isObject,
+  isRow,
+  ownConstructor,
+  pathStep,
+  shortly,
+  symbolValue,
+  viewName,
+  type SymbolValue,
+} from '../value-shape.ts'
 import { packagesInBytes } from '../package-dependency.ts'
 
 export interface CaptureOptions {

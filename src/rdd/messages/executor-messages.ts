@@ -171,10 +171,10 @@ export const inventory = message({
   name: 'rdd.executor.inventory',
   from: 'peers',
   request: z.object({ term: count }),
-  /** `meshVersion`: the newest that the executor knows. Peers of 0.2.0 do not say so: they know 1. */
+  /** `meshVersion`: the newest that the executor knows. */
   reply: z.object({
     workers: count,
-    meshVersion: count.exactOptional(),
+    meshVersion: count,
     resources: resourcesSchema.exactOptional(),
   }),
 })

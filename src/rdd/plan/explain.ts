@@ -47,7 +47,7 @@ function explainEnvironment({ packages = [], modules }: Plan): string[] {
       .filter(({ root }) => (root !== undefined) === isBundled)
       .map(({ name, version = '' }) => `${name} ${version}`.trim())
   const lists = {
-    'packages that travel': labels(true),
+    'shipped packages': labels(true),
     'packages that peers must have': labels(false),
     'modules that run on workers': [
       ...own.map(({ url }) => relative('.', fileURLToPath(url))),
@@ -56,7 +56,7 @@ function explainEnvironment({ packages = [], modules }: Plan): string[] {
       ),
     ],
     'everywhere() at': steps.flatMap(step => (step.kind === 'everywhere' ? [step.place] : [])),
-    'files that travel': modules?.files.map(file => relative('.', file)) ?? [],
+    'shipped files': modules?.files.map(file => relative('.', file)) ?? [],
   }
   return Object.entries(lists).flatMap(([title, items]) =>
     items.length === 0 ? [] : [`${title}: ${items.join(', ')}`],

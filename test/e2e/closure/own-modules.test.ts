@@ -52,7 +52,7 @@ test.each(runners)('the idioms are right under %s, and the one that reads a vari
   expect(warnings).toEqual([
     expect.stringMatching(/env-file\.ts:\d+: process\.env\.TAX_RATE is set in the program/),
   ])
-  expect(plan).toMatch(/packages that travel: ajv \d.*, zod \d/)
+  expect(plan).toMatch(/shipped packages: ajv \d.*, zod \d/)
   expect(plan).toMatch(/modules that run on workers: .*idioms\/dayjs-plugin\.ts/)
   expect(plan).not.toMatch(/idioms\/(lodash|date-fns|file-at-start|env-file)\.ts/)
 })

@@ -73,7 +73,7 @@ describe('a mesh of 0.3.0', () => {
 
   test('files have the content that they had, in every replica', async () => {
     await expectChecksums('mesh-0.3', 9)
-    await run('fs', 'verify', '/')
+    await run('fs', 'verify', isFull ? '/' : '/after/files')
   })
 
   test('an unfinished job finds its bundle, modules, classes, broadcast and variables, and keeps its saved parts', async () => {

@@ -14,7 +14,7 @@ const open = useBrowser()
 async function watch(cluster: LocalCluster) {
   const mesh = await cluster.connect(await cluster.leader())
   await mesh.fs.put('/note', 'a line\n')
-  const door = await startHttpServer({
+  const httpServer = await startHttpServer({
     mesh,
     meshId: 'links',
     meshKey: () => cluster.key,
@@ -23,8 +23,8 @@ async function watch(cluster: LocalCluster) {
     log: silentLogger,
     signal: new AbortController().signal,
   })
-  const page = await open(`${door.url}?token=${accessToken(cluster.key)}`)
-  return { page, [Symbol.asyncDispose]: () => door[Symbol.asyncDispose]() }
+  const page = await open(`${httpServer.url}?token=${accessToken(cluster.key)}`)
+  return { page, [Symbol.asyncDispose]: () => httpServer[Symbol.asyncDispose]() }
 }
 
 /** Asked as late as possible: starting a browser on a busy machine can cause an election. */

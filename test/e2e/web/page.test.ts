@@ -28,20 +28,20 @@ const TOKEN = accessToken(KEY)
 const open = useBrowser()
 let cluster: InProcessMesh
 let mesh: Mesh
-let door: HttpServer
+let httpServer: HttpServer
 
 beforeAll(async () => {
   cluster = await InProcessMesh.start(2, { workers: 2 })
   mesh = cluster.peers[0]!.mesh
-  door = await doorOf({})
+  httpServer = await httpServerOf({})
 })
 
 afterAll(async () => {
-  await door[Symbol.asyncDispose]()
+  await httpServer[Symbol.asyncDispose]()
   await cluster[Symbol.asyncDispose]()
 })
 
-async function doorOf(options: Partial<HttpServerOptions>): Promise<HttpServer> {
+async function httpServerOf(options: Partial<HttpServerOptions>): Promise<HttpServer> {
   const { signal } = new AbortController()
   return await startHttpServer({
     mesh,
@@ -55,7 +55,7 @@ async function doorOf(options: Partial<HttpServerOptions>): Promise<HttpServer> 
   })
 }
 
-function address(path: string, { url } = door): string {
+function address(path: string, { url } = httpServer): string {
   return `${url}${path}${path.includes('?') ? '&' : '?'}token=${TOKEN}`
 }
 
@@ -128,7 +128,7 @@ describe('the API', () => {
   })
 
   test('gives tickets only for the token', async () => {
-    await using forAll = await doorOf({ open: 'read' })
+    await using forAll = await httpServerOf({ open: 'read' })
     expect((await live(`${forAll.url}api/v1/live`, 'doors'))('doors')[0]).not.toHaveProperty('ticket')
     expect((await live(address('api/v1/live', forAll), 'doors'))('doors')[0]).toHaveProperty('ticket')
   })
@@ -148,11 +148,11 @@ describe('the API', () => {
 
 describe.runIf(hasBrowser)('the page', () => {
   test('shows the mesh, a job from start to end, and takes and gives a file', async () => {
-    const page = await open(`${door.url}?token=wrong`)
+    const page = await open(`${httpServer.url}?token=wrong`)
     await sees(page, 'shoal open')
     await page.goto(address(''))
     await page.locator('.peers').getByRole('rowheader', { name: 'p2' }).waitFor()
-    expect(page.url()).toBe(door.url)
+    expect(page.url()).toBe(httpServer.url)
 
     await using job = await gatedJob(mesh, 8)
     await page.getByRole('link', { name: job.name }).click()
@@ -209,7 +209,7 @@ describe.runIf(hasBrowser)('the page', () => {
         `files/no${MARKUP}`,
         `jobs/${MARKUP}`,
       ]) {
-        await page.goto(door.url + view)
+        await page.goto(httpServer.url + view)
         await sees(page, MARKUP)
         expect(await page.locator('img').count()).toBe(0)
         await expectAccessible(page, `view ${view}`)
@@ -264,7 +264,7 @@ describe.runIf(hasBrowser)('the page', () => {
     [30, 4],
     [120, 64],
   ])('draws 10,000 tasks on %i peers of %i workers with few elements', async (peers, workers) => {
-    await using large = await doorOf({ mesh: await largeMesh(mesh, peers, workers) })
+    await using large = await httpServerOf({ mesh: await largeMesh(mesh, peers, workers) })
     const page = await open(address('', large))
     await page.getByRole('rowheader', { name: new RegExp(`worker-${peers - 1}.* gone`) }).waitFor()
     expect(await page.locator('.peers tbody tr').count()).toBe(Math.min(peers, 100))
@@ -282,8 +282,8 @@ describe.runIf(hasBrowser)('the page', () => {
     'goes on at a peer of another host, and names the command when none is left',
     async () => {
       const other = cluster.peers[1]!
-      const first = await doorOf({})
-      const second = await doorOf({ mesh: other.mesh })
+      const first = await httpServerOf({})
+      const second = await httpServerOf({ mesh: other.mesh })
       onTestFinished(
         async () =>
           void (await Promise.all([first, second].map(async each => await each[Symbol.asyncDispose]()))),
@@ -308,7 +308,7 @@ describe.runIf(hasBrowser)('the page', () => {
 
   test.runIf(isFull)('is shut out when the key is replaced', async () => {
     let key = KEY
-    await using changing = await doorOf({ meshKey: () => key })
+    await using changing = await httpServerOf({ meshKey: () => key })
     const page = await open(address('jobs', changing))
     await sees(page, 'seen by')
     key = randomBytes(32)

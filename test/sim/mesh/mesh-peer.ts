@@ -187,7 +187,7 @@ export class MeshPeer implements Program {
     this.#nameNode.membersChanged()
   }
 
-  /** As DrainWatch: by a fresh view of the log nothing keeps this peer any more. */
+  /** As DrainMonitor: by a fresh view of the log nothing keeps this peer any more. */
   *#watchDrain(): Task<void> {
     const { self } = this.around
     for (;;) {

@@ -111,7 +111,7 @@ export class SimNameNode {
     }
   }
 
-  // ---- Members, as MembersKeeper
+  // ---- Members, as MemberReconciler
 
   #keepMembers(): void {
     for (const record of this.#init.log.state.members.members()) {

@@ -3,7 +3,7 @@ import { createLocal, everywhere, type LocalOptions } from '../../../src/index.t
 import { decodeModules } from '../../../src/rdd/plan/modules-codec.ts'
 import { OwnProject } from '../../support/closure/own-project.ts'
 
-/** What the program decides about its own modules. test/e2e/own-modules.test.ts runs them on workers. */
+/** What the program decides about its own modules. test/e2e/closure/own-modules.test.ts runs them on workers. */
 
 const project = new OwnProject()
 afterAll(() => project[Symbol.dispose]())
@@ -49,7 +49,7 @@ test('a module with a setting counts from when the program has loaded it', async
     'late/year.mjs',
     `import dayjs from 'dayjs'\nexport const f = n => dayjs(n).year()`,
   )
-  expect((await run(f)).plan).toMatch(/\npackages that travel: dayjs [\d.]+$/)
+  expect((await run(f)).plan).toMatch(/\nshipped packages: dayjs [\d.]+$/)
   await project.program('late/setup.mjs', `import dayjs from 'dayjs'\ndayjs.locale('en')`)
   expect((await run(f)).plan).toMatch(/\nmodules that run on workers: \S*late\/setup\.mjs$/)
 })
@@ -61,7 +61,7 @@ test('data files are shipped with their module, but not those of variables', asy
     `import { join } from 'node:path'
     export const f = () => [new URL('a.txt', import.meta.url), join(import.meta.dirname, 'b.txt'), new URL('.env.local', import.meta.url)].length`,
   )
-  expect((await run(f)).plan).toMatch(/\nfiles that travel: \S*a\.txt, \S*b\.txt$/)
+  expect((await run(f)).plan).toMatch(/\nshipped files: \S*a\.txt, \S*b\.txt$/)
 })
 
 test.each([

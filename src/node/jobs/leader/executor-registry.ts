@@ -136,7 +136,7 @@ export class ExecutorRegistry {
       const { head, body } = await transport.call(peer, inventory, { term }, options)
       const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
       const has = inventoryBody.parse(unpack(bytes))
-      const { workers, resources, meshVersion = 1 } = head
+      const { workers, resources, meshVersion } = head
       // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
       if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
       this.#executors.set(peer, meshVersion)

@@ -9,7 +9,7 @@ import { csvReader } from './csv/csv-reader.ts'
 import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
 import { parquetReader, type ParquetOptions } from './parquet/parquet-reader.ts'
-import type { TableRows } from './table-rows.ts'
+import type { TableRows } from './parquet/table-rows.ts'
 import type { BuiltinFactory } from '../../task/stream-step.ts'
 
 /** Builtins that read files of some format: functions over a range of a file (file-input.ts), see `files` in plan.ts. */

@@ -1,6 +1,6 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
-import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/table-rows.ts'
+import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/parquet/table-rows.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'

@@ -22,7 +22,7 @@ export class MalformedChunk extends Error {}
 
 /**
  * The pages of a chunk without compression, each as its header with the levels, and its values.
- * @throws OddChunk
+ * @throws MalformedChunk
  */
 export function* decompressedPages(
   stored: Buffer,

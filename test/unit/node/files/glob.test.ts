@@ -64,7 +64,7 @@ describe('braces', () => {
     expect(() => expandBraces('/{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}')).toThrow(
       /more than 1000/,
     )
-    expect(() => expandBraces(`/${'{a}'.repeat(5_000)}`)).toThrow(/too long for so many braces/)
+    expect(() => expandBraces(`/${'{a}'.repeat(5_000)}`)).toThrow(/expand to too much text/)
     const names = Array.from({ length: 1_000 }, (_, i) => `${i}`.padEnd(255, 'x'))
     expect(expandBraces(`/${'folder/'.repeat(100)}{${names.join()}}`)).toHaveLength(1_000)
   })

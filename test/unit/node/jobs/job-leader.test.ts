@@ -169,12 +169,12 @@ test('a job that runs, or whose requester came back in time, is not taken for ab
 function executor(
   name: string,
   has: Partial<Inventory>,
-  knows?: number,
+  knows = 1,
 ): { forgotten: string[]; handed: number[] } {
   const told = { forgotten: [] as string[], handed: [] as number[] }
   const transport = network.join(name)
   transport.handle(inventory, async () => ({
-    head: { workers: 1, ...(knows !== undefined && { meshVersion: knows }) },
+    head: { workers: 1, meshVersion: knows },
     body: inPieces(pack({ sessions: [], kept: [], running: [], outputs: [], ...has })),
   }))
   transport.handle(forgetJob, ({ head }) => {
@@ -217,7 +217,7 @@ test('an inventory may take longer than its timeout, as long as bytes arrive', a
       yield Uint8Array.of(byte)
     }
   }
-  network.join('b').handle(inventory, async () => ({ head: { workers: 1 }, body: slowly() }))
+  network.join('b').handle(inventory, async () => ({ head: { workers: 1, meshVersion }, body: slowly() }))
   leader = leaderOf(network.join('second'), ['b'])
   await leader.executors.refresh()
   expect(leader.executors.has('b')).toBe(true)
@@ -261,7 +261,7 @@ test('a distant executor is sent which buckets its tasks will read', async () =>
   const named: number[][] = []
   const far = network.join('far')
   const has = { sessions: [], kept: [], running: [], outputs: [] }
-  far.handle(inventory, async () => ({ head: { workers: 1 }, body: inPieces(pack(has)) }))
+  far.handle(inventory, async () => ({ head: { workers: 1, meshVersion }, body: inPieces(pack(has)) }))
   far.handle(runTasks, ({ head: { jobId, output, tasks } }) => {
     const metrics = { ...noMetrics(), durationMs: 10 }
     for (const { id, prefetch = [] } of tasks) {
@@ -300,7 +300,7 @@ test('the exchanges of a query go ten minutes after the last job that needed the
   const dropped: string[] = []
   const transport = network.join('a')
   const has = { sessions: [], kept: [], running: [], outputs: [] }
-  transport.handle(inventory, async () => ({ head: { workers: 0 }, body: inPieces(pack(has)) }))
+  transport.handle(inventory, async () => ({ head: { workers: 0, meshVersion }, body: inPieces(pack(has)) }))
   transport.handle(dropCached, ({ head }) => {
     dropped.push(...head.shuffles!)
     return {}

@@ -8,7 +8,7 @@ import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
 import { parseJsonLine } from '../json-line.ts'
 import { converterOf, ParquetValueError, storedSchema, type ParquetValueOptions } from './parquet-values.ts'
-import { fileRows, type TableRows } from '../table-rows.ts'
+import { fileRows, type TableRows } from './table-rows.ts'
 
 export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
   /** The columns to read. @default all */

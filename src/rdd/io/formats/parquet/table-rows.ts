@@ -1,4 +1,4 @@
-import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet/parquet-values.ts'
+import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet-values.ts'
 
 /**
  * Projects the rows of a Delta table's files onto the table's schema. Older files lack columns, and none stores the
