@@ -133,13 +133,13 @@ export class DropTracker {
       const reusable = reusablePartitions(plan).get(plan.nodes.indexOf(source.node))
       const unreported = unread.filter(partition => reusable?.has(partition))
       await this.#scan(plan, source, unreported, options)
-      await this.#numberExamples(plan, source, options)
+      await this.#soleNumbers(plan, source, options)
     }
   }
 
   async #excess(plan: Plan, source: Source, options: RunOptions): Promise<Error> {
     // The action fails for the excess, even if some examples then lack their lines and are not shown.
-    await this.#numberExamples(plan, source, options).catch(() => {})
+    await this.#soleNumbers(plan, source, options).catch(() => {})
     const { node, ledger } = source
     return tooManyErrors(
       { name: nameOf(node), path: node.path, maxErrors: node.tolerance?.maxErrors ?? 0 },
@@ -148,7 +148,7 @@ export class DropTracker {
   }
 
   /** Counts the lines above the examples. That may find earlier examples, which have other lines above them. */
-  async #numberExamples(plan: Plan, source: Source, options: RunOptions): Promise<void> {
+  async #soleNumbers(plan: Plan, source: Source, options: RunOptions): Promise<void> {
     const scanned = new Set<number>()
     for (;;) {
       const unread = source.ledger.unreadAboveExamples().filter(partition => !scanned.has(partition))

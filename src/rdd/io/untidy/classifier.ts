@@ -12,7 +12,8 @@ export interface TextSummary {
   dates: number
   /** How many of the numbers are integers from 0 to 99. */
   small: number
-  numberExample: string | undefined
+  /** Set if all numbers are the same, as a placeholder such as 0 among dates is. */
+  soleNumber: string | undefined
   /** How many values are neither, and distinct examples of them. */
   others: number
   examples: readonly string[]
@@ -121,7 +122,7 @@ function decorations(values: readonly string[]): Flaw | undefined {
 
 /** Finds null markers, or a few stray values, in a column that otherwise has one type. */
 function exceptions(summary: TextSummary, values: readonly string[]): Flaw | undefined {
-  const { numbers, dates, small, others, numberExample } = summary
+  const { numbers, dates, small, others, soleNumber } = summary
   const markers = summary.examples.filter(isNullMarker)
   const typed = Math.max(numbers, dates)
   const isBoolean = (value: string): boolean => /^(?:true|false)$/i.test(value)
@@ -129,8 +130,8 @@ function exceptions(summary: TextSummary, values: readonly string[]): Flaw | und
   if (typed + booleans === 0) return undefined
   const type = booleans > 0 && others > typed ? 'boolean' : numbers >= dates ? 'number' : 'date'
   const strays = [...new Set(values)].filter(value => type !== 'boolean' || !isBoolean(value))
-  if (type !== 'number' && strays.length + markers.length === 0 && numberExample !== undefined)
-    strays.push(numberExample)
+  if (type !== 'number' && strays.length + markers.length === 0 && soleNumber !== undefined)
+    strays.push(soleNumber)
   const [example = markers[0]] = strays
   if (example === undefined) return undefined
   if (strays.length === 0) return { kind: 'null markers', example, type, values: markers }

@@ -232,10 +232,11 @@ function checkText(
   for (const column of byColumn(texts)) {
     const { inferred, classes } = column
     const countOf = (name: string): number => classes.get(name)?.count ?? 0
+    const numbers = new Set(['number', 'small'].flatMap(name => classes.get(name)?.examples ?? []))
     const values: TextSummary = {
       numbers: countOf('number') + countOf('small'),
       small: countOf('small'),
-      numberExample: (classes.get('number') ?? classes.get('small'))?.examples[0],
+      soleNumber: numbers.size === 1 ? [...numbers][0] : undefined,
       dates: countOf('date'),
       others: countOf(OTHER),
       examples: classes.get(OTHER)?.examples ?? [],

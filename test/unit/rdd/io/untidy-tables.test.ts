@@ -29,7 +29,7 @@ test.for([
   [column('true', 'false', 'true', 'false', '-1'), /booleans.*null.*-1/],
   [column('kg', '9', '100'), /null.*kg/],
   [column('1', '2', '3', '4 or 5'), /null.*4 or 5/],
-  [column('2024-01-02', '2024-01-03', '2024-01-04', '0'), /dates.*null.*0/],
+  [column('2024-01-02', '2024-01-03', '2024-01-04', '0', '0'), /dates.*null.*0/],
   [column('25 Mar 2025', 'n/a'), /%d %b %Y/],
   [column('2025年3月25日'), /%Y年%m月%d日/],
   [column('3/25/2025, 1:15:00 PM'), /%m\/%d\/%Y, %I:%M:%S %p/],
@@ -46,6 +46,7 @@ test.for([
 test.for([
   column('12', '7', '9', '12a'),
   column('1', '2', '3', '4', 'X', 'X'),
+  column('2024-01-02', '2024-01-03', '2024-01-04', '1999', '2001'),
   column('1980s', '1990s'),
   column('171 234 567', '172 345 678'),
   column('1.2.3', '2.1.4'),
@@ -53,4 +54,9 @@ test.for([
   'word,kind\nadd,verb\nsum,noun\n',
 ])('neither warns about %j', async content => {
   expect(await warningsOf(content)).toEqual({ csv: [], sql: [] })
+})
+
+test('csv() does not advise to drop dates that it cannot read', async () => {
+  const { csv } = await warningsOf(column('3. Juni 2024', '4. Juli 2024'))
+  expect(csv).toEqual([expect.stringMatching(/cannot read .3\. Juni 2024.\. Convert/)])
 })

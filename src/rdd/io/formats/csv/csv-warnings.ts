@@ -122,8 +122,8 @@ function flawAdvice(values: readonly string[], readers: ValueReaders): string | 
     if (flaw.formats.length === 0)
       return `it has dates in several formats, such as ${example}, and dateFormat names one`
     const read = dateReader(flaw.formats[0]!)
-    const impossible = flaw.values.filter(value => read(value) === undefined)
-    return nullAdvice(impossible, 'date')
+    const unreadable = flaw.values.find(value => read(value) === undefined) ?? flaw.example
+    return `it has dates, but ${dateFormatOptions(flaw.formats.slice(0, 1))} cannot read ${shown(unreadable)}. Convert them in a map()`
   }
   const notations = notationsOf(values.filter(value => !isNullMarker(value)))
   if (notations.length > 0)
@@ -144,7 +144,7 @@ function summarize(values: readonly string[], readers: ValueReaders): TextSummar
     numbers: numbers.length,
     dates: dates.length,
     small: numbers.filter(value => /^\d\d?$/.test(value)).length,
-    numberExample: numbers[0],
+    soleNumber: new Set(numbers).size === 1 ? numbers[0] : undefined,
     others: others.length,
     examples: [...new Set(others)],
   }
