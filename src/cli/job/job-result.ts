@@ -7,15 +7,14 @@ import { printValue } from './job-value.ts'
 export async function showResult(jobId: string, keep: boolean, settings: Settings): Promise<void> {
   await attachedToCompute(settings, async (mesh, signal) => {
     const job = mesh.detachedJob(jobId)
-    const { status, parts } = await job.status({ signal })
+    // The status comes first: once its result is taken, an old job may leave the job history at once.
+    const { status, parts, path } = await job.status({ signal })
     if (status === 'running' && isTerminal())
       note(
         colors.dim(
           `${parts.done} of ${parts.of} parts are done; waiting for the rest (Ctrl-C leaves the job alone)`,
         ),
       )
-    // The status comes first: once its result is taken, an old job may leave the job history at once.
-    const { path } = await job.status({ signal })
     const result = await job.result({ signal, keep })
     if (path === undefined) printValue(result, settings)
     else if (settings.json) printJson({ path })

@@ -56,7 +56,7 @@ export async function moveToTrash({ path, type }: { path: string; type: string }
     isDestructive: true,
     run: async () => {
       const response = await send('DELETE', linkTo('webhdfs/v1', path, { op: 'DELETE', recursive: 'true' }))
-      const { boolean: isMoved }: { boolean } = await response.json()
+      const { boolean: isMoved }: { boolean: boolean } = await response.json()
       if (!isMoved) throw new Error(`${path} no longer exists.`)
     },
   })
