@@ -63,17 +63,9 @@ const UNIT = 'test/unit/**/*.test.ts'
 const NODE = 'test/unit/{node,net,web/server}/**/*.test.ts'
 
 /** The end-to-end files of `npm test`, by base name. `npm run test:full` and `.ci/run` run them all. */
-const QUICK_E2E = [
-  'cli',
-  'cli-sql',
-  'compatibility',
-  'from-spark',
-  'jobs',
-  'mesh',
-  'page',
-  'readme',
-  'resume',
-].map(name => `test/e2e/**/${name}.test.ts`)
+const QUICK_E2E = ['cli', 'compatibility', 'from-spark', 'jobs', 'mesh', 'readme'].map(
+  name => `test/e2e/**/${name}.test.ts`,
+)
 
 export default defineConfig({
   test: {

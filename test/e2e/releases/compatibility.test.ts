@@ -186,13 +186,16 @@ describe('a mesh of 0.3.0', () => {
       })
   })
 
-  test('commands print the fields, and end with the codes, that scripts of a release know', async () => {
-    const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
-      cwd: stored.cwd,
-      env: commandEnvironment(),
-    })
-    expect(complaint('outputs', stdout.trim().split('\n'))).toBe('')
-  })
+  test.runIf(isFull)(
+    'commands print the fields, and end with the codes, that scripts of a release know',
+    async () => {
+      const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
+        cwd: stored.cwd,
+        env: commandEnvironment(),
+      })
+      expect(complaint('outputs', stdout.trim().split('\n'))).toBe('')
+    },
+  )
 })
 
 describe.runIf(isFull)('a mesh of 0.2.0', () => {
@@ -390,30 +393,33 @@ describe.runIf(isFull)('a mesh of 0.1.0', () => {
   })
 })
 
-test('a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job', async () => {
-  await using alone = await tempFolder('compatibility-alone')
-  await unpack('peer-0.1/peer.tar.zst', alone.path)
-  // What the last part of the job waits for; worker threads begin with a copy.
-  process.env['RELEASED'] = 'yes'
-  await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
-  await peer.ready()
-  const { fs } = peer.mesh
-  const namesIn = async (path: string): Promise<string[]> => (await fs.ls(path)).map(({ name }) => name)
-  const result = await peer.mesh.detachedJob<[string, number][]>('8d830130f7de/1').result()
-  expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
-    ['0', 6],
-    ['1', 3],
-    ['4', 3],
-    ['5', 3],
-    ['6', 3],
-    ['7', 3],
-  ])
-  expect(await namesIn('/kept')).toEqual(['0.txt', '4.txt', '5.txt', '6.txt', '7.txt', 'one.txt'])
-  expect(await namesIn('/kept/.snapshot/before')).toContain('3.txt')
-  expect(await peer.mesh.textFile('/kept/0.txt').collect()).toEqual(['0 file', '0 more'])
-  expect(await peer.mesh.textFile('/kept/.snapshot/before/0.txt').collect()).toEqual(['0 file'])
-  expect(await fs.quota('/kept')).toMatchObject({ names: { limit: 100 } })
-  expect((await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b)).toEqual(
-    Array.from({ length: 30 }, (_, n) => n),
-  )
-})
+test.runIf(isFull)(
+  'a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job',
+  async () => {
+    await using alone = await tempFolder('compatibility-alone')
+    await unpack('peer-0.1/peer.tar.zst', alone.path)
+    // What the last part of the job waits for; worker threads begin with a copy.
+    process.env['RELEASED'] = 'yes'
+    await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
+    await peer.ready()
+    const { fs } = peer.mesh
+    const namesIn = async (path: string): Promise<string[]> => (await fs.ls(path)).map(({ name }) => name)
+    const result = await peer.mesh.detachedJob<[string, number][]>('8d830130f7de/1').result()
+    expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
+      ['0', 6],
+      ['1', 3],
+      ['4', 3],
+      ['5', 3],
+      ['6', 3],
+      ['7', 3],
+    ])
+    expect(await namesIn('/kept')).toEqual(['0.txt', '4.txt', '5.txt', '6.txt', '7.txt', 'one.txt'])
+    expect(await namesIn('/kept/.snapshot/before')).toContain('3.txt')
+    expect(await peer.mesh.textFile('/kept/0.txt').collect()).toEqual(['0 file', '0 more'])
+    expect(await peer.mesh.textFile('/kept/.snapshot/before/0.txt').collect()).toEqual(['0 file'])
+    expect(await fs.quota('/kept')).toMatchObject({ names: { limit: 100 } })
+    expect(
+      (await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b),
+    ).toEqual(Array.from({ length: 30 }, (_, n) => n))
+  },
+)
