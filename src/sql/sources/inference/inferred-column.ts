@@ -27,7 +27,7 @@ export interface InferredColumn extends Omit<ValueCheck, 'kind'> {
 /** The values of one class. */
 export interface ValueClass {
   count: number
-  /** One value, or many distinct ones for the class OTHER. */
+  /** Any value, the least and the greatest. The class OTHER has many distinct ones instead. */
   examples: string[]
 }
 
@@ -70,7 +70,7 @@ export async function classesOf(
     const leaves = isNested ? `SELECT n, unnest(v) AS v FROM (${cells})` : cells
     const found = await database.rows<[number, string, number, string[]]>(
       `SELECT n::INTEGER, class, count(*)::DOUBLE, ` +
-        `coalesce((list(DISTINCT v) FILTER (class = '${OTHER}'))[:${EXAMPLES_MAX}], [any_value(v)]) ` +
+        `coalesce((list(DISTINCT v) FILTER (class = '${OTHER}'))[:${EXAMPLES_MAX}], [any_value(v), min(v), max(v)]) ` +
         `FROM (SELECT n, v, CASE ${branches.join(' ')} END AS class FROM (${leaves}) WHERE v IS NOT NULL) ` +
         `GROUP BY ALL ORDER BY ALL`,
     )
