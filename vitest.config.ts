@@ -62,6 +62,17 @@ const UNIT = 'test/unit/**/*.test.ts'
 /** Unit tests that use real threads, timers and sockets. */
 const NODE = 'test/unit/{node,net,web/server}/**/*.test.ts'
 
+/** The most expensive unit tests, which `npm test` leaves to `npm run test:full` and `.ci/run`. */
+const SLOW = [
+  'dht/repair/repair-mutants',
+  'node/executor/pool/workers',
+  'rdd/engine/fast-paths',
+  'sql/api/stored-results',
+  'sql/execution/larger-than-memory',
+  'sql/sources/values',
+  'sql/tpch',
+].map(name => `test/unit/${name}.test.ts`)
+
 /** The end-to-end files of `npm test`, by base name. `npm run test:full` and `.ci/run` run them all. */
 const QUICK_E2E = ['cli', 'compatibility', 'from-spark', 'jobs', 'mesh', 'readme'].map(
   name => `test/e2e/**/${name}.test.ts`,
@@ -73,10 +84,11 @@ export default defineConfig({
       project({
         name: 'unit',
         include: [UNIT, 'test/types/**/*.test.ts'],
-        exclude: [NODE],
+        exclude: [NODE, ...SLOW],
         testTimeout: UNIT_TEST_MS,
       }),
-      project({ name: 'node', include: [NODE], testTimeout: UNIT_TEST_MS }),
+      project({ name: 'node', include: [NODE], exclude: SLOW, testTimeout: UNIT_TEST_MS }),
+      project({ name: 'slow', include: SLOW, testTimeout: UNIT_TEST_MS }),
       project({
         name: 'sim',
         include: ['test/sim/**/*.test.ts'],
