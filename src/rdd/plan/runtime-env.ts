@@ -24,7 +24,6 @@ export const RUNTIME_ENV_OPTIONS = {
 
 export type RuntimeEnv = z.infer<typeof schema.runtimeEnv>
 export type Bundle = z.infer<typeof schema.bundle>
-export type ProgramModules = NonNullable<z.infer<typeof schema.plan>['modules']>
 
 /** Names and values together. They are sent with each batch of tasks. */
 const VARIABLES_BYTES_MAX = 128 * 1024

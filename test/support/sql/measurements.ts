@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { tempFolder } from '../temp-folder.ts'
 import { WAYS } from './ways.ts'
-import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 /** Files of unequal sizes, so that no mean of a task is exact by luck. */
 const FILES = ['id < 701', 'id between 701 and 1903', 'id > 1903', 'false']

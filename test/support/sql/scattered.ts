@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
-import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 /** Runs in this process, but plans as if each file had three replicas among so many peers. Use it with `tuning.network`. */
 export function scattered(files: Record<string, Uint8Array>, peerCount: number): LocalDatasets {

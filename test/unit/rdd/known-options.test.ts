@@ -3,7 +3,8 @@ import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { connect, createPeer } from '../../../src/index.ts'
 import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
 import { isFull } from '../../support/test-mode.ts'
-import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 let warnings: string[]
 let mesh: LocalDatasets

@@ -3,7 +3,8 @@ import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.t
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull } from '../../support/test-mode.ts'
-import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 /** Corners of DuckDB's dialect that the random SELECTs do not reach, and that a planner may take for something simpler. */
 const SELECTS = [

@@ -6,7 +6,7 @@ import { agreedAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull, runs } from '../../support/test-mode.ts'
-import type { LocalDatasets } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 /** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */
 const [FIRST = 0, LAST = FIRST] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${runs(19, 59)}`)

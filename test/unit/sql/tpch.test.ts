@@ -5,7 +5,7 @@ import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull, runs } from '../../support/test-mode.ts'
-import type { LocalDatasets } from '../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
 

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { callsIn, countedRows, TWO_PASSES } from '../../../support/rdd/counted-calls.ts'
-import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
 let mesh: LocalDatasets
 let folder: string

@@ -73,11 +73,12 @@ const VALUES = {
 const NAMES = Object.keys(VALUES)
 const NULLS = Object.fromEntries(NAMES.map(name => [name, null]))
 
-describe.runIf(hasDeltalake)('tables of deltalake', async () => {
+describe.runIf(hasDeltalake)('tables of deltalake', () => {
   const mesh = createLocal()
-  const folder = await tempFolder('deltalake')
+  let folder
   afterAll(() => folder[Symbol.asyncDispose]())
   beforeAll(async () => {
+    folder = await tempFolder('deltalake')
     await python(WRITE, folder.path)
     copyIn(mesh.files, folder.path, '')
   }, 120_000)

@@ -9,7 +9,8 @@ import { Binder } from '../../../../src/sql/parser/binder.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { isFull } from '../../../support/test-mode.ts'
-import { createLocal, type LocalDatasets } from '../../../../src/sql/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
 const pick = (salt: number, count: number): string => `(hash(i, ${salt}) % ${count})::bigint`
 const TABLES = {

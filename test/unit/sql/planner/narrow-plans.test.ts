@@ -4,7 +4,7 @@ import { PART_BYTES } from '../../../../src/sql/planner/steps/tuning.ts'
 import { nastyTables } from '../../../support/sql/nasty-tables.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { isFull } from '../../../support/test-mode.ts'
-import type { LocalDatasets } from '../../../../src/sql/index.ts'
+import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
 /** With `tuning.parts` a join never gives up workers. Here tasks may be tiny instead, so that small tables get such plans. */
 
