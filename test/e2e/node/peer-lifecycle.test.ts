@@ -119,7 +119,9 @@ test('a peer that was stopped before the log of its mesh had come finds the mesh
   })
   const came: PeerId[] = []
   gate.onConnection((peer, change) => {
-    if (change === 'open') came.push(peer)
+    // The upgrade check connects as a client.
+    const isPeer = gate.connections().some(each => each.peer === peer && each.role === 'peer')
+    if (change === 'open' && isPeer) came.push(peer)
   })
   const joined = await start('b', { join: gate.addresses(), meshKey: secret })
   await joined.stop()

@@ -73,7 +73,7 @@ const HARD_CASES: Record<string, Record<string, string>> = {
     main: `import { f, cache } from './lib.ts'\nawait Promise.all([1].map(async n => cache.set(n, 5)))\nawait check(n => f(n))`,
   },
   // Settings
-  'setup-module': { setup: `${DAYJS}dayjs.extend(format)`, lib, main: `import '../setup.ts'\n${main}` },
+  'setup-module': { setup: `${DAYJS}dayjs.extend(format)`, lib, main: `import './setup.ts'\n${main}` },
   'setup-function': {
     lib: `${DAYJS}function setUp() { if (dayjs) dayjs.extend(format) }\nsetUp()\nexport const f = n => ${DAY}`,
     main,
