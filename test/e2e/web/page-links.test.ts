@@ -44,7 +44,7 @@ test.runIf(isFull && hasBrowser)('a pair is shown as direct, then relayed, then 
   await using cluster = await LocalCluster.start(3, { throughProxies: true })
   await using watching = await watch(cluster)
   const { page } = watching
-  await sees(page, 'One peer may die')
+  await sees(page, 'One peer may fail')
   await seesCells(page, CONNECTED, 6)
 
   const { leader, a, b } = await cutFollowers(cluster)
@@ -56,7 +56,7 @@ test.runIf(isFull && hasBrowser)('a pair is shown as direct, then relayed, then 
   // A connection reports its least round trip, so only a new one shows the delay.
   cluster.links.between([a], [b], { delayMs: 200 })
   await sees(page, `${a} – ${b} slow: `)
-  await sees(page, 'One peer may die')
+  await sees(page, 'One peer may fail')
 })
 
 test.runIf(isFull && hasBrowser)('a pair without a relay is shown as cut, until it is back', async () => {
