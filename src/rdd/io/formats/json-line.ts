@@ -13,12 +13,14 @@ const PLACEHOLDERS: Readonly<Record<string, number>> = {
   '-1e4096': -Infinity,
 }
 
-/** A name that is one escaped character, such as `"\n"`. */
-const ESCAPED_NAME = /"\\(?:u[\da-f]{4}|[^u])"\s*:/i
+/** Matches the end of a key from its last escape. */
+const ESCAPED_KEY = /\\.[^"\\]*"\s*:/
+/** Matches an escaped backslash, or a key of one escaped character, which collides with the program's own key `\`. */
+const COLLISION_RISK = /\\\\|\\u005c|"\\(?:u[\da-f]{4}|[^u])"\s*:/i
 /** Matches a string, with its colon if it is a key. */
 const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
-/** A temporary suffix for such keys during parsing. */
-const KEY_SUFFIX = '\ue000\ue001'
+/** A temporary suffix for escaped keys during parsing. */
+const KEY_SUFFIX = /\ue001\ue000+\ue001$/
 
 export interface JsonOptions {
   /**
@@ -37,6 +39,9 @@ type Reviver = (key: string, value: unknown, context?: { source?: string }) => u
  * file.
  */
 let rounded: { key: string; source: string } | undefined
+
+/** Set by the first line with a risk of colliding keys. Until then, keys with escaped letters take the fast path. */
+let mayCollide = false
 
 /** Returns the line parser of `jsonLines`, which skips empty lines. */
 export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => unknown[] {
@@ -107,8 +112,9 @@ function formatAdvice(line: string): string {
  * JsonLineError
  */
 export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
-  const hasEscapedName = line.includes('"\\') && ESCAPED_NAME.test(line)
-  return hasEscapedName
+  const hasEscapedKey = line.includes('\\') && ESCAPED_KEY.test(line)
+  if (hasEscapedKey) mayCollide ||= COLLISION_RISK.test(line)
+  return hasEscapedKey && mayCollide
     ? withPlainNames(parsed(withLongerNames(line), line, revive))
     : parsed(line, line, revive)
 }
@@ -132,13 +138,15 @@ function parsed(text: string, line: string, revive: Reviver): unknown {
 }
 
 /**
- * Works around a bug in V8 13.6 (Node 24): after an object with the key `\`, JSON.parse reads any single escaped
- * character in that position as the same key. Longer keys are safe.
+ * Works around a bug in V8 13.6 (Node 24): JSON.parse compares an escaped key's source text, cut to its decoded length,
+ * with the key that an earlier object had in that position. So after the key `a\`, it reads `"a\n"` as that key. With a
+ * suffix longer than the key, the cut falls inside the suffix, and matches no key.
  */
 function withLongerNames(line: string): string {
-  return line.replaceAll(TEXT, text => {
+  return line.replaceAll(TEXT, (text, colon: string | undefined) => {
+    if (colon === undefined || !text.includes('\\')) return text
     const end = text.lastIndexOf('"')
-    return ESCAPED_NAME.test(text) ? text.slice(0, end) + KEY_SUFFIX + text.slice(end) : text
+    return `${text.slice(0, end)}\ue001${'\ue000'.repeat(end)}\ue001${text.slice(end)}`
   })
 }
 
@@ -146,10 +154,7 @@ function withPlainNames(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(withPlainNames)
   return Object.fromEntries(
-    Object.entries(value).map(([name, member]) => [
-      name.endsWith(KEY_SUFFIX) ? name.slice(0, -KEY_SUFFIX.length) : name,
-      withPlainNames(member),
-    ]),
+    Object.entries(value).map(([name, member]) => [name.replace(KEY_SUFFIX, ''), withPlainNames(member)]),
   )
 }
 
@@ -176,7 +181,7 @@ function recordRounding(key: string, value: unknown, context?: { source?: string
   const revived = exact(key, value, context)
   const source = context?.source ?? ''
   if (typeof revived === 'number' && !(source in PLACEHOLDERS) && isRounded(source, revived))
-    rounded ??= { key, source }
+    rounded ??= { key: key.replace(KEY_SUFFIX, ''), source }
   return revived
 }
 

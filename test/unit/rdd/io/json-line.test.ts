@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseJsonLine } from '../../../../src/rdd/io/formats/json-line.ts'
@@ -46,4 +47,14 @@ describe('a line of JSON', () => {
     expect(() => parseJsonLine('{"a":1,}')).toThrow('{"a":1,}')
     expect(() => parseJsonLine('NaNa')).toThrow('NaNa')
   })
+})
+
+test.each([
+  [String.raw`\\\\`, String.raw`\\a`, '\\a'],
+  [String.raw`a\\`, String.raw`a\n`, 'a\n'],
+  [String.raw`b\\`, String.raw`b\u00e9`, 'bé'],
+  [String.raw`\\u00`, String.raw`\u00e9tat`, 'état'],
+])('after the key "%s", the key "%s" is read as it is written', (earlier, written, key) => {
+  const rows = [earlier, written].map(each => parseJsonLine(`{"before ${hash('md5', key)}":0,"${each}":1}`))
+  expect(Object.keys(rows[1])[1]).toBe(key)
 })
