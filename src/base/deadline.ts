@@ -1,4 +1,5 @@
 import { ShoalError } from './errors.ts'
+import { slowdown } from './overload.ts'
 
 export interface AbortOptions {
   signal?: AbortSignal | undefined
@@ -12,7 +13,77 @@ export function timerMs(ms: number): number {
   return Math.min(ms, TIMER_MS_MAX)
 }
 
-/** Returns a signal that aborts with `signal`, or after `timeoutMs` with a TIMEOUT error that names `what`. */
+/** A timer for failure detection. It runs slower while this thread lacks processor time. */
+export class AdaptiveTimeout {
+  readonly #callback: () => void
+  readonly #ms: number
+  readonly #factor: () => number
+  #timer: NodeJS.Timeout | undefined
+  #isExtended = false
+  #isCleared = false
+  #hasRef = true
+
+  constructor(callback: () => void, ms: number, factor: () => number) {
+    this.#callback = callback
+    this.#ms = ms
+    this.#factor = factor
+    // A sample now keeps a long calm period before the wait out of the sample at its end.
+    factor()
+    this.#arm(ms, ms)
+  }
+
+  /** Restarts the timer, also after it has fired, but not after `clear`. */
+  refresh(): this {
+    if (this.#isCleared) return this
+    if (this.#isExtended) this.#arm(this.#ms, this.#ms)
+    else this.#timer?.refresh()
+    return this
+  }
+
+  clear(): void {
+    this.#isCleared = true
+    clearTimeout(this.#timer)
+  }
+
+  /** Lets the process exit while the timer is pending. */
+  unref(): this {
+    this.#hasRef = false
+    this.#timer?.unref()
+    return this
+  }
+
+  /** `leftMs` is unstretched time, and `delayMs` the real time until the slowdown is sampled again. */
+  #arm(leftMs: number, delayMs: number): void {
+    clearTimeout(this.#timer)
+    this.#isExtended = leftMs < this.#ms
+    this.#timer = setTimeout(() => {
+      const factor = this.#factor()
+      const restMs = leftMs - delayMs / factor
+      if (restMs >= 1) this.#arm(restMs, Math.min(Math.round(restMs * factor), this.#ms))
+      else this.#callback()
+    }, timerMs(delayMs))
+    if (!this.#hasRef) this.#timer.unref()
+  }
+}
+
+/** Like `setTimeout`, but the delay is stretched by `slowdown()`. */
+export function adaptiveTimeout(callback: () => void, ms: number): AdaptiveTimeout {
+  return new AdaptiveTimeout(callback, ms, slowdown)
+}
+
+/** Like `withDeadline`, but never stretched: for timeouts that users give. */
+export function withExactDeadline(
+  what: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): AbortSignal & Disposable {
+  return withTimer(what, 'did not finish in', timeoutMs, signal, () => 1)
+}
+
+/**
+ * Returns a signal that aborts with `signal`, or after `timeoutMs` with a TIMEOUT error that names `what`. The time is
+ * stretched by `slowdown()`.
+ */
 export function withDeadline(
   what: string,
   timeoutMs: number,
@@ -42,20 +113,26 @@ export async function* withProgress<T>(
   }
 }
 
-function withTimer(what: string, failure: string, timeoutMs: number, signal?: AbortSignal): StallTimeout {
+function withTimer(
+  what: string,
+  failure: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+  factor = slowdown,
+): StallTimeout {
   const controller = new AbortController()
   const onAbort = (): void => controller.abort(signal?.reason)
-  let timer: NodeJS.Timeout | undefined = setTimeout(() => {
-    timer = undefined
+  const onTimeout = (): void => {
+    timer.clear()
     controller.abort(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} ${failure} ${timeoutMs} ms`))
-  }, timerMs(timeoutMs))
+  }
+  const timer = new AdaptiveTimeout(onTimeout, timeoutMs, factor)
   if (signal?.aborted === true) onAbort()
   else signal?.addEventListener('abort', onAbort, { once: true })
   return Object.assign(controller.signal, {
-    onProgress: () => void timer?.refresh(),
+    onProgress: () => void timer.refresh(),
     [Symbol.dispose]() {
-      clearTimeout(timer)
-      timer = undefined
+      timer.clear()
       signal?.removeEventListener('abort', onAbort)
     },
   })

@@ -4,6 +4,7 @@
  *
  * Read first: `errors.ts`, `transport.ts` and `deadline.ts`.
  */
+export * from './backoff.ts'
 export * from './body.ts'
 export * from './clock.ts'
 export * from './deadline.ts'
@@ -15,6 +16,7 @@ export * from './errors.ts'
 export * from './ids.ts'
 export * from './logger.ts'
 export * from './module-url.ts'
+export * from './overload.ts'
 export * from './parallel.ts'
 export * from './random.ts'
 export * from './resources.ts'

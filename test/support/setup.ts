@@ -1,10 +1,14 @@
 import { flushCompileCache } from 'node:module'
 import * as fc from 'fast-check'
 import { beforeAll, expect } from 'vitest'
+import { pinSlowdown } from '../../src/base/overload.ts'
 import { isFull } from './test-mode.ts'
 
 // `npm test` always runs the same cases. The full run draws new ones, and prints the seed of a failure.
 if (!isFull) fc.configureGlobal({ seed: 1 })
+
+// Tests of timeouts must not depend on the machine's load. The clients of real meshes adapt to it, as those of users do.
+pinSlowdown(/test\/(?:e2e|chaos)\//.test(expect.getState().testPath ?? '') ? undefined : 1)
 
 // Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.
 beforeAll(() => flushCompileCache())

@@ -1,5 +1,11 @@
+import { readFileSync } from 'node:fs'
 import { cpuSeconds, withWorkers, type BenchMesh } from '../bench-mesh.ts'
 import { median, type Figures } from '../figures.ts'
+
+/** Processor time of a process's main thread, which cannot use a second core. */
+export function mainThreadSeconds(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8'), 10) / 1e9
+}
 
 /** Resolves to how long its turn took, in ms. */
 type Contender = (round: number) => Promise<number>

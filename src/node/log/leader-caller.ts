@@ -1,10 +1,14 @@
 import {
+  adaptiveClock,
+  adaptiveTimeout,
+  Backoff,
   bodyOf,
   hasCode,
   pick,
   raceAbort,
   ShoalError,
   sleep,
+  slowdown,
   type AbortOptions,
   type Clock,
   type ErrorCode,
@@ -71,8 +75,9 @@ export class LeaderCaller {
     head: Request,
     options: LeaderCallOptions = {},
   ): Promise<Reply> {
-    let untilMs = this.#clock.nowMs() + (options.waitMs ?? LEADER_CALL.quorumWaitMs)
-    let pauseMs: number = LEADER_CALL.retryMinMs
+    const clock = adaptiveClock(this.#clock)
+    let untilMs = clock.nowMs() + (options.waitMs ?? LEADER_CALL.quorumWaitMs)
+    const backoff = new Backoff({ minMs: LEADER_CALL.retryMinMs, maxMs: LEADER_CALL.retryMaxMs })
     let hint: PeerId | undefined
     let cause: unknown
     /** The error of the last attempt that a leader may have seen. */
@@ -90,20 +95,20 @@ export class LeaderCaller {
       // The leader is unresponsive and has no successor yet. Fail fast.
       const isLost = (): boolean => leader === known && this.#view.leader() === undefined
       if (leader !== undefined) {
-        let movedMs = this.#clock.nowMs()
+        let movedMs = clock.nowMs()
         try {
           return await this.#try(leader, type, head, {
             ...options,
             // Time spent transferring data does not count towards the wait for a leader.
             onProgress: () => {
-              const nowMs = this.#clock.nowMs()
+              const nowMs = clock.nowMs()
               untilMs += nowMs - movedMs
               movedMs = nowMs
               options.onProgress?.()
             },
             isGone: () => isSuperseded() || isLost(),
             hintTimeoutMs:
-              leader === known ? undefined : Math.max(untilMs - this.#clock.nowMs(), LEADER_CALL.retryMinMs),
+              leader === known ? undefined : Math.max(untilMs - clock.nowMs(), LEADER_CALL.retryMinMs),
           })
         } catch (error) {
           if (!(error instanceof ShoalError) || !RETRYABLE.has(error.code)) throw error
@@ -116,7 +121,7 @@ export class LeaderCaller {
             )
             if (isSuperseded()) continue
           }
-          if (leader === known && this.#clock.nowMs() >= untilMs && !UNDELIVERED.has(error.code)) throw error
+          if (leader === known && clock.nowMs() >= untilMs && !UNDELIVERED.has(error.code)) throw error
           cause = error
           if (!UNDELIVERED.has(error.code)) ambiguous = error
           if (hasCode(error, 'NOT_LEADER') && error.details.leader !== undefined) {
@@ -125,7 +130,7 @@ export class LeaderCaller {
           }
         }
       }
-      if (this.#clock.nowMs() >= untilMs) {
+      if (clock.nowMs() >= untilMs) {
         if (options.changes === true && ambiguous !== undefined) throw ambiguous
         const quorum = this.#view.quorum()
         throw new ShoalError(
@@ -136,9 +141,8 @@ export class LeaderCaller {
           { cause },
         )
       }
-      const leftMs = Math.max(untilMs - this.#clock.nowMs(), 0)
-      await sleep(Math.min(leftMs, pauseMs * (0.5 + this.#random.next())), options)
-      pauseMs = Math.min(pauseMs * 2, LEADER_CALL.retryMaxMs)
+      const leftMs = Math.max(untilMs - clock.nowMs(), 0)
+      await sleep(Math.min(leftMs * slowdown(), backoff.nextMs()), options)
     }
   }
 
@@ -162,7 +166,7 @@ export class LeaderCaller {
     const hintTimer =
       options.hintTimeoutMs === undefined
         ? undefined
-        : setTimeout(() => {
+        : adaptiveTimeout(() => {
             if (this.#view.leader() === leader) return
             superseded.abort(
               new ShoalError('TIMEOUT', {
@@ -189,7 +193,7 @@ export class LeaderCaller {
       return reply.head
     } finally {
       unwatch?.()
-      clearTimeout(hintTimer)
+      hintTimer?.clear()
     }
   }
 }

@@ -5,6 +5,7 @@ import {
   sleep,
   systemClock,
   withDeadline,
+  withExactDeadline,
   type FileId,
   type PeerId,
   silentLogger,
@@ -281,7 +282,8 @@ class RunningPeer implements Peer {
   }
 
   async ready(options: { signal?: AbortSignal; timeoutMs?: number; peers?: number } = {}): Promise<void> {
-    using deadline = withDeadline('the mesh to be ready', options.timeoutMs ?? 60_000, options.signal)
+    const limit = options.timeoutMs === undefined ? withDeadline : withExactDeadline
+    using deadline = limit('the mesh to be ready', options.timeoutMs ?? 60_000, options.signal)
     const failed = this.failed.then(error => Promise.reject(error))
     failed.catch(() => {})
     while (!this.#isReady(options.peers ?? 1)) await raceAbort(Promise.race([sleep(25), failed]), deadline)
