@@ -85,7 +85,8 @@ export class JobClient implements JobRunner {
     this.#lease = new SessionLease({
       renew: () => this.#renew(),
       onExpired: error => {
-        for (const job of this.#jobs.values()) job.failed.abort(error)
+        // A job that no leader has accepted yet does not depend on the lease. Its submission has its own timeout.
+        for (const job of this.#jobs.values()) if (job.term > 0) job.failed.abort(error)
       },
       log,
     })

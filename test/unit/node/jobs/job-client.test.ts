@@ -101,6 +101,26 @@ test('a job whose requester reaches no leader for a whole lease fails with the l
   await expect(first).rejects.toMatchObject({ code: 'NO_QUORUM' })
 })
 
+test('a job that begins at the end of an outage does not fail with the lease of earlier jobs', async () => {
+  const mesh = new FakeMesh()
+  const { client, first } = started(mesh)
+  await submitted(mesh)
+  const election = Promise.withResolvers()
+  const noQuorum = new ShoalError('NO_QUORUM', { term: 1, voters: ['a', 'b', 'c'] })
+  mesh.leader = type => (type === submitJob.name ? election.promise : Promise.reject(noQuorum))
+  await vi.advanceTimersByTimeAsync(2 * SCHEDULER.leaseMs)
+  await expect(first).rejects.toBe(noQuorum)
+
+  const second = client
+    .run(PLAN, { ordered: true })
+    .next()
+    .catch(error => error.code)
+  await vi.advanceTimersByTimeAsync(SCHEDULER.leaseMs / 3)
+  election.resolve({ term: 2 })
+  await client.close()
+  expect(await second).toBe('JOB_CANCELLED')
+})
+
 test('a job fails when the next leader refuses it as part of a cancelled query', async () => {
   const mesh = new FakeMesh()
   const { client, first } = started(mesh)
