@@ -11,6 +11,8 @@ export const WATCHDOG = {
   granted: 3,
   /** To the worker: 1 when memory pressure begins, 0 when it ends. */
   shortage: 7,
+  /** To the worker: 1 when the peer begins to check memory, 0 when all its workers are idle. */
+  monitor: 9,
   /** From the worker: a batch, and how many of its tasks have started. */
   batchClosed: 4,
   /** From the worker: a request number, and the total task memory wanted in MiB. */
