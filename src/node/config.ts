@@ -284,6 +284,8 @@ export const MEMBER_RECONCILER = {
 export const VERSION_MONITOR = {
   /** How often the leader checks, during an upgrade, whether all peers support a newer version. */
   everyMs: 2_000,
+  /** How long a member that is down keeps the version from rising. */
+  downGraceMs: 120_000,
 } as const
 
 export const VERSION_GATE = {

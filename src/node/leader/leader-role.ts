@@ -159,10 +159,11 @@ export class LeaderRole {
     const { transport, meshLog } = this.#parts
     // A peer that has just started may not have applied the entries that name all members.
     await meshLog.readBarrier()
-    const present = meshLog.state.members.members().filter(({ state }) => state === 'up')
+    const present = meshLog.state.members.members().filter(({ state }) => state !== 'left')
     return await Promise.all(
-      present.map(async ({ peerId, name }) => {
+      present.map(async ({ peerId, name, state }) => {
         if (peerId === transport.self) return { name, version: MESH_VERSION }
+        if (state !== 'up') return { name, version: undefined, isDown: true }
         try {
           const { head } = await transport.call(peerId, vitals, {}, { timeoutMs: REPORT.peerTimeoutMs })
           return { name, version: head.meshVersion }

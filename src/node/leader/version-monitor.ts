@@ -8,6 +8,8 @@ export interface KnownVersion {
   name: string
   /** The newest version that the peer knows; undefined when it did not answer. */
   version: number | undefined
+  /** The log has it as down, so it was not asked. */
+  isDown?: boolean
 }
 
 export interface VersionMonitorParts {
@@ -15,7 +17,7 @@ export interface VersionMonitorParts {
   newest: number
   /** The version in the log. */
   current: () => number
-  /** Asks each member that the log has as up. */
+  /** Lists the members that have not left, and asks those that are up. */
   known: () => Promise<readonly KnownVersion[]>
   propose: (command: VersionCommand) => Promise<unknown>
   log: Logger
@@ -25,6 +27,8 @@ export interface VersionMonitorParts {
 export class VersionMonitor {
   readonly #parts: VersionMonitorParts
   #timer: NodeJS.Timeout | undefined
+  /** When this leader first saw each member down, by name. */
+  #downSinceMs = new Map<string, number>()
 
   constructor(parts: VersionMonitorParts) {
     this.#parts = parts
@@ -32,6 +36,7 @@ export class VersionMonitor {
 
   start(): void {
     const check = (): void => {
+      if (this.#parts.current() >= this.#parts.newest) return this.stop()
       this.raise().catch((error: unknown) => {
         this.#parts.log.debug({ error: toWire(error) }, 'the version of the mesh was not raised')
       })
@@ -42,12 +47,13 @@ export class VersionMonitor {
 
   stop(): void {
     clearInterval(this.#timer)
+    this.#downSinceMs.clear()
   }
 
   /** Raises the version as far as all peers know it. */
   async raise(): Promise<VersionStatus> {
     const { newest, current, known, propose, log } = this.#parts
-    const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? await known() : []
+    const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? this.#withoutLongDown(await known()) : []
     const version = Math.min(newest, ...peers.map(peer => peer.version ?? MESH_VERSION_MIN))
     if (version > current()) {
       await propose({ type: 'raise-version', version, program: VERSION })
@@ -60,5 +66,16 @@ export class VersionMonitor {
       ),
       silent: peers.flatMap(peer => (peer.version === undefined ? [peer.name] : [])),
     }
+  }
+
+  /** A peer that merely restarts with the old release must not be locked out, so it counts for a while. */
+  #withoutLongDown(peers: readonly KnownVersion[]): KnownVersion[] {
+    const nowMs = performance.now()
+    const sinceMs = (name: string): number => this.#downSinceMs.get(name) ?? nowMs
+    const down = peers.filter(({ isDown }) => isDown === true)
+    this.#downSinceMs = new Map(down.map(({ name }) => [name, sinceMs(name)]))
+    return peers.filter(
+      ({ name, isDown }) => isDown !== true || nowMs - sinceMs(name) < VERSION_MONITOR.downGraceMs,
+    )
   }
 }

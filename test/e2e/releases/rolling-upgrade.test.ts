@@ -222,7 +222,7 @@ test('a mesh that 0.2.0 stored runs a new job at once, and refuses a peer that r
   await run(PROGRAM, mesh, 'stop', 'p2')
   await run(PROGRAM, mesh, 'start', 'p2')
   // There was no quorum without p2, and `start` does not wait for the election.
-  await waitFor('a quorum', () => client.fs.exists('/'))
+  await waitFor('a quorum', () => client.fs.ls('/'))
   expect(
     await client
       .range(0, 12, 1, 12)

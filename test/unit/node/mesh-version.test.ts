@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
 import { VersionMonitor } from '../../../src/node/leader/version-monitor.ts'
@@ -41,6 +41,24 @@ test('a mesh that an old release stored uses version 2 at once, and logs it with
     log: silentLogger,
   })
   expect(await keeper.raise()).toEqual({ version: 2, outdated: [], silent: [] })
+})
+
+test('a peer that is down holds the version back for as long as a restart may take', async () => {
+  using now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  const version = new MeshVersion()
+  const monitor = new VersionMonitor({
+    newest: 3,
+    current: () => version.logged,
+    known: async () => [
+      { name: 'p1', version: 3 },
+      { name: 'p2', version: undefined, isDown: true },
+    ],
+    propose: async command => version.apply(command),
+    log: silentLogger,
+  })
+  expect(await monitor.raise()).toMatchObject({ version: 2, silent: ['p2'] })
+  now.mockReturnValue(120_000)
+  expect(await monitor.raise()).toMatchObject({ version: 3, silent: [] })
 })
 
 /** A client's gate, and a leader of 0.3.0 whose peers p1, p2, … support these versions at each request. */
