@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { drainProgress } from '../../../../src/node/leader/drain.ts'
+
+/** Voters a to e and the learner f. None has data. */
+function progressOfA(draining, suspected) {
+  const members = ['a', 'b', 'c', 'd', 'e', 'f']
+  return drainProgress(
+    {
+      records: () =>
+        members.map(name => ({
+          peerId: name,
+          name,
+          state: 'up',
+          weight: 1,
+          draining: draining.includes(name),
+        })),
+      voters: () => members.slice(0, 5),
+      files: {
+        slots: () => ({ slotCount: 0 }),
+        namespace: () => ({ slotsWithData: () => [] }),
+        isAlive: peer => !suspected.includes(peer),
+      },
+    },
+    'a',
+  )
+}
+
+test.each([
+  ['waits for its replacement', 'a', '', false],
+  ['leaves without one if a majority stays', 'ab', 'f', true],
+  ['stays if the draining voters would take the majority with them', 'abc', 'f', false],
+  ['stays if the majority needs it because others are unresponsive', 'a', 'def', false],
+])('a draining voter %s', async (_, draining, suspected, done) => {
+  expect(await progressOfA(draining, suspected)).toMatchObject({ done, votes: !done })
+})
