@@ -25,9 +25,14 @@ export class DrainMonitor implements Disposable {
     this.#ports = ports
   }
 
-  start(): void {
-    this.#timer = setInterval(() => void this.#check(), PEER.drainPollMs)
-    this.#timer.unref()
+  /** Starts or stops polling. Call it at the start, and when the members change. */
+  onMembers(): void {
+    if (this.#isDraining() && !this.#stop.signal.aborted) {
+      this.#timer ??= setInterval(() => void this.#check(), PEER.drainPollMs).unref()
+    } else {
+      clearInterval(this.#timer)
+      this.#timer = undefined
+    }
   }
 
   [Symbol.dispose](): void {
@@ -35,18 +40,20 @@ export class DrainMonitor implements Disposable {
     this.#stop.abort()
   }
 
+  #isDraining(): boolean {
+    return this.#ports.records().some(({ peerId, draining }) => peerId === this.#ports.self && draining)
+  }
+
   async #check(): Promise<void> {
     const { self, log } = this.#ports
-    const isDraining = (): boolean =>
-      this.#ports.records().some(({ peerId, draining }) => peerId === self && draining)
-    if (this.#checking || !isDraining()) return
+    if (this.#checking) return
     this.#checking = true
     try {
       using deadline = withDeadline('a fresh view of the drain', PEER.drainCheckTimeoutMs, this.#stop.signal)
       await this.#ports.readBarrier({ signal: deadline })
       if (this.#ports.leads() && this.#ports.voters().length > 1) await this.#ports.handOver()
       const { done } = await drainProgress(this.#ports, self, deadline)
-      if (!done || !isDraining()) return
+      if (!done || !this.#isDraining()) return
       this[Symbol.dispose]()
       log.info({}, 'the drain is complete: this peer leaves the mesh')
       this.#ports.onDrained()

@@ -30,6 +30,7 @@ export class SessionSweeper {
 
   stop(): void {
     clearInterval(this.#timer)
+    this.#unknown.clear()
   }
 
   /** Removes the directories of sessions that were unknown in `sweepsMin` consecutive sweeps. */

@@ -227,7 +227,10 @@ class RunningPeer implements Peer {
     this.#transport.onConnection((peer, change) => {
       if (change === 'closed') this.#jobs.leading?.executors.suspect(peer)
     })
-    this.#membership.watch(() => this.#repair.onMembers(this.#membership.view.placed()))
+    this.#membership.watch(() => {
+      this.#repair.onMembers(this.#membership.view.placed())
+      this.#drainMonitor.onMembers()
+    })
     this.#relay.start()
     this.#jobs.start()
     await this.#executor.start()
@@ -258,8 +261,7 @@ class RunningPeer implements Peer {
     this.#membership.discover(() => log.leader() === undefined || missesLeader(leaderSilence(statusParts)))
     this.mesh.start()
     this.#membership.startAnnouncing()
-    this.#drainMonitor.start()
-    this.#sessions.start()
+    this.#drainMonitor.onMembers()
     this.#bundles.start()
     this.#transport.handlersComplete()
     void this.#membership.join(refusal => this.#failure.resolve(refusal))
@@ -339,6 +341,8 @@ class RunningPeer implements Peer {
       this.#leading = leads
       if (leads === undefined) this.#role.resign()
       else this.#role.lead(leads)
+      this.#sessions.stop()
+      if (leads !== undefined && !this.#closing.signal.aborted) this.#sessions.start()
     }
     this.#access.announceLeader(view)
   }
