@@ -15,8 +15,6 @@ const KIB = 1024
 const PEERS = 5
 /** One joins, one leaves, one joins… */
 const EVERY_MS = 3_000
-/** Each draining peer slows the others. Without a bound they pile up on two processors, until none of them finishes. */
-const DRAINING_MAX = 3
 const CHURN_MS = Number(process.env['SHOAL_CHURN_S'] ?? 180) * 1_000
 const FILES = 80
 const FILE_BYTES = 256 * KIB
@@ -56,7 +54,6 @@ test('a peer joins or leaves every three seconds: no read fails, and little more
       const leaving: Promise<void>[] = []
       const untilMs = performance.now() + CHURN_MS
       for (let event = 0; performance.now() < untilMs && !over.signal.aborted; event++) {
-        if (event % 2 === 0) await leaving.at(-DRAINING_MAX)
         const nextMs = performance.now() + EVERY_MS
         const staying = stayingOf(cluster)
         if (event % 2 === 0) {

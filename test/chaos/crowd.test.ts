@@ -4,7 +4,6 @@ import { CliMesh } from '../support/cli/cli-mesh.ts'
 import { shoal } from '../support/cli/cli-process.ts'
 import { LocalCluster } from '../support/cluster/local-cluster.ts'
 import type { PeerProcess } from '../support/cluster/peer-process.ts'
-import { waitFor } from '../support/wait-for.ts'
 
 /** Each needs some 160 MB and a second or two of a processor to start. */
 const PEERS = Number(process.env['SHOAL_CROWD'] ?? 30)
@@ -53,13 +52,8 @@ test(`shoal up starts ${PEERS} peers, however few the cores are`, async () => {
 })
 
 async function serves(peer: PeerProcess, cluster: LocalCluster): Promise<void> {
-  // This many peers saturate two processors for a while after they agree, and a handshake can time out.
-  const mesh = await waitFor('a client to attach', () => cluster.connect(peer), START_TIMEOUT_MS)
-  const sum = await waitFor(
-    'a job over all peers',
-    () => mesh.range(0, 300, 1, PEERS).reduce((a, b) => a + b),
-    START_TIMEOUT_MS,
-  )
+  const mesh = await cluster.connect(peer)
+  const sum = await mesh.range(0, 300, 1, PEERS).reduce((a, b) => a + b)
   expect(sum).toBe(44_850)
   await mesh.close()
 }
