@@ -37,9 +37,11 @@ import { wideShuffle } from './throughput/wide-shuffle.ts'
 import { thumbnails } from './thumbnails.ts'
 import { tpcds, type TpcdsOptions } from './tpcds/tpcds.ts'
 import { workers } from './workers.ts'
+import { scale, type ScaleOptions } from './scale/scale.ts'
 
 type BenchOptions = MemoryOptions &
   PeersOptions &
+  ScaleOptions &
   SqlMemoryOptions &
   TablesOptions &
   ThroughputOptions &
@@ -66,6 +68,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   placement,
   restore,
   saves,
+  scale,
   scans,
   'small-files': smallFiles,
   'small-files-growth': smallFilesGrowth,
@@ -107,7 +110,10 @@ const program = new Command('npm run bench --')
   .option('--tpcds <folder>', 'keeps the tables of TPC-DS for the next time')
   .addOption(new Option('--jobs <names...>', 'of peers, growth, cores').choices(JOB_NAMES).default(JOB_NAMES))
   .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
-  .option('--no-baseline', 'leaves the last release out of saves, small-files and wide-shuffle')
+  .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
+  .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
+  .option('--no-faults', 'kills no peers in scale')
+  .option('--no-baseline', 'leaves the last release out of scale, saves, small-files and wide-shuffle')
   .addOption(
     new Option('--engines <names...>', 'that peers compares with; node always runs')
       .choices(['node', ...RIVALS])

@@ -55,9 +55,15 @@ export async function againstRelease(
   return ours
 }
 
-async function onRelease(workload: (build: Build) => Promise<Costs>): Promise<Costs> {
+export const PREVIOUS_RELEASE = { version: '0.3.0', commit: '4685dcb9' } as const
+
+/** Runs a workload on a release from the history of this repository. */
+export async function onRelease<T>(
+  workload: (build: Build) => Promise<T>,
+  { commit }: { commit: string } = RELEASE,
+): Promise<T> {
   await using folder = await tempFolder('release')
-  const program = await releasedBuild(folder.path, RELEASE.commit)
+  const program = await releasedBuild(folder.path, commit)
   const { attach }: Pick<Build, 'attach'> = await import(
     pathToFileURL(join(folder.path, 'src/node/index.ts')).href
   )
