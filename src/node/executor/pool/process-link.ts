@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import type { Duplex } from 'node:stream'
+import { adaptiveTimeout } from '../../../base/index.ts'
 import { MessagePipe } from '../worker/message-pipe.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import {
@@ -61,7 +62,7 @@ export class ProcessLink implements WorkerLink {
   #isKilled = false
   #killReason: string | undefined
   #begun: number | undefined
-  #answerTimer: NodeJS.Timeout | undefined
+  #answerTimer: ReturnType<typeof adaptiveTimeout> | undefined
   /** Why the peer killed the worker. */
   #verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
 
@@ -91,7 +92,10 @@ export class ProcessLink implements WorkerLink {
     this.#watchdog.once('close', () => {
       this.#isKilled = true
       // After a pause of this process, timers run before it learns of an exit.
-      setTimeout(() => setImmediate(() => void this.kill('its watchdog thread had ended')), EXIT_MS).unref()
+      adaptiveTimeout(
+        () => setImmediate(() => void this.kill('its watchdog thread had ended')),
+        EXIT_MS,
+      ).unref()
     })
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.setEncoding('utf8')
@@ -112,7 +116,8 @@ export class ProcessLink implements WorkerLink {
 
   closeBatch(batch: number): void {
     this.#sendToWatchdog(WATCHDOG.closeBatch, batch, 0)
-    this.#answerTimer = setTimeout(() => void this.kill('it did not answer'), ANSWER_TIMEOUT_MS).unref()
+    this.#answerTimer = adaptiveTimeout(() => void this.kill('it did not answer'), ANSWER_TIMEOUT_MS)
+    this.#answerTimer.unref()
   }
 
   stopTask(batch: number, number: number): void {
@@ -123,6 +128,11 @@ export class ProcessLink implements WorkerLink {
   setMemoryPressure(isShort: boolean): void {
     this.#sendToWatchdog(WATCHDOG.shortage, isShort ? 1 : 0, 0)
     if (isShort) this.post({ type: 'forget-copies' })
+  }
+
+  /** The watchdog samples memory at its full rate only while the peer checks it. */
+  setMonitored(isMonitored: boolean): void {
+    this.#sendToWatchdog(WATCHDOG.monitor, isMonitored ? 1 : 0, 0)
   }
 
   watch(isBusy: boolean): void {
@@ -153,7 +163,7 @@ export class ProcessLink implements WorkerLink {
 
   #onWatchdog([kind, first, second]: WatchdogMessage): void {
     if (kind === WATCHDOG.batchClosed) {
-      clearTimeout(this.#answerTimer)
+      this.#answerTimer?.clear()
       this.#events.onBatchClosed(second)
     } else if (kind === WATCHDOG.want)
       this.#sendToWatchdog(WATCHDOG.granted, first, this.#options.onMemoryRequest(second * MIB) ? 1 : 0)
@@ -179,7 +189,7 @@ export class ProcessLink implements WorkerLink {
           setTimeout(resolve, LAST_MESSAGES_MS).unref()
         }),
       ])
-    clearTimeout(this.#answerTimer)
+    this.#answerTimer?.clear()
     this.#events.onExit({
       begun: this.#begun,
       unreportedLines: this.#unreportedLines,
