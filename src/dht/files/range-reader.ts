@@ -1,4 +1,4 @@
-import { hasCode, ShoalError, type BlockId, type FileId } from '../../base/index.ts'
+import { hasCode, ShoalError, type AbortOptions, type BlockId, type FileId } from '../../base/index.ts'
 import { parseBlockId, spanOf } from '../block-id.ts'
 import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
@@ -6,6 +6,7 @@ import { prefetched } from './prefetched.ts'
 import type { ReadBlock } from '../writes/write-opening.ts'
 
 type Range = BlockRange & { start: number; end: number }
+type ReadBarrier = (options: AbortOptions) => Promise<void>
 
 /** A block, and where it begins in the file that its reader has looked up. */
 interface BlockPlace {
@@ -28,20 +29,35 @@ export class RangeReader {
   readonly #namespace: () => NamespaceView
   readonly #readBlock: ReadBlock
   readonly #prefetchBytes: number
+  readonly #readBarrier: ReadBarrier | undefined
 
-  constructor(namespace: () => NamespaceView, readBlock: ReadBlock, prefetchBytes: number) {
+  constructor(
+    namespace: () => NamespaceView,
+    readBlock: ReadBlock,
+    prefetchBytes: number,
+    readBarrier?: ReadBarrier,
+  ) {
+    this.#readBarrier = readBarrier
     this.#prefetchBytes = prefetchBytes
     this.#namespace = namespace
     this.#readBlock = readBlock
   }
 
+  /** False if the applied state lacks a planned range: its file is gone, or is newer than that state. */
+  #knows(blockId: BlockId, { end }: Range): boolean {
+    const namespace = this.#namespace()
+    if (namespace.blockOf(blockId) !== undefined) return true
+    const place = placeOf(blockId)
+    return place !== undefined && namespace.blockAt(place.fileId, place.offset + end - 1) !== undefined
+  }
+
   /** Reads from what the plan of a job calls a block: a stored one, a span, or a file's first block that has been merged since. */
   async *readPlanned(blockId: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
+    // A task may arrive before the entry that made its file.
+    if (!this.#knows(blockId, range)) await this.#readBarrier?.({ signal: range.signal })
     const namespace = this.#namespace()
     const block = namespace.blockOf(blockId)
-    const name = parseBlockId(blockId)
-    const offset = spanOf(blockId)?.offset ?? (name?.index === 0 ? 0 : undefined)
-    const place = name === undefined || offset === undefined ? undefined : { fileId: name.fileId, offset }
+    const place = placeOf(blockId)
     if (block !== undefined) {
       const path = namespace.pathOfBlock(blockId) ?? blockId
       yield* place === undefined
@@ -105,4 +121,11 @@ function gone(blockId: BlockId): ShoalError<'BLOCK_UNAVAILABLE'> {
     { path: blockId, block: spanOf(blockId) ? 0 : (parseBlockId(blockId)?.index ?? 0), tried: [] },
     `block ${blockId} belongs to no file any more: its file was removed or replaced while the job ran`,
   )
+}
+
+/** Where a span or a file's first block begins. */
+function placeOf(blockId: BlockId): Pick<BlockPlace, 'fileId' | 'offset'> | undefined {
+  const name = parseBlockId(blockId)
+  const offset = spanOf(blockId)?.offset ?? (name?.index === 0 ? 0 : undefined)
+  return name === undefined || offset === undefined ? undefined : { fileId: name.fileId, offset }
 }

@@ -41,6 +41,9 @@ export class BlockHealth implements AsyncDisposable {
 
   register(transport: Transport): void {
     transport.handle(blockCheck, async ({ head: { blockId }, signal, onProgress }) => {
+      // The block may be newer than this peer's state. Without a quorum, the checksums are still verified.
+      if (this.repairer.recordOf(blockId) === undefined)
+        await this.#ports.readBarrier({ signal }).catch(() => undefined)
       if (this.repairer.busy && !this.repairer.isRepairing(blockId)) {
         throw new ShoalError('BUSY', { what: 'checks of replicas', limit: this.#options.mendsMax })
       }
