@@ -3,7 +3,7 @@
  * different values interoperate.
  */
 export interface MembershipOptions {
-  /** Interval of the driver's `tick` events; lateness is measured against it. @default 100 */
+  /** Interval of `tick` events while a probe or a suspicion runs. Otherwise the driver sleeps. @default 100 */
   tickMs: number
   /** One peer is probed per interval, whatever the size of the mesh. @default 1_000 */
   probeIntervalMs: number
@@ -27,13 +27,13 @@ export interface MembershipOptions {
   confirmations: number
   /** Accusers stored and gossiped per member: enough for `enoughAccusers` and `suspicionTimeoutMs`. @default 8 */
   accusersMax: number
-  /** Average number of members that probe a new suspect immediately. @default 8 */
+  /** Limit on the average number of neighbours that probe a new suspect immediately. @default 8 */
   confirmers: number
   /** A tick later than this means that this process stalled; it then accuses no member. @default 250 */
   stallMs: number
   /** Largest factor by which poor local health scales this peer's probe interval and timeouts. @default 8 */
   healthFactorMax: number
-  /** Interval of anti-entropy: the table's hash is compared with one random live peer. @default 30_000 */
+  /** Interval of anti-entropy: the table's hash is compared with one random neighbour. @default 30_000 */
   syncIntervalMs: number
   /**
    * Interval of anti-entropy with one random dead peer, which detects a healed partition. If few members are dead, each
@@ -103,7 +103,7 @@ export const membershipDefaults: Readonly<MembershipOptions> = {
 
 /** Timers and bounds of the election and the replicated log. All peers of a mesh should use the same timers. */
 export interface RaftOptions {
-  /** Interval of the driver's ticks, and so the resolution of every timer below. @default 100 */
+  /** Interval of the driver's ticks while the voters change. Otherwise it sleeps until the next deadline. @default 100 */
   tickMs: number
   /**
    * A tick later than this means that this process stalled. The excess does not count towards timeouts, because
@@ -117,8 +117,12 @@ export interface RaftOptions {
   writeStallMs: number
   /** Leader to voters. A fifth of the shortest election timeout: four may be lost. @default 300 */
   heartbeatMs: number
-  /** Leader to learners. They never campaign, so this only refreshes their commit index and leader. @default 900 */
+  /** To learners, which never campaign. In the tree, new entries are batched for half of it. @default 900 */
   learnerHeartbeatMs: number
+  /** Up to this many live peers the leader replicates to all; with more, the learners form a tree. @default 8 */
+  directPeersMax: number
+  /** Average number of children of a peer in that tree. @default 6 */
+  treeFanout: number
   /** Election timeouts are uniform in [min, max): long enough for a GC pause and a lazy gossip hop. @default 1_500 */
   electionMinMs: number
   /** @default 3_000 */
@@ -130,7 +134,7 @@ export interface RaftOptions {
   quorumWindowMs: number
   /** After the connection to the leader closed, a voter asks for pre-votes within this (random) time. @default 250 */
   earlyElectionMs: number
-  /** Interval at which a leader repeats its announcement over gossip. @default 5_000 */
+  /** Interval of a leader's announcements over gossip; up to 12 times as long while nothing changes. @default 5_000 */
   announceMs: number
   /** Entries of one append. @default 256 */
   appendEntriesMax: number
@@ -165,6 +169,8 @@ export const raftDefaults: Readonly<RaftOptions> = {
   writeStallMs: 5_000,
   heartbeatMs: 300,
   learnerHeartbeatMs: 900,
+  directPeersMax: 8,
+  treeFanout: 6,
   electionMinMs: 1_500,
   electionMaxMs: 3_000,
   quorumWindowMs: 1_500,

@@ -231,7 +231,26 @@ const preVote = z.object({ type: z.literal('pre-vote'), term, ...lastEntry })
 /** `transfer`: the leader requested this election, so having heard it recently is no reason to refuse. */
 const vote = z.object({ type: z.literal('vote'), term, ...lastEntry, transfer: z.boolean().optional() })
 /** A hint on the gossip topic `leader`; it never raises a term. */
-const leaderHere = z.object({ type: z.literal('leader-here'), term, commit: logIndex })
+const leaderHere = z.object({
+  type: z.literal('leader-here'),
+  term,
+  commit: logIndex,
+  hasTree: z.boolean().optional(),
+})
+const append = z.object({
+  type: z.literal('append'),
+  term,
+  prevIndex: logIndex,
+  prevTerm: term,
+  /** Distinguishes two entries that a restored leader wrote in the same term. Absent if compacted. */
+  prevTimeMs: entryHead.timeMs.optional(),
+  entries: z.array(raftEntry).max(APPEND_ENTRIES_MAX),
+  commit: logIndex,
+})
+
+/** Where a learner's log ends. The leader replicates directly to a peer whose request has none. */
+export const logPosition = z.object({ commit: logIndex, ...lastEntry })
+export type LogPosition = z.infer<typeof logPosition>
 
 const raftMessage = z.discriminatedUnion('type', [
   preVote,
@@ -239,16 +258,15 @@ const raftMessage = z.discriminatedUnion('type', [
   z.object({ type: z.literal('pre-vote-reply'), term, granted: z.boolean() }),
   vote,
   z.object({ type: z.literal('vote-reply'), term, granted: z.boolean() }),
-  z.object({
-    type: z.literal('append'),
-    term,
-    prevIndex: logIndex,
-    prevTerm: term,
-    /** Distinguishes two entries that a restored leader wrote in the same term. Absent if compacted. */
-    prevTimeMs: entryHead.timeMs.optional(),
-    entries: z.array(raftEntry).max(APPEND_ENTRIES_MAX),
-    commit: logIndex,
+  append,
+  /** Committed entries for a learner, from any peer. Without entries it is the heartbeat of the tree. */
+  append.extend({
+    type: z.literal('batch'),
+    /** The leader of `term`, and the time since a peer heard it directly. */
+    leader: z.object({ peerId, ageMs: z.number().min(0) }).optional(),
   }),
+  /** Asks for a batch; with `subscribes`, for later ones too. */
+  z.object({ type: z.literal('fetch'), term, position: logPosition.optional(), subscribes: z.boolean() }),
   z.discriminatedUnion('ok', [
     /** Sent only once everything up to `match` is durable. */
     z.object({ type: z.literal('append-reply'), term, ok: z.literal(true), match: logIndex, life }),
@@ -283,7 +301,13 @@ const raftMessage = z.discriminatedUnion('type', [
   }),
   z.object({ type: z.literal('timeout-now'), term }),
   /** Accepted in any term. `confirms`: the sender has not lost its log, so it counts towards the quorum in `term`. */
-  z.object({ type: z.literal('read-index'), term, id: readId, confirms: z.boolean().optional() }),
+  z.object({
+    type: z.literal('read-index'),
+    term,
+    id: readId,
+    confirms: z.boolean().optional(),
+    position: logPosition.optional(),
+  }),
   /** Without `index`, the request was refused and should be retried. */
   z.object({ type: z.literal('read-index-reply'), term, id: readId, index: logIndex.optional() }),
   leaderHere,

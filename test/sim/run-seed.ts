@@ -20,6 +20,10 @@ import { World } from './world.ts'
 export interface SeedOptions {
   /** @default drawn from the seed */
   profile?: Nemesis
+  /** Six more peers, whose learners form a deep tree. @default for every fifth seed above 2,000 */
+  tree?: boolean
+  /** Overrides what is drawn from the seed. */
+  raft?: Partial<RaftOptions>
   /** A planted bug. */
   mutant?: Mutant
   memberMutant?: NonNullable<MemberProgramInit['machine']>
@@ -91,12 +95,17 @@ class SeedRun {
     this.world = new World(seed, trace)
     this.profile = options.profile ?? PROFILES[below(this.#random, PROFILES.length)]!
     this.#troubleMs = 10_000 + below(this.#random, 30_000)
-    const count = 1 + below(this.#random, PEERS_MAX)
+    const tree = options.tree ?? (seed > 2_000 && seed % 5 === 0)
+    const count = 1 + below(this.#random, PEERS_MAX) + (tree ? 6 : 0)
     const founders = Array.from({ length: 1 + below(this.#random, Math.min(5, count)) }, (_, index) =>
       asPeerId(`p${index}`),
     )
     this.#steering = pick(this.#random, ['none', 'chance', 'autopilot'])!
-    const raftOptions = this.#raftOptions()
+    const raftOptions = {
+      ...this.#raftOptions(),
+      ...(tree && { directPeersMax: 3, treeFanout: 1 + (seed % 2) }),
+      ...options.raft,
+    }
     // A slow disk with appends of a single entry would only measure how long a backlog takes.
     const flushMs = pick(this.#random, raftOptions.appendEntriesMax > 3 ? [1, 10, 150] : [1, 10])!
     for (let index = 0; index < count; index++) {

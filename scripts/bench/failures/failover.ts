@@ -5,7 +5,7 @@ import { BenchMesh } from '../bench-mesh.ts'
 import { median, ms, quantile, timeMs, type Figures } from '../figures.ts'
 
 const PEERS = 5
-const KILLS = 20
+const KILLS = 50
 /** A job of tasks that wait instead of computing, so that one peer less makes the same difference on any machine. */
 const TASKS = 40
 const TASK_MS = 100
@@ -43,8 +43,8 @@ export async function failover(figures: Figures): Promise<void> {
   figures.add({
     name: `leader killed → another has committed a write (${KILLS} kills)`,
     value: `p50 ${ms(median(serving))}, p95 ${ms(quantile(serving, 0.95))}, max ${ms(Math.max(...serving))}`,
-    score: quantile(serving, 0.95) / 1_000,
-    target: { atMost: 5 },
+    score: Math.max(...serving) / 1_000,
+    target: { atMost: 1 },
   })
   figures.add({
     name: 'what the job that was running then lost',

@@ -1,4 +1,4 @@
-import { hasCode, raceAbort, sleep, withDeadline } from '../../base/index.ts'
+import { adaptiveTimeout, hasCode, raceAbort, sleep, slowdown, withDeadline } from '../../base/index.ts'
 import type { AbortOptions, ShoalError } from '../../base/index.ts'
 import type { ReplicatedLogOptions } from '../config.ts'
 
@@ -78,7 +78,7 @@ export class LogReads {
       if (this.#stopped !== undefined) throw this.#stopped
       const answer = await this.#askOnce()
       if (typeof answer === 'number') return answer
-      if (answer === 'refused') await sleep(NO_LEADER_PAUSE_MS)
+      if (answer === 'refused') await sleep(NO_LEADER_PAUSE_MS * slowdown())
     }
     throw this.#port.noQuorum()
   }
@@ -88,12 +88,12 @@ export class LogReads {
     const id = `${this.#port.prefix}/${++this.#asked}`
     this.#request = { id, resolve }
     this.#valid.add(id)
-    const timer = setTimeout(() => resolve('unanswered'), this.#limits.readRetryMs)
+    const timer = adaptiveTimeout(() => resolve('unanswered'), this.#limits.readRetryMs)
     try {
       this.#port.ask(id)
       return await promise
     } finally {
-      clearTimeout(timer)
+      timer.clear()
       this.#request = undefined
     }
   }

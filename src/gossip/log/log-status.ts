@@ -22,7 +22,7 @@ export interface LogStatus extends LeaderView {
   appliedIndex: number
   lastIndex: number
   snapshotIndex: number
-  /** Replication progress of each peer; empty except on the leader. */
+  /** Replication progress of the peers that get the log directly; empty except on the leader. */
   progress: PeerProgress[]
   /** Free-space state of the log's disk. */
   space: SpaceState

@@ -5,6 +5,7 @@ import {
   ShoalError,
   shortPeer,
   silentLogger,
+  slowdown,
   systemClock,
   systemRandom,
   withDeadline,
@@ -20,7 +21,7 @@ import { LogProposals, notLeader } from './log-proposals.ts'
 import { LogReads } from './log-reads.ts'
 import { type ElectionHistory, type LeaderView, type LogStatus, LeaderHistory } from './log-status.ts'
 import type { LogStore } from '../disk/log-store.ts'
-import type { DirectRaftMessage } from '../messages.ts'
+import type { DirectRaftMessage, LogPosition } from '../messages.ts'
 import { internal, RaftEffects } from './raft-effects.ts'
 import type { PerformedEffect } from './raft-effects.ts'
 import { RaftMessenger } from './raft-messenger.ts'
@@ -31,6 +32,7 @@ import { Snapshotter } from './snapshotter.ts'
 import { SnapshotTransfer } from './snapshot-transfer.ts'
 import { VotersDriver } from './voters-driver.ts'
 import type { LivePeer } from '../raft/voters.machine.ts'
+import { TickTimer } from './tick-timer.ts'
 
 export interface ReplicatedLogInit {
   transport: Transport
@@ -67,7 +69,8 @@ export class ReplicatedLog implements AsyncDisposable {
   readonly #clock: Clock
   readonly #wallMs: () => number
   readonly #logger: Logger
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: TickTimer
+  #tickedMs = -Infinity
   readonly #stopped = new AbortController()
   readonly #proposals: LogProposals
   readonly #reads: LogReads
@@ -120,6 +123,7 @@ export class ReplicatedLog implements AsyncDisposable {
     this.#clock = init.clock ?? systemClock
     this.#wallMs = init.wallMs ?? Date.now
     this.#logger = init.logger ?? silentLogger
+    this.#timer = new TickTimer(this.#clock, this.#raft.tickMs, () => this.#onTick())
     this.#voters = new VotersDriver({
       machine,
       options: { ...votersDefaults, ...init.voters },
@@ -188,7 +192,7 @@ export class ReplicatedLog implements AsyncDisposable {
       },
       failed: error => this.#fail(error),
     })
-    this.#timer = setInterval(() => this.#onTick(), this.#raft.tickMs)
+    this.#timer.set(machine.tickAtMs)
     if (machine.forgot) {
       const { reason, folder } = damages.at(-1) ?? {}
       const what = reason === undefined ? 'is an earlier copy' : 'is damaged and was set aside'
@@ -225,10 +229,26 @@ export class ReplicatedLog implements AsyncDisposable {
     return await this.#reads.read(options)
   }
 
-  /** Waits until this peer has applied the entry of that index. */
+  /** Waits until this peer has applied the committed entry of that index. A learner in the tree fetches it at once. */
   async waitApplied(index: number, options: WaitOptions = {}): Promise<void> {
     this.#throwIfStopped()
+    if (index > this.#machine.commitIndex) this.#step({ type: 'index-awaited', index })
     await this.#applier.wait(index, options.timeoutMs ?? this.#limits.proposeTimeoutMs, options)
+  }
+
+  /** Lets learners get the log through a tree, once all live peers know its messages. */
+  allowTree(): void {
+    this.#step({ type: 'tree-allowed' })
+  }
+
+  /** What a learner sends with a proposal, for the leader's `updateProposer`. */
+  position(): LogPosition | undefined {
+    return this.#machine.position
+  }
+
+  /** Sends a learner in the tree the entries up to its committed proposal, which saves it a round trip. */
+  updateProposer(peer: PeerId, position: LogPosition | undefined): void {
+    if (!this.#machine.voters.includes(peer)) this.#step({ type: 'proposer-answered', peer, position })
   }
 
   /**
@@ -341,7 +361,7 @@ export class ReplicatedLog implements AsyncDisposable {
   #receive(from: PeerId, message: DirectRaftMessage): void {
     // Backpressure from a stalled disk. Peers retransmit what is dropped here.
     if (this.#effects.waiting >= this.#limits.effectsMax) return
-    if (message.type === 'append') {
+    if (message.type === 'append' || message.type === 'batch') {
       // The bytes are views of a network buffer, which must not live as long as the log. (`slice` of a Buffer copies nothing.)
       for (const entry of message.entries)
         if (entry.kind === 'command') entry.data = Uint8Array.from(entry.data)
@@ -350,6 +370,7 @@ export class ReplicatedLog implements AsyncDisposable {
   }
 
   #onTick(): void {
+    this.#tickedMs = this.#clock.nowMs()
     this.#step({ type: 'ticked' })
     if (this.#stopped.signal.aborted) return
     this.#voters.ticked(this.#clock.nowMs())
@@ -359,7 +380,9 @@ export class ReplicatedLog implements AsyncDisposable {
     if (this.#stopped.signal.aborted) return
     const { forgot } = this.#machine
     try {
-      this.#effects.add(this.#machine.step(event, this.#clock.nowMs()))
+      this.#effects.add(this.#machine.step(event, this.#clock.nowMs(), slowdown()))
+      const votersAtMs = this.#voters.isGrowing ? this.#tickedMs + this.#raft.tickMs : Infinity
+      this.#timer.set(Math.min(this.#machine.tickAtMs, votersAtMs))
     } catch (error) {
       this.#fail(hasCode(error, 'LOG_CORRUPT') ? error : internal('the election and log machine', error))
     }
@@ -466,7 +489,7 @@ export class ReplicatedLog implements AsyncDisposable {
 
   #stop(reason: ShoalError): void {
     this.#stopped.abort(reason)
-    clearInterval(this.#timer)
+    this.#timer.clear()
     this.#effects.drop()
     this.#proposals.failAll(reason)
     this.#reads.failAll(reason)

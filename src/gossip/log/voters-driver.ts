@@ -1,4 +1,4 @@
-import type { Logger, PeerId } from '../../base/index.ts'
+import { slowdown, type Logger, type PeerId } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import type { SpaceState } from '../disk/disk-space.ts'
 import type { Fitness, RaftEvent } from '../raft/raft-types.ts'
@@ -42,6 +42,9 @@ export class VotersDriver {
   #space: SpaceState = 'ok'
   #transferAtMs = -Infinity
   #retired = false
+  #target = 1
+  /** The term of the last tick. Leadership may be lost and won again between two ticks. */
+  #term = 0
 
   constructor({ machine, options, logger, step }: VotersDriverInit) {
     this.#machine = machine
@@ -57,7 +60,12 @@ export class VotersDriver {
 
   /** The desired number of voters. */
   get target(): number {
-    return votersTarget(stayingPeers(this.#live))
+    return this.#target
+  }
+
+  /** This peer leads, and is adding voters. That is worth ticks between the heartbeats. */
+  get isGrowing(): boolean {
+    return this.#machine.ready && this.#machine.voters.length < this.#target
   }
 
   /** The successor when this leader must stop; if need be, a voter whose disk is nearly full. */
@@ -72,6 +80,7 @@ export class VotersDriver {
 
   peersChanged(live: readonly LivePeer[]): void {
     this.#live = [...live]
+    this.#target = votersTarget(stayingPeers(live))
     this.#step({ type: 'peers-changed', peers: live.map(peer => peer.peerId) })
   }
 
@@ -91,10 +100,9 @@ export class VotersDriver {
   ticked(nowMs: number): void {
     const machine = this.#machine
     const { awakeMs } = machine
-    if (!machine.ready) {
-      this.#voters.step({ type: 'leadership-lost' }, awakeMs)
-      return
-    }
+    if (machine.term !== this.#term) this.#voters.step({ type: 'leadership-lost' }, awakeMs)
+    this.#term = machine.term
+    if (!machine.ready) return
     this.#transferIfUnfit(nowMs)
     const view = {
       self: machine.self,
@@ -103,11 +111,13 @@ export class VotersDriver {
       lastIndex: machine.log.lastIndex,
       progress: machine.progress(),
       live: this.#live,
+      slowdown: slowdown(),
     }
     for (const { voters, settles, reason } of this.#voters.step({ type: 'ticked', view }, awakeMs)) {
       this.#logger.info({ voters, was: view.voters }, `voters change: ${reason}`)
       this.#step({ type: 'voters-proposed', voters, settles })
     }
+    if (machine.hasTree) this.#step({ type: 'learners-nominated', learners: this.#voters.nominees(view) })
   }
 
   /** Transfers leadership if this peer is draining or its disk is nearly full. */

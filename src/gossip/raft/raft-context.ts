@@ -18,6 +18,17 @@ export interface RaftContext {
   readonly startedWallMs: number
   /** Time of the step in progress; only the machine sets it. */
   nowMs: number
-  /** `nowMs` minus the time for which this process was stalled. Timeouts on peers use it. Only the machine sets it. */
+  /** The clock of timeouts on peers: it stops in stalls, and runs slower by `slowdown`. Only the machine sets it. */
   awakeMs: number
+  /** 1, or more while this process lacks processor time. */
+  slowdown: number
+  /** The live peers, both voters and learners. */
+  peers: ReadonlySet<PeerId>
+  /** Whether learners get the log through the tree. */
+  hasTree: boolean
+}
+
+/** The time on the `nowMs` clock at which `awakeMs` will reach a deadline, at its present rate. */
+export function realTimeOf({ nowMs, awakeMs, slowdown }: RaftContext, deadlineMs: number): number {
+  return nowMs + (deadlineMs - awakeMs) * slowdown
 }

@@ -1,6 +1,6 @@
 import type { PeerId, Random } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
-import type { RaftContext } from './raft-context.ts'
+import { realTimeOf, type RaftContext } from './raft-context.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRole } from './raft-types.ts'
 
@@ -37,6 +37,14 @@ export class RaftElection {
   #heardLeaderAwakeMs = -Infinity
   /** The election deadline, on the `awakeMs` clock. */
   #electionAtMs: number
+  /** False after a start and after the leader's connection closed, when there is nobody to be patient with. */
+  #isStretched = false
+  /** Pre-votes in this round are ignored, so that a rival with a lower id goes first. */
+  #hasYielded = false
+  /** Another candidate stands in this peer's term, so the vote may be split. */
+  #isContested = false
+  /** When the connection to the leader closed. Older news of that leader does not bring it back. */
+  #lostLeaderMs = -Infinity
   /** Voters' answers to this peer as a pre-candidate. */
   #votes = new Map<PeerId, boolean>()
   /** This peer's last candidacy and its votes, retained after it ends. */
@@ -83,6 +91,15 @@ export class RaftElection {
     return this.#context.nowMs - hint.atMs < 2 * this.#context.options.announceMs ? hint.leader : undefined
   }
 
+  /** The leader of this term, unless only gossip names it. */
+  get confirmedLeader(): PeerId | undefined {
+    return this.#leader
+  }
+
+  get heardLeaderMs(): number | undefined {
+    return this.#heardLeaderMs === -Infinity ? undefined : this.#heardLeaderMs
+  }
+
   get reason(): string {
     return this.#reason
   }
@@ -92,7 +109,7 @@ export class RaftElection {
       [...(this.#candidacy?.votes ?? [])].flatMap(([peer, answer]) => (answer === granted ? [peer] : []))
     return {
       votedFor: this.#votedFor,
-      heardLeaderMs: this.#heardLeaderMs === -Infinity ? undefined : this.#heardLeaderMs,
+      heardLeaderMs: this.heardLeaderMs,
       candidacy: this.#candidacy && {
         term: this.#candidacy.term,
         atMs: this.#candidacy.atMs,
@@ -118,6 +135,20 @@ export class RaftElection {
   }
 
   // ---- Following
+
+  get dueMs(): number {
+    const context = this.#context
+    if (this.#host.mayCampaign()) return realTimeOf(context, this.#electionAtMs)
+    if (this.#leader === undefined) return Infinity
+    return realTimeOf(context, this.#heardLeaderAwakeMs + 2 * context.options.electionMaxMs)
+  }
+
+  /** Called before the slowdown changes. It stretches the wait for a leader or for votes, and no other. */
+  slowdownChanged(slowdown: number): void {
+    const { awakeMs, slowdown: before } = this.#context
+    if (!this.#isStretched)
+      this.#electionAtMs = awakeMs + ((this.#electionAtMs - awakeMs) * before) / slowdown
+  }
 
   ticked(): void {
     const { awakeMs, options, out } = this.#context
@@ -160,6 +191,19 @@ export class RaftElection {
     this.#resetTimer()
   }
 
+  /** A batch says that the leader was heard `ageMs` ago. False if that is too long ago. */
+  heardOfLeader(leader: PeerId, term: number, ageMs: number): boolean {
+    const { nowMs, awakeMs, slowdown, options } = this.#context
+    if (term > this.#term) this.becomeFollower(term, undefined, `${leader} leads a later term`)
+    if (ageMs > options.electionMaxMs * slowdown) return false
+    const heardMs = Math.max(nowMs - ageMs, this.#heardLeaderMs)
+    if (heardMs <= this.#lostLeaderMs) return true
+    this.heardLeader(leader)
+    this.#heardLeaderMs = heardMs
+    this.#heardLeaderAwakeMs = awakeMs - (nowMs - heardMs) / slowdown
+    return true
+  }
+
   hinted(leader: PeerId, term: number): void {
     if (term >= this.#term) this.#hint = { leader, term, atMs: this.#context.nowMs }
   }
@@ -170,7 +214,10 @@ export class RaftElection {
     this.#reason = `the connection to ${peer} is gone`
     // If the leader is still alive, the peers that hear it refuse the pre-vote, so this is safe.
     this.#leader = undefined
-    this.#electionAtMs = this.#context.awakeMs + this.#random.next() * this.#context.options.earlyElectionMs
+    const { nowMs, awakeMs, slowdown, options } = this.#context
+    this.#lostLeaderMs = nowMs
+    this.#isStretched = false
+    this.#electionAtMs = awakeMs + (this.#random.next() * options.earlyElectionMs) / slowdown
   }
 
   // ---- Voting
@@ -183,6 +230,20 @@ export class RaftElection {
     } else if (this.#host.mayDisturbLeader()) {
       const granted = this.#host.mayPromise() && this.#context.log.isUpToDate(lastIndex, lastTerm)
       this.#send(from, { type: 'pre-vote-reply', term: granted ? term : this.#term, granted })
+      this.#avoidSplitVote(from, granted)
+    }
+  }
+
+  /** Lets one pre-candidate go first, but only briefly: it may be unable to receive the answers. */
+  #avoidSplitVote(rival: PeerId, granted: boolean): void {
+    if (this.#role === 'follower' && granted) {
+      this.#electionAtMs = Math.max(this.#electionAtMs, this.#soonMs())
+    } else if (this.#role === 'pre-candidate' && !granted) {
+      // The rival has a shorter log. It may have ignored this peer's request because it still heard the leader.
+      this.#electionAtMs = Math.min(this.#electionAtMs, this.#soonMs())
+    } else if (this.#role === 'pre-candidate' && rival < this.#context.self && !this.#hasYielded) {
+      this.#hasYielded = true
+      this.#electionAtMs = this.#soonMs()
     }
   }
 
@@ -193,6 +254,9 @@ export class RaftElection {
     if (granted) {
       this.#setVote(from)
       this.#resetTimer()
+    } else if (term === this.#term && this.#role === 'candidate' && !this.#isContested) {
+      this.#isContested = true
+      this.#resetTimer()
     }
     this.#send(from, { type: 'vote-reply', term: this.#term, granted })
   }
@@ -200,7 +264,7 @@ export class RaftElection {
   // ---- Campaigning
 
   onPreVoteReply(from: PeerId, { term, granted }: MessageOf<'pre-vote-reply'>): void {
-    if (this.#role !== 'pre-candidate' || (granted && term !== this.#term + 1)) return
+    if (this.#role !== 'pre-candidate' || this.#hasYielded || (granted && term !== this.#term + 1)) return
     this.#votes.set(from, granted)
     if (this.#hasMajority(true)) this.#campaign(false)
     else if (this.#hasMajority(false)) this.#lose()
@@ -249,6 +313,8 @@ export class RaftElection {
 
   #becomeCandidate(role: 'pre-candidate' | 'candidate'): void {
     this.#role = role
+    this.#hasYielded = false
+    this.#isContested = false
     this.#leader = undefined
     // The leader that gossip named is the one that is silent now.
     if (this.#hint?.term === this.#term) this.#hint = undefined
@@ -297,7 +363,15 @@ export class RaftElection {
   #resetTimer(): void {
     const factor =
       this.#role === 'candidate' ? Math.min(2 ** (this.#failedCampaigns - 1), BACKOFF_FACTOR_MAX) : 1
-    this.#electionAtMs = this.#context.awakeMs + factor * this.#timeoutMs()
+    // Only a first candidacy is repeated early. If the rival has won by then, the pre-vote fails and does no harm.
+    const mayBeSplit = this.#role === 'candidate' && this.#isContested && factor === 1
+    this.#isStretched = true
+    this.#electionAtMs = mayBeSplit ? this.#soonMs() : this.#context.awakeMs + factor * this.#timeoutMs()
+  }
+
+  /** A random deadline that leaves a rival time for one round of messages. */
+  #soonMs(): number {
+    return this.#context.awakeMs + (0.5 + this.#random.next()) * this.#context.options.earlyElectionMs
   }
 
   #timeoutMs(): number {

@@ -34,10 +34,7 @@ export class RaftFollower {
   onAppend(from: PeerId, message: MessageOf<'append'>): void {
     const { log } = this.#context
     const { prevIndex, prevTerm, entries } = message
-    const gapless = entries.every(
-      (entry, at) => entry.index === prevIndex + 1 + at && entry.term <= message.term,
-    )
-    if (!gapless) return
+    if (!isGapless(message)) return
     this.#requireSameHistory(from, message)
     if (prevIndex < log.commitIndex) {
       // A stale append: committed entries are known to match.
@@ -56,6 +53,24 @@ export class RaftFollower {
     const match = prevIndex + entries.length
     log.commitTo(Math.min(message.commit, match))
     this.#acknowledge(from, match)
+  }
+
+  /** Appends committed entries if they continue the log. False for a batch that must be ignored. */
+  onBatch(from: PeerId, batch: MessageOf<'batch'>): boolean {
+    const { log } = this.#context
+    const { prevIndex, prevTerm } = batch
+    const match = prevIndex + batch.entries.length
+    if (!isGapless(batch) || match > batch.commit) return false
+    // Only the leader's history can prove this peer's wrong.
+    if (from === batch.leader?.peerId) this.#requireSameHistory(from, batch)
+    else if (this.#divergence(batch) !== undefined) return false
+    if (prevIndex > log.commitIndex && log.termAt(prevIndex) !== prevTerm) return true
+    const fresh = batch.entries.findIndex(
+      ({ index, term }) => index > log.commitIndex && log.termAt(index) !== term,
+    )
+    if (fresh !== -1) this.#appendEntries(batch.entries.slice(fresh))
+    log.commitTo(match)
+    return true
   }
 
   onHeartbeat(from: PeerId, { term, life = 0, commit, match = commit, round }: MessageOf<'heartbeat'>): void {
@@ -121,14 +136,8 @@ export class RaftFollower {
    * Following it would mix two histories in one state.
    * @throws LOG_CORRUPT
    */
-  #requireSameHistory(leader: PeerId, append: MessageOf<'append'>): void {
-    const { log } = this.#context
-    const prev = { index: append.prevIndex, term: append.prevTerm, timeMs: append.prevTimeMs }
-    const index = [prev, ...append.entries].find(({ index, term, timeMs }) => {
-      const own = log.entryAt(index)
-      if (own?.term === term) return own.timeMs !== (timeMs ?? own.timeMs)
-      return index <= log.commitIndex && (log.termAt(index) ?? term) !== term
-    })?.index
+  #requireSameHistory(leader: PeerId, append: MessageOf<'append' | 'batch'>): void {
+    const index = this.#divergence(append)
     if (index === undefined) return
     const reason = `the leader ${leader} has another entry ${index} than this peer had from the mesh`
     throw new ShoalError(
@@ -137,6 +146,17 @@ export class RaftFollower {
       `${reason}: a majority of the voters was restored from earlier copies, and this peer was not. ` +
         'Restore it too, or empty its data directory and join it again. To keep its newer log instead, stop all peers and use `shoal recover`.',
     )
+  }
+
+  /** The first index at which the message contradicts what this peer had from the mesh. */
+  #divergence(append: MessageOf<'append' | 'batch'>): number | undefined {
+    const { log } = this.#context
+    const prev = { index: append.prevIndex, term: append.prevTerm, timeMs: append.prevTimeMs }
+    return [prev, ...append.entries].find(({ index, term, timeMs }) => {
+      const own = log.entryAt(index)
+      if (own?.term === term) return own.timeMs !== (timeMs ?? own.timeMs)
+      return index <= log.commitIndex && (log.termAt(index) ?? term) !== term
+    })?.index
   }
 
   #acknowledge(to: PeerId, match: number): void {
@@ -168,4 +188,8 @@ export class RaftFollower {
   #send(to: PeerId, message: RaftMessage): void {
     this.#context.out.late({ type: 'send', to, message })
   }
+}
+
+function isGapless({ term, prevIndex, entries }: MessageOf<'append' | 'batch'>): boolean {
+  return entries.every((entry, at) => entry.index === prevIndex + 1 + at && entry.term <= term)
 }

@@ -2,12 +2,14 @@ import type { PeerId } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
 import type { RaftContext } from './raft-context.ts'
 import { entrySizeBytes } from './raft-log.ts'
-import { RaftProgress } from './raft-progress.ts'
+import type { RaftProgress } from './raft-progress.ts'
 import { RaftProposals } from './raft-proposals.ts'
 import { hasMajority, majorityValue, votersDifference } from './raft-quorum.ts'
 import type { Read } from './raft-reads.ts'
 import { RaftReads } from './raft-reads.ts'
 import type { PeerProgress, LifeField, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
+import { RaftAnnouncer } from './raft-announcer.ts'
+import { RaftTracker } from './raft-tracker.ts'
 
 /** The safety rules of `RaftMachine` that apply to a leader. */
 export interface LeaderRules {
@@ -27,22 +29,25 @@ export class RaftLeader {
   readonly term: number
   readonly #context: RaftContext
   readonly #rules: LeaderRules
-  /** The live peers, both voters and learners. */
-  #peers: readonly PeerId[]
-  #progress = new Map<PeerId, RaftProgress>()
+  readonly #tracker: RaftTracker
+  readonly #progress: ReadonlyMap<PeerId, RaftProgress>
+  readonly #announcer: RaftAnnouncer
   #reads = new RaftReads()
   readonly #proposals: RaftProposals
   /** Number of the last round of heartbeats; a reply names the round that it answers. */
   #round = 0
   #heartbeatAtMs: number
   #learnerHeartbeatAtMs: number
-  #announceAtMs = 0
+  #tickedMs: number
 
-  constructor(context: RaftContext, term: number, peers: readonly PeerId[], rules: LeaderRules) {
+  constructor(context: RaftContext, term: number, rules: LeaderRules) {
     this.term = term
     this.#context = context
     this.#rules = rules
-    this.#peers = peers
+    this.#tracker = new RaftTracker(context)
+    this.#progress = this.#tracker.progress
+    this.#announcer = new RaftAnnouncer(context, term)
+    this.#tickedMs = context.nowMs
     this.#proposals = new RaftProposals(context, term)
     this.#heartbeatAtMs = context.nowMs + context.options.heartbeatMs
     this.#learnerHeartbeatAtMs = context.nowMs + context.options.learnerHeartbeatMs
@@ -51,14 +56,14 @@ export class RaftLeader {
   /** Appends the term's no-op entry. Committing it commits all earlier entries (thesis §6.4). */
   begin(): void {
     const { log } = this.#context
-    this.#trackPeers()
+    this.track()
     this.#proposals.append({
       kind: 'no-op',
       term: this.term,
       index: log.lastIndex + 1,
       timeMs: log.lastTimeMs,
     })
-    this.#announce()
+    this.#announcer.announceIfDue()
     this.#sendAppends()
   }
 
@@ -99,18 +104,7 @@ export class RaftLeader {
   }
 
   progress(): PeerProgress[] {
-    const { log, awakeMs } = this.#context
-    const voters = new Set(log.voters)
-    return [...this.#progress].map(([peer, progress]) => ({
-      peer,
-      voter: voters.has(peer),
-      match: progress.match,
-      silentMs: awakeMs - progress.heardAwakeMs,
-      answered: progress.answered,
-      state: progress.state,
-      forgot: progress.life?.forgot === true,
-      unfit: progress.unfit,
-    }))
+    return this.#tracker.report()
   }
 
   assertInvariants(): void {
@@ -121,10 +115,19 @@ export class RaftLeader {
 
   // ---- Timers
 
+  /** Reads postpone the next heartbeat, but must not postpone CheckQuorum. */
+  get dueMs(): number {
+    const tickMs = this.#tickedMs + this.#context.options.heartbeatMs
+    return Math.min(this.#heartbeatAtMs, tickMs)
+  }
+
   ticked(): void {
-    const { nowMs } = this.#context
+    const { nowMs, awakeMs, options } = this.#context
+    this.#tickedMs = nowMs
     if (nowMs >= this.#heartbeatAtMs) this.#sendHeartbeats()
-    if (nowMs >= this.#announceAtMs) this.#announce()
+    for (const { heardAwakeMs } of this.#progress.values())
+      if (awakeMs - heardAwakeMs > options.electionMaxMs) this.#announcer.resetBackoff()
+    this.#announcer.announceIfDue()
   }
 
   /** Sends one round of heartbeats to the voters, and less often to the learners. */
@@ -152,13 +155,7 @@ export class RaftLeader {
       }
       out.early({ type: 'send', to: peer, message, ...(urgent && { urgent }) })
     }
-  }
-
-  #announce(): void {
-    const { nowMs, options, log, out } = this.#context
-    this.#announceAtMs = nowMs + options.announceMs
-    const message: RaftMessage = { type: 'leader-here', term: this.term, commit: log.commitIndex }
-    out.late({ type: 'publish', topic: 'leader', message })
+    if (toLearners) this.#tracker.release()
   }
 
   // ---- Appending
@@ -180,7 +177,7 @@ export class RaftLeader {
     const settles = this.#lifeSettledBy(voters, learner)
     const entry = { kind: 'config', term: this.term, index, timeMs: log.lastTimeMs, voters } as const
     this.#proposals.append(settles === undefined ? entry : { ...entry, settles })
-    this.#trackPeers()
+    this.track()
     this.#sendAppends()
   }
 
@@ -209,22 +206,25 @@ export class RaftLeader {
 
   // ---- Replication
 
-  peersChanged(peers: readonly PeerId[]): void {
-    this.#peers = peers
-    this.#trackPeers()
+  /** @param added peers that were not live before, and may not know their place in the tree */
+  peersChanged(added: readonly PeerId[]): void {
+    if (added.length > 0) this.#announcer.resetBackoff()
+    this.track(added)
   }
 
-  /** Tracks progress for exactly the voters and the live peers, except the leader itself. */
-  #trackPeers(): void {
-    const { self, log, options } = this.#context
-    const wanted = new Set([...log.voters, ...this.#peers])
-    wanted.delete(self)
-    for (const peer of this.#progress.keys()) if (!wanted.has(peer)) this.#progress.delete(peer)
-    for (const peer of wanted) {
-      if (this.#progress.has(peer)) continue
-      this.#progress.set(peer, new RaftProgress(log.lastIndex + 1, this.#context, options.inflightMax))
+  nominate(learners: readonly PeerId[]): void {
+    this.#tracker.nominees = learners
+    this.track()
+  }
+
+  tracks(peer: PeerId): boolean {
+    return this.#progress.has(peer)
+  }
+
+  /** Replicates to the peers that `RaftTracker` requires, and to `others` until they have caught up. */
+  track(others: readonly PeerId[] = []): void {
+    for (const peer of this.#tracker.track(others))
       if (this.#rules.hasCommittedInTerm()) this.#sendAppend(peer, true)
-    }
   }
 
   #sendAppends(): void {

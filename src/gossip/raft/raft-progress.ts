@@ -33,6 +33,8 @@ export class RaftProgress {
   life: LogLife | undefined
   /** The peer's last heartbeat reply asked not to be made leader: it is stopping or short of disk space. */
   unfit = false
+  /** The commit index at the previous heartbeat. A learner that has reached it can be left to the tree. */
+  goal = Infinity
   /**
    * The index of the snapshot in flight. Valid only in `snapshot`, which has no timeout: the driver reports the
    * outcome.

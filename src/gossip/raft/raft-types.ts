@@ -1,9 +1,9 @@
 import type { ErrorCode, PeerId } from '../../base/index.ts'
-import type { DirectRaftMessage, LogLife, RaftEntry, SnapshotMeta } from '../messages.ts'
+import type { DirectRaftMessage, LogLife, LogPosition, RaftEntry, SnapshotMeta } from '../messages.ts'
 
 /** The plain data types of `RaftMachine`: its state, its events (past tense) and its effects (imperative). */
 
-export type { LogLife, RaftEntry, SnapshotMeta }
+export type { LogLife, LogPosition, RaftEntry, SnapshotMeta }
 
 /** What must survive a crash besides entries: a vote given twice in a term could elect two leaders. */
 export interface HardState {
@@ -60,6 +60,7 @@ export interface Proposal {
 }
 
 export type RaftEvent =
+  /** Due at `RaftMachine.tickAtMs`; earlier ones do no harm. */
   | { type: 'ticked' }
   | { type: 'received'; from: PeerId; message: RaftMessage }
   /** `wallMs` anchors log time at a leader's first proposal. Many proposals in one event share one flush. */
@@ -72,6 +73,14 @@ export type RaftEvent =
   | { type: 'persisted'; seq: number }
   /** The live peers. The log is also replicated to those that do not vote, as learners. */
   | { type: 'peers-changed'; peers: readonly PeerId[] }
+  /** All live peers know the messages of the learner tree. */
+  | { type: 'tree-allowed' }
+  /** The learners that may be promoted, to which the leader replicates directly. */
+  | { type: 'learners-nominated'; learners: readonly PeerId[] }
+  /** Something on this peer waits for a committed entry. */
+  | { type: 'index-awaited'; index: number }
+  /** The leader has committed a proposal of that peer, which will wait for its entry. */
+  | { type: 'proposer-answered'; peer: PeerId; position: LogPosition | undefined }
   /** Our connection to that peer is gone: a hint that it died. */
   | { type: 'connection-closed'; peer: PeerId }
   | { type: 'snapshot-taken'; index: number; data: Uint8Array }

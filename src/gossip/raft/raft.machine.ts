@@ -15,6 +15,7 @@ import type {
   ElectionReport,
   PeerProgress,
   LogLife,
+  LogPosition,
   MessageOf,
   Proposal,
   RaftEffect,
@@ -24,6 +25,7 @@ import type {
   RaftState,
   SnapshotMeta,
 } from './raft-types.ts'
+import { RaftTree } from './raft-tree.ts'
 
 export interface RaftComponents {
   self: PeerId
@@ -41,8 +43,9 @@ export interface RaftComponents {
  * snapshots, modelled on etcd-io/raft. The machine reads no clock and sends nothing.
  *
  * Its parts share one log: `RaftElection` holds the term, the vote and the leader; `RaftLeader` exists only while this
- * peer leads; `RaftFollower` accepts a leader's entries; `RaftApplied` tracks applied entries and snapshots. The
- * machine dispatches events to the parts and defines their safety rules.
+ * peer leads; `RaftFollower` accepts a leader's entries; `RaftApplied` tracks applied entries and snapshots;
+ * `RaftTree` passes committed entries to the learners of a large mesh. The machine dispatches events to the parts
+ * and defines their safety rules.
  *
  * The driver performs all effects in order. A `persist` is durable BEFORE any later effect is performed; the driver
  * then reports `persisted`. Several `persist`s may share one flush. A leader sends new entries before it persists them,
@@ -63,11 +66,9 @@ export class RaftMachine {
   #leading: RaftLeader | undefined
   /** When a majority of the voters last answered this peer in the last term that it led. */
   #ledUntilMs: number | undefined
-  /** The live peers, both voters and learners. */
-  #peers: readonly PeerId[] = []
-
-  /** Time of the last tick; before the first one, of the start. */
-  #ticked: { nowMs: number; awakeMs: number }
+  readonly #tree: RaftTree
+  #tickedMs = -Infinity
+  #tickAtMs: number
   /** Role, term, leader and readiness in the last `role-changed` effect, to suppress duplicates. */
   #reportedRole: string
 
@@ -90,8 +91,10 @@ export class RaftMachine {
       startedWallMs: wallMs,
       nowMs,
       awakeMs: nowMs,
+      slowdown: 1,
+      peers: new Set(),
+      hasTree: false,
     }
-    this.#ticked = { nowMs, awakeMs: nowMs }
     this.#election = new RaftElection(this.#context, state.hardState, random, {
       mayCampaign: () => this.mayCampaign(),
       mayDisturbLeader: () => this.mayDisturbLeader(),
@@ -106,6 +109,8 @@ export class RaftMachine {
       mayCommitUnseen: index => this.mayCommitUnseen(index),
       mayKeepLife: () => this.mayKeepLife(),
     })
+    this.#tree = new RaftTree(this.#context, this.#election, this.#following, () => this.#leading)
+    this.#tickAtMs = this.#nextTickMs()
     this.#reportedRole = this.#roleKey()
   }
 
@@ -175,7 +180,27 @@ export class RaftMachine {
     return this.#leading !== undefined && this.hasCommittedInTerm()
   }
 
-  /** The clock, excluding stalls of this process. `VotersMachine` measures silence with it. */
+  /** When the next `ticked` event is due. Any step may change it. */
+  get tickAtMs(): number {
+    return this.#tickAtMs
+  }
+
+  /** Whether learners get the log through the tree, as far as this peer knows. */
+  get hasTree(): boolean {
+    return this.#context.hasTree
+  }
+
+  /** The peer that this learner is subscribed to. */
+  get parent(): PeerId | undefined {
+    return this.#tree.subscriber.parent
+  }
+
+  /** What a learner sends with its requests, so that the leader adds the entries that it lacks. */
+  get position(): LogPosition | undefined {
+    return this.#tree.subscriber.position
+  }
+
+  /** The clock, excluding stalls and overload of this process. `VotersMachine` measures silence with it. */
   get awakeMs(): number {
     return this.#context.awakeMs
   }
@@ -191,12 +216,12 @@ export class RaftMachine {
    */
   get heardLeaderMs(): number | undefined {
     if (this.#leading !== undefined) return this.#leading.heardMajorityMs
-    const heardMs = this.#election.report().heardLeaderMs
+    const heardMs = this.#election.heardLeaderMs
     if (this.#ledUntilMs === undefined || heardMs === undefined) return heardMs ?? this.#ledUntilMs
     return Math.max(heardMs, this.#ledUntilMs)
   }
 
-  /** Each peer's replication progress; empty unless this peer leads. */
+  /** The progress of the peers that get the log directly; empty unless this peer leads. */
   progress(): PeerProgress[] {
     return this.#leading?.progress() ?? []
   }
@@ -281,12 +306,14 @@ export class RaftMachine {
 
   // ---- Step
 
-  step(event: RaftEvent, nowMs: number): RaftEffect[] {
-    this.#setTime(nowMs)
+  /** @param slowdown the factor by which timeouts on peers stretch, because this process lacks processor time */
+  step(event: RaftEvent, nowMs: number, slowdown = 1): RaftEffect[] {
+    this.#setTime(nowMs, slowdown)
     switch (event.type) {
       case 'ticked':
-        this.#ticked = { nowMs, awakeMs: this.awakeMs }
+        this.#tickedMs = nowMs
         this.#onTicked()
+        this.#tree.subscriber.ticked()
         break
       case 'received':
         if (event.from !== this.self) this.#onReceived(event.from, event.message)
@@ -306,12 +333,24 @@ export class RaftMachine {
         this.#leading?.maybeCommit()
         break
       case 'peers-changed':
-        this.#peers = [...event.peers]
-        this.#leading?.peersChanged(this.#peers)
+        this.#tree.peersChanged(new Set(event.peers))
+        break
+      case 'tree-allowed':
+        this.#tree.allow()
+        break
+      case 'learners-nominated':
+        this.#leading?.nominate(event.learners)
+        break
+      case 'index-awaited':
+        this.#tree.subscriber.awaited(event.index)
+        break
+      case 'proposer-answered':
+        this.#tree.onProposer(event.peer, event.position)
         break
       case 'connection-closed':
         this.#leading?.connectionClosed(event.peer)
         this.#election.connectionClosed(event.peer)
+        this.#tree.connectionClosed(event.peer)
         break
       case 'snapshot-taken':
         this.#applied.snapshotTaken(event.index, event.data)
@@ -328,7 +367,10 @@ export class RaftMachine {
     }
     if (this.#leading?.removed === true)
       this.#election.becomeFollower(this.term, undefined, 'it is no voter any more')
-    return this.#takeEffects()
+    this.#tree.stepped()
+    const effects = this.#takeEffects()
+    this.#tickAtMs = this.#nextTickMs()
+    return effects
   }
 
   assertInvariants(): void {
@@ -336,6 +378,7 @@ export class RaftMachine {
     this.#election.assertInvariants()
     this.#leading?.assertInvariants()
     this.#applied.assertInvariants()
+    this.#tree.assertInvariants()
     invariant(this.durableIndex <= this.log.lastIndex, 'what is durable is in the log')
     invariant(this.log.lastTerm <= this.term, 'no entry is of a later term than its holder')
     const leads = this.#election.role === 'leader'
@@ -346,16 +389,34 @@ export class RaftMachine {
     )
   }
 
-  #setTime(nowMs: number): void {
+  #setTime(nowMs: number, slowdown: number): void {
+    const context = this.#context
     const { tickMs, stallMs } = this.options
-    this.#context.nowMs = nowMs
-    this.#context.awakeMs = this.#ticked.awakeMs + Math.min(nowMs - this.#ticked.nowMs, tickMs + stallMs)
+    const elapsedMs = nowMs - context.nowMs
+    // A stall may have begun at any time since the last step.
+    const hasStalled = nowMs > this.#tickAtMs + stallMs
+    const awakeMs = hasStalled ? Math.min(elapsedMs, tickMs + stallMs) : elapsedMs
+    if (slowdown !== context.slowdown) this.#election.slowdownChanged(slowdown)
+    context.nowMs = nowMs
+    context.awakeMs += awakeMs / slowdown
+    context.slowdown = slowdown
+  }
+
+  #nextTickMs(): number {
+    const { nowMs } = this.#context
+    const { tickMs, heartbeatMs, learnerHeartbeatMs } = this.options
+    // A stall shows only as a late tick, so no sleep may last as long as a timeout.
+    const sleepMs = 2 * (this.isVoter ? heartbeatMs : learnerHeartbeatMs)
+    const dueMs = Math.min((this.#leading ?? this.#election).dueMs, this.#tree.dueMs)
+    // A deadline that the last tick left in place waits for something else, such as the disk.
+    const atMs = dueMs <= this.#tickedMs ? this.#tickedMs + tickMs : dueMs
+    return Math.min(atMs, nowMs + sleepMs)
   }
 
   // ---- Leadership
 
   #lead(): void {
-    this.#leading = new RaftLeader(this.#context, this.term, this.#peers, {
+    this.#leading = new RaftLeader(this.#context, this.term, {
       hasCommittedInTerm: () => this.hasCommittedInTerm(),
       mayCommit: index => this.mayCommit(index),
       mayChangeConfig: () => this.mayChangeConfig(),
@@ -398,7 +459,14 @@ export class RaftMachine {
       if (!this.#leading.read(read)) this.#refuseRead(read)
     } else if (read.from === undefined && this.leader !== undefined) {
       const confirms = this.mayCount(this.#context.life)
-      this.#send(this.leader, { type: 'read-index', term: this.term, id: read.id, confirms })
+      const { term, position } = this
+      this.#send(this.leader, {
+        type: 'read-index',
+        term,
+        id: read.id,
+        confirms,
+        ...(position && { position }),
+      })
     } else {
       this.#refuseRead(read)
     }
@@ -416,19 +484,29 @@ export class RaftMachine {
     switch (message.type) {
       case 'leader-here':
         this.#election.hinted(from, message.term)
+        if (message.hasTree === true) this.#tree.subscriber.announced(from, message.term)
         return
       case 'read-index':
+        this.#tree.onReader(from, message)
         this.#onReadRequested({
           id: message.id,
           from,
           confirms: message.confirms === true && message.term === this.term,
         })
         return
+      case 'fetch':
+        this.#tree.onFetch(from, message)
+        return
+      case 'batch':
+        this.#tree.onBatch(from, message)
+        return
       case 'read-index-reply':
         if (message.index === undefined) this.#refuseRead({ id: message.id })
         else this.#out.late({ type: 'read-ready', id: message.id, index: message.index })
         return
       case 'pre-vote':
+        // A voter that was removed while it was away does not subscribe until it knows.
+        this.#leading?.track([from])
         this.#election.onPreVote(from, message)
         return
       case 'vote':

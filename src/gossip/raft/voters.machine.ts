@@ -23,9 +23,11 @@ export interface VotersView {
   mayChange: boolean
   voters: readonly PeerId[]
   lastIndex: number
-  /** The replication progress of every other peer. */
+  /** The replication progress of the peers that get the log directly. */
   progress: readonly { peer: PeerId; match: number; silentMs: number; answered: boolean; forgot?: boolean }[]
   live: readonly LivePeer[]
+  /** How much slower than real time the machine's clock runs. It must not delay promotions. @default 1 */
+  slowdown?: number
 }
 
 export type VotersEvent =
@@ -69,6 +71,8 @@ export class VotersMachine {
   #forgot = new Map<PeerId, { caughtUp: boolean }>()
   /** Learners that lost their log. One is promoted only if the change can commit without it. */
   #lostLogLearners = new Set<PeerId>()
+  /** The eligible learners, best first, cached for as long as the voters and the live peers are the same. */
+  #ranking: (Pick<VotersView, 'voters' | 'live'> & { learners: PeerId[]; spreads: boolean }) | undefined
 
   constructor(options: VotersOptions) {
     this.#options = options
@@ -88,6 +92,49 @@ export class VotersMachine {
     const change = this.#decide(view, nowMs)
     if (change !== undefined && this.#isViable(change.voters)) return [change]
     return this.#settleLearner(view, nowMs)
+  }
+
+  /**
+   * The learners that a leader with a tree must replicate to itself, to see whether they can be promoted: none while
+   * the voters are as wanted, and otherwise the best ones until two keep up. Call it after `step`.
+   */
+  nominees(view: VotersView): PeerId[] {
+    const { voters, live, progress, lastIndex } = view
+    const { silentMs, trailingMax } = this.#options
+    const { learners, spreads } = this.#rank(view)
+    const isChangeWanted =
+      spreads ||
+      voters.length !== votersTarget(stayingPeers(live)) ||
+      this.#goneSinceMs.size + this.#forgot.size > 0 ||
+      live.some(({ peerId, draining }) => draining === true && voters.includes(peerId))
+    if (!isChangeWanted) return []
+    const lagging = new Set(
+      progress
+        .filter(peer => peer.silentMs > silentMs || (peer.answered && peer.match < lastIndex - trailingMax))
+        .map(({ peer }) => peer),
+    )
+    const second = learners.filter(peer => !lagging.has(peer))[1]
+    return second === undefined ? learners : learners.slice(0, learners.indexOf(second) + 1)
+  }
+
+  #rank({ voters, live, self }: VotersView): { learners: PeerId[]; spreads: boolean } {
+    if (this.#ranking?.voters === voters && this.#ranking.live === live) return this.#ranking
+    const topology = new Topology(live)
+    const learners = live
+      .filter(
+        ({ peerId, draining, quarantined }) =>
+          !voters.includes(peerId) && draining !== true && quarantined !== true,
+      )
+      .map(({ peerId }) => ({
+        peerId,
+        spread: topology.spread([...voters, peerId]),
+        crowd: topology.sameHostCount(voters, peerId),
+      }))
+      .sort((a, b) => b.spread - a.spread || a.crowd - b.crowd || (a.peerId < b.peerId ? -1 : 1))
+      .map(({ peerId }) => peerId)
+    const spreads = learners[0] !== undefined && topology.betterWith(voters, learners[0], self) !== undefined
+    this.#ranking = { voters, live, learners, spreads }
+    return this.#ranking
   }
 
   assertInvariants(): void {
@@ -206,14 +253,18 @@ export class VotersMachine {
   }
 
   /** Best first: never lost its log, then least crowded zone and host, then highest match index, then id. */
-  #readyLearners({ voters, progress }: VotersView, topology: Topology, nowMs: number): PeerId[] {
+  #readyLearners(
+    { voters, progress, slowdown = 1 }: VotersView,
+    topology: Topology,
+    nowMs: number,
+  ): PeerId[] {
     const matches = new Map(progress.map(({ peer, match }) => [peer, match]))
     const matchOf = (peer: PeerId): number => matches.get(peer) ?? 0
     const spreadWith = (peer: PeerId): number => topology.spread([...voters, peer])
     const sameHostCount = (peer: PeerId): number => topology.sameHostCount(voters, peer)
     const lost = (peer: PeerId): number => Number(this.#lostLogLearners.has(peer))
     return [...this.#fitSinceMs]
-      .filter(([, since]) => nowMs - since >= this.#options.stableMs)
+      .filter(([, since]) => nowMs - since >= this.#options.stableMs / slowdown)
       .map(([peer]) => peer)
       .sort(
         (a, b) =>
@@ -237,12 +288,14 @@ class Topology {
     this.#live = new Map(live.map(peer => [peer.peerId, peer]))
   }
 
-  /** Grows with the zones, then with the hosts, that the peers are on. */
+  /** Grows with the zones, then with the hosts, that the peers are on, then with how evenly they share the hosts. */
   spread(peers: readonly PeerId[]): number {
     const known = peers.flatMap(peer => this.#live.get(peer) ?? [])
     const zones = new Set(known.map(({ zone = '' }) => zone))
-    const hosts = new Set(known.map(({ zone = '', host }) => `${zone} ${host}`))
-    return zones.size * ZONE_WEIGHT + hosts.size
+    const hosts = Map.groupBy(known, ({ zone = '', host }) => `${zone} ${host}`)
+    // Three of five voters on one host would take the quorum with them.
+    const mostOnOneHost = Math.max(1, ...hosts.values().map(({ length }) => length))
+    return zones.size * ZONE_WEIGHT + hosts.size + 1 / mostOnOneHost
   }
 
   /** How many of `peers` share a host with `peer`. */

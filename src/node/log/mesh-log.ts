@@ -57,6 +57,9 @@ export interface ProposeOptions extends AbortOptions {
   waitMs?: number
 }
 
+/** The mesh version from which all peers know the messages of the learner tree. */
+const TREE_VERSION = 3
+
 /** The heap limit of this process. */
 const HEAP_BYTES = getHeapStatistics().heap_size_limit
 
@@ -138,12 +141,23 @@ export class MeshLog implements AsyncDisposable {
         },
       },
     })
-    transport.handle(proposeCommand, async ({ head, signal }) => {
+    transport.handle(proposeCommand, async ({ from, head: { position, ...head }, signal }) => {
       const { files, directories } = state.namespace.usage()
       checkNamespaceCapacity(head, files + directories, HEAP_BYTES)
       state.version.requireAllowed(head.part, head.command.type)
-      return await log.propose(pack(head), { signal })
+      const committed = await log.propose(pack(head), { signal })
+      // A member that is refused may act on its state next, for instance on the file that is in its way.
+      if (!isRefusal(committed.result) || head.part !== 'gossip') log.updateProposer(from, position)
+      return committed
     })
+    const allowTree = (): void => {
+      if (state.version.number >= TREE_VERSION) log.allowTree()
+    }
+    this.onApplied(({ part }) => {
+      if (part === 'mesh') allowTree()
+    })
+    this.onRestored(allowTree)
+    allowTree()
   }
 
   /** Calls the listener after each command that this peer applies. The listener must be quick and must not throw. */
@@ -196,7 +210,9 @@ export class MeshLog implements AsyncDisposable {
 
   async #propose(command: LogCommand, options: ProposeOptions = {}): Promise<unknown> {
     try {
-      const { index, result } = await this.leader.call(proposeCommand, command, { ...options, changes: true })
+      const position = this.log.position()
+      const head = { ...command, ...(position && { position }) }
+      const { index, result } = await this.leader.call(proposeCommand, head, { ...options, changes: true })
       // A refusal has changed nothing, and a peer that is refused as a member is not sent the log.
       if (!isRefusal(result))
         await this.log.waitApplied(index, { ...options, timeoutMs: MESH_LOG.applyTimeoutMs })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 import { dhtCommandSchema } from '../../dht/index.ts'
-import { memberCommand } from '../../gossip/index.ts'
+import { logPosition, memberCommand } from '../../gossip/index.ts'
 import { jobsCommand } from '../../rdd/index.ts'
 import { invitationCommand } from './invitations.machine.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
@@ -13,13 +13,16 @@ const versionCommand: z.ZodType<VersionCommand> = z.object({
   program: z.string().max(64),
 })
 
+/** `position` is the proposer's, and no part of the entry. */
+const proposal = z.object({ position: logPosition.optional() })
+
 /** A command for the replicated log. It is validated before it is appended, because every peer must apply it. */
-const logCommand: z.ZodType<LogCommand> = z.discriminatedUnion('part', [
-  z.object({ part: z.literal('gossip'), command: memberCommand }),
-  z.object({ part: z.literal('dht'), command: dhtCommandSchema }),
-  z.object({ part: z.literal('rdd'), command: jobsCommand }),
-  z.object({ part: z.literal('mesh'), command: versionCommand }),
-  z.object({ part: z.literal('invitations'), command: invitationCommand }),
+const logCommand: z.ZodType<LogCommand & z.infer<typeof proposal>> = z.discriminatedUnion('part', [
+  proposal.extend({ part: z.literal('gossip'), command: memberCommand }),
+  proposal.extend({ part: z.literal('dht'), command: dhtCommandSchema }),
+  proposal.extend({ part: z.literal('rdd'), command: jobsCommand }),
+  proposal.extend({ part: z.literal('mesh'), command: versionCommand }),
+  proposal.extend({ part: z.literal('invitations'), command: invitationCommand }),
 ])
 
 /** Asks the leader to commit a command, and returns the result of applying it. It is idempotent if the command is. */

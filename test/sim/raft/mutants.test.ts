@@ -6,6 +6,7 @@ import { runSeed } from '../run-seed.ts'
 import { SCENARIOS } from './scenarios.ts'
 import type { Scenario } from './scenarios.ts'
 import { Stage } from './stage.ts'
+import { PROFILES } from '../nemesis.ts'
 
 function played(scenario: Scenario, mutant?: MutantName): Stage {
   const stage = new Stage(
@@ -67,7 +68,7 @@ describe('random seeds', () => {
   // With the seed from which on to look, so that the search is short. The others need schedules that chance does not find in so
   // few seeds: that is what the directed ones are for.
   const FOUND_BY_CHANCE: Partial<Record<MutantName, number>> = {
-    'votes twice in a term': 63,
+    'votes twice in a term': 1,
     'forgets its vote in a crash': 1,
     'acknowledges before the disk has it': 1,
     'counts its own entries before its disk has them': 4,
@@ -76,8 +77,13 @@ describe('random seeds', () => {
   }
   for (const [name, from] of Object.entries(FOUND_BY_CHANCE)) {
     it(`find a peer that ${name}, within 300`, () => {
+      // Two candidates in one term are rare, unless the timeouts that keep them apart are all alike.
+      const options = name === 'votes twice in a term' && {
+        profile: PROFILES.find(profile => profile.name === 'leaders')!,
+        raft: { earlyElectionMs: 0, electionMaxMs: 1_520 },
+      }
       for (let seed = from; seed < from + 300; seed++) {
-        if (runSeed(seed, { mutant: MUTANTS[name as MutantName] }).failure !== undefined) return
+        if (runSeed(seed, { ...options, mutant: MUTANTS[name as MutantName] }).failure !== undefined) return
       }
       expect.unreachable('no seed failed')
     })

@@ -50,6 +50,8 @@ export interface RaftProgramInit {
   flushMs: number
   /** Whoever leads also decides who votes. @default false */
   autopilot?: boolean
+  /** @default always 1 */
+  slowdown?: () => number
   mutant?: Mutant
   user?: LogUser
 }
@@ -78,6 +80,8 @@ export class RaftProgram implements Program {
   readonly #autopilot = new VotersMachine(votersDefaults)
   #live: readonly LivePeer[] = []
   #full = false
+  /** Undefined until the first tick: under a script, which sends none, no timer runs. */
+  #timerAtMs: number | undefined
   #transferAtMs = 0
   readonly #lifeTag: string
   #lastId = 0
@@ -100,6 +104,7 @@ export class RaftProgram implements Program {
     this.#lifeTag = `${self} ${random.next()}`
     if (disk.snapshot !== undefined) this.#restore(disk.snapshot.data)
     checker.started(self, this.machine, disk)
+    this.machine.step({ type: 'tree-allowed' }, around.nowMs())
   }
 
   /** What the state machine holds; the machine's own index may be ahead by what waits for the disk. */
@@ -108,8 +113,11 @@ export class RaftProgram implements Program {
   }
 
   tick(): void {
+    this.#timerAtMs ??= Infinity
     this.#watchRoom()
-    this.step({ type: 'ticked' })
+    // As the driver, it sleeps until the machine's deadline, so a deadline that the machine forgets shows.
+    if (this.#around.nowMs() >= this.machine.tickAtMs) this.step({ type: 'ticked' })
+    else this.#setTimer()
     if (this.#init.autopilot === true) this.#steerVoters()
     this.#transferIfUnfit()
   }
@@ -157,12 +165,26 @@ export class RaftProgram implements Program {
 
   step(event: RaftEvent): void {
     const { self } = this.#around
-    const effects = this.machine.step(event, this.#around.nowMs())
+    const effects = this.machine.step(event, this.#around.nowMs(), this.#init.slowdown?.())
     if (event.type !== 'ticked' || effects.length > 0) this.#around.trace([event, effects])
     this.machine.assertInvariants()
     this.#init.checker.stepped(self, this.machine, effects)
     for (const effect of effects) this.#take(effect)
     this.#flush()
+    this.#setTimer()
+  }
+
+  /** For deadlines that come before the world's next tick. */
+  #setTimer(): void {
+    const atMs = this.machine.tickAtMs
+    const delayMs = atMs - this.#around.nowMs()
+    if (delayMs > this.#init.options.tickMs || atMs >= (this.#timerAtMs ?? 0)) return
+    this.#timerAtMs = atMs
+    this.#around.after(delayMs + 1, () => {
+      if (this.#timerAtMs !== atMs) return
+      this.#timerAtMs = Infinity
+      this.step({ type: 'ticked' })
+    })
   }
 
   #steerVoters(): void {
@@ -184,6 +206,8 @@ export class RaftProgram implements Program {
     const proposals = this.#autopilot.step({ type: 'ticked', view }, nowMs)
     this.#autopilot.assertInvariants()
     for (const { voters, settles } of proposals) this.step({ type: 'voters-proposed', voters, settles })
+    if (this.machine.hasTree)
+      this.step({ type: 'learners-nominated', learners: this.#autopilot.nominees(view) })
   }
 
   #watchRoom(): void {
@@ -288,6 +312,8 @@ export class RaftProgram implements Program {
       case 'read-ready': {
         const ackedBefore = this.#reads.get(effect.id)
         if (ackedBefore !== undefined) checker.readAnswered(self, effect.index, ackedBefore)
+        if (this.machine.hasTree)
+          this.#around.after(0, () => this.step({ type: 'index-awaited', index: effect.index }))
         this.#init.user?.readAnswered(effect.id, effect.index)
         break
       }

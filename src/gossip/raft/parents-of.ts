@@ -1,0 +1,44 @@
+import { seededRandom, type PeerId } from '../../base/index.ts'
+
+/** Learners of the level above that a learner tries before it turns to the voters. */
+const PARENTS_MAX = 3
+
+export interface TreeView {
+  peers: readonly PeerId[]
+  voters: readonly PeerId[]
+  leader: PeerId | undefined
+  fanout: number
+}
+
+/**
+ * The peers that a learner may subscribe to, best first. The followers are the roots of the tree. The learners, ordered
+ * by id, fill levels that grow by `fanout`, and choose from the level above by rendezvous hashing, so that a change of
+ * members moves few edges. The leader is the last resort.
+ */
+export function parentsOf(self: PeerId, { peers, voters, leader, fanout }: TreeView): PeerId[] {
+  const followers = voters.filter(voter => voter !== leader && peers.includes(voter))
+  const before = peers.filter(peer => peer < self && !voters.includes(peer)).sort()
+  let above: PeerId[] = []
+  for (
+    let width = Math.max(voters.length - 1, 1) * fanout;
+    width >= 1 && before.length >= width;
+    width *= fanout
+  )
+    above = before.splice(0, width)
+  const parents = [...ranked(self, above).slice(0, PARENTS_MAX), ...ranked(self, followers)]
+  return leader === undefined || leader === self ? parents : [...parents, leader]
+}
+
+function ranked(self: PeerId, peers: readonly PeerId[]): PeerId[] {
+  return peers
+    .map(peer => ({ peer, score: scoreOf(`${self} ${peer}`) }))
+    .sort((a, b) => b.score - a.score)
+    .map(({ peer }) => peer)
+}
+
+/** FNV-1a, which alone would give similar ids similar scores. */
+function scoreOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+  return seededRandom(hash).next()
+}
