@@ -26,8 +26,8 @@ export class BodyBudget {
   readonly #admitted = new Set<Ticket>()
   readonly #waiting = new Set<Ticket>()
   #grantedBytes = 0
-  /** The last body to finish. Short bodies may start and end between two checks. */
-  #released: BodyActivity | undefined
+  /** The last body to finish, or to move before its admission. Short bodies may start and end between two checks. */
+  #lastOutside: BodyActivity | undefined
 
   /** @throws when the minimum windows of `bodiesMax` bodies do not fit in `bytesMax`. */
   constructor(limits: BodyBudgetLimits) {
@@ -54,17 +54,22 @@ export class BodyBudget {
     return () => {
       if (this.#waiting.delete(ticket)) return
       if (!this.#admitted.delete(ticket)) return
-      this.#released = activity
+      this.#lastOutside = activity
       this.#grantedBytes -= ticket.windowBytes
       this.#admitWaiting()
     }
   }
 
+  /** Reports that a body has moved which is not admitted. Admitted ones may be waiting for its reader. */
+  onMoved(activity: BodyActivity): void {
+    this.#lastOutside = activity
+  }
+
   /** True when a body that is no newer than `openedByMs` has moved since `sinceMs`. */
   hasMoved({ sinceMs, openedByMs }: { sinceMs: number; openedByMs: number }): boolean {
     const counts = (activity: BodyActivity | undefined): boolean =>
-      activity !== undefined && activity.movedMs > sinceMs && activity.openedMs <= openedByMs
-    return counts(this.#released) || this.#admitted.values().some(({ activity }) => counts(activity))
+      activity !== undefined && activity.movedMs >= sinceMs && activity.openedMs <= openedByMs
+    return counts(this.#lastOutside) || this.#admitted.values().some(({ activity }) => counts(activity))
   }
 
   #admitWaiting(): void {

@@ -1,5 +1,5 @@
 import type { BodyClass } from '../../base/index.ts'
-import type { ChannelLimits } from '../config.ts'
+import { BODY_WINDOW_BYTES_MIN, type ChannelLimits } from '../config.ts'
 import type { BodyBudget } from './body-budget.ts'
 import { encodeCredit } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
@@ -47,12 +47,16 @@ export class IncomingBodies {
     this.#options = options
   }
 
-  /** The remote has no credit until the class's budget admits the body. */
+  /**
+   * The body of a request has no credit until the class's budget admits it. A reply has the minimum window meanwhile,
+   * because its reader may hold the admitted ones, and would deadlock. That is no more than a reply may carry inline.
+   */
   receive(id: number, options: IncomingBodyOptions): IncomingBody {
     const { writer, limits } = this.#options
     const budget = this.#options.budgets[options.bodyClass]
     const openedMs = performance.now()
     const activity = { openedMs, movedMs: -Infinity }
+    let isAdmitted = false
     let windowBytes = 0
     let creditBytes = 0
     let takenBytes = 0
@@ -72,16 +76,27 @@ export class IncomingBodies {
       grant(body.open ? takenBytes : 0)
       takenBytes = 0
     }
+    const widen = (bytes: number): void => {
+      const addedBytes = bytes - windowBytes
+      windowBytes = bytes
+      if (addedBytes > 0 && body.open) grant(addedBytes)
+    }
+    const onMoved = (nowMs: number): void => {
+      activity.movedMs = nowMs
+      if (!isAdmitted) budget.onMoved(activity)
+    }
     const isMoving = (nowMs: number): boolean => {
       if (activity.movedMs > checked.atMs) return true
       if (windowBytes === 0) return budget.hasMoved({ sinceMs: checked.atMs, openedByMs: Infinity })
       if (!body.isAwaited) {
-        const openedByMs = Math.max(openedMs, activity.movedMs) + limits.bodyIdleTimeoutMs
+        const openedByMs = isAdmitted
+          ? Math.max(openedMs, activity.movedMs) + limits.bodyIdleTimeoutMs
+          : Infinity
         return options.isReadInTurn && budget.hasMoved({ sinceMs: checked.atMs, openedByMs })
       }
       queueEnd ??= this.#receivedBytes + this.#creditBytes - creditBytes
       if (this.#receivedBytes === checked.receivedBytes || checked.receivedBytes >= queueEnd) return false
-      activity.movedMs = nowMs
+      onMoved(nowMs)
       return true
     }
     const timer = setInterval(() => {
@@ -99,7 +114,7 @@ export class IncomingBodies {
       what: options.what,
       idleTimeoutMs: limits.bodyIdleTimeoutMs,
       onTake: bytes => {
-        activity.movedMs = performance.now()
+        onMoved(performance.now())
         queueEnd = undefined
         takenBytes += bytes
         // A quarter of the window at a time takes few frames, and the sender never has to wait.
@@ -113,9 +128,10 @@ export class IncomingBodies {
       },
     })
     release = budget.admit(bytes => {
-      windowBytes = bytes
-      grant(bytes)
+      isAdmitted = true
+      widen(bytes)
     }, activity)
+    if (windowBytes === 0 && options.isReadInTurn) widen(BODY_WINDOW_BYTES_MIN)
     return {
       body,
       push: bytes => {

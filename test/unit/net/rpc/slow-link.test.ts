@@ -224,6 +224,13 @@ describe('what makes progress does not time out', () => {
     expect(await settled(sizeOf(second))).toBe(3 * MIB)
   })
 
+  test('replies that are read last to first, with a budget of one body', async () => {
+    const link = new Link(256 * KIB, { bodiesMax: 1 })
+    const sizes = [3 * MIB, MIB, 5 * MIB]
+    const bodies = await settled(Promise.all(sizes.map(size => link.open(size))))
+    for (const index of [2, 1, 0]) expect(await settled(sizeOf(bodies[index]!))).toBe(sizes[index])
+  })
+
   test('a call whose handler passes its body on over a slow second hop', async () => {
     const second = new Link(32 * KIB)
     const relay: Answer = async ({ body, onProgress }) => {
