@@ -103,7 +103,7 @@ export class ExecutorEndpoint {
         isFinal,
       }
     })
-    this.#transport.handle(fetchBuckets, ({ head }) => shuffles.serve(head))
+    this.#transport.handle(fetchBuckets, ({ head, onProgress }) => shuffles.serve(head, onProgress))
     this.#transport.handle(fetchResult, ({ head }) => results.serve(head))
     this.#transport.handle(acceptResult, async ({ head }) => {
       await this.#parts.onIdentityTaken(head.jobId, head.partition)

@@ -14,11 +14,23 @@ export const fetchBuckets = message({
     shuffle: z.string(),
     reduce: count,
     maps: counts,
+    /** Further partitions. The holder appends as many of them as fit into an inline body; one of 0.3.0 appends none. */
+    also: counts.exactOptional(),
+    /** Resumes a fetch: the uncompressed bytes of the body to leave out. */
+    offset: count.exactOptional(),
     /** The caller is on another host, so the body may be compressed as one zstd stream. */
     mayPack: z.boolean().exactOptional(),
   }),
-  /** `packed`: the body is compressed. `sizeBytes`: the uncompressed size of the buckets. */
-  reply: z.object({ packed: z.boolean(), sizeBytes: count.exactOptional() }),
+  reply: z.object({
+    /** The body is compressed. */
+    packed: z.boolean(),
+    /** The uncompressed size of the buckets, without their headers. */
+    sizeBytes: count.exactOptional(),
+    /** If the body has several partitions: the uncompressed length of each. */
+    sizes: counts.refine(sizes => sizes.length > 1).exactOptional(),
+    /** Of the map outputs that `reduce` is read from. A resumed fetch must find the same one. */
+    checksum: count.exactOptional(),
+  }),
 })
 
 /** Fetches a cached partition. The body has its chunks, each with a checksum. */

@@ -16,9 +16,15 @@ export class BucketIndex<Output> {
   readonly #columns: Int32Array[] = []
   #offsets = new Float64Array(0)
   #offsetsUsed = 0
+  #addedBytes = 0
 
   get size(): number {
     return this.#size
+  }
+
+  /** Of all outputs that were ever added. */
+  get meanBucketBytes(): number {
+    return this.#addedBytes === 0 ? 0 : this.#addedBytes / (this.#outputs.length * this.#reduces)
   }
 
   /** @param offsets Bucket r is bytes [offsets[r], offsets[r + 1]), and the first begins at 0. */
@@ -27,6 +33,7 @@ export class BucketIndex<Output> {
     const reduces = offsets.length - 1
     const slot = this.#outputs.push(output) - 1
     this.#size += 1
+    this.#addedBytes += offsets[reduces] ?? 0
     this.#reduces = Math.min(this.#reduces, reduces)
     this.#slots = withCapacity(this.#slots, map + 1, Int32Array)
     this.#slots[map] = slot + 1

@@ -3,9 +3,11 @@ import { areWholeBatches } from '../../../rdd/worker.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { BucketFile, StreamChunk } from '../worker/worker-protocol.ts'
 import { bytesOf, fetchFailed, isSmall, joinPieces, type BucketPiece } from './bucket-stream.ts'
+import { SHUFFLE } from './config.ts'
 
 /** The map outputs of a shuffle, by the peers that hold them. */
 interface Holders {
+  /** Every `openHoldersMax` entries cover a range of maps. A peer has one entry for each range in which it has outputs. */
   list: { peer: PeerId; maps: number[] }[]
   /** For each map, the index of its holder in `list`. */
   places: number[]
@@ -18,15 +20,30 @@ const knownHolders = new WeakMap<readonly string[], Holders>()
 export function holdersOf(peers: readonly string[]): Holders {
   let holders = knownHolders.get(peers)
   if (holders === undefined) {
-    const groups = Map.groupBy(peers.keys(), map => peers[map]!)
-    const list = Array.from(groups, ([peer, maps]) => ({ peer: asPeerId(peer), maps }))
-    const placeOf = new Map<string, number>(list.map(({ peer }, place) => [peer, place]))
-    knownHolders.set(peers, (holders = { list, places: peers.map(peer => placeOf.get(peer)!) }))
+    const list: Holders['list'] = []
+    const placeOf = new Map<string, number>()
+    const places = peers.map((peer, map) => {
+      let place = placeOf.get(peer)
+      if (place === undefined) {
+        if (placeOf.size === SHUFFLE.openHoldersMax) placeOf.clear()
+        placeOf.set(peer, (place = list.push({ peer: asPeerId(peer), maps: [] }) - 1))
+      }
+      list[place]!.maps.push(map)
+      return place
+    })
+    knownHolders.set(peers, (holders = { list, places }))
   }
   return holders
 }
 
+/** The items, beginning at index `by` modulo their number. */
+export function rotated<Item>(items: readonly Item[], by: number): Item[] {
+  return items.map((_, index) => items[(index + by) % items.length]!)
+}
+
 interface Source {
+  /** Streams are opened in an order that is rotated by this. */
+  rotation?: number
   /** The reader's signal. Errors after it aborts are not fetch failures. */
   signal: AbortSignal
   /** Opens the stream of the maps that the peer holds, ascending. It may leave out empty buckets, but not the last one. */
@@ -34,8 +51,8 @@ interface Source {
 }
 
 /**
- * Merges the buckets of all maps in map order, into chunks of whole batches; small buckets share a chunk. Each peer has
- * one stream, and all are read ahead. Any error becomes FETCH_FAILED with the missing map output.
+ * Merges the buckets of all maps in map order; small buckets share a chunk. Each peer has one stream, and those of one
+ * range of maps are open and read ahead together. Any error becomes FETCH_FAILED with the missing map output.
  */
 export async function* mergeInMapOrder(
   shuffle: string,
@@ -43,7 +60,15 @@ export async function* mergeInMapOrder(
   source: Source,
 ): AsyncGenerator<StreamChunk> {
   const { list, places } = holdersOf(peers)
-  const streams = list.map(({ peer, maps }) => new HolderStream(source.open(peer, maps)))
+  const streams = list.map((): HolderStream | undefined => undefined)
+  const openRange = (first: number): HolderStream => {
+    for (const stream of streams) stream?.close()
+    streams.fill(undefined)
+    const range = list.slice(first, first + SHUFFLE.openHoldersMax)
+    for (const [index, { peer, maps }] of rotated([...range.entries()], source.rotation ?? 0))
+      streams[first + index] = new HolderStream(source.open(peer, maps))
+    return streams[first]!
+  }
   const merge = new BucketMerge(streams, places)
   try {
     for (let step = merge.advance(); step !== 'done'; step = merge.advance()) {
@@ -52,8 +77,9 @@ export async function* mergeInMapOrder(
         continue
       }
       const { map } = merge
+      const stream = streams[places[map]!] ?? openRange(places[map]!)
       try {
-        if (step === 'starved' && (await streams[places[map]!]!.refill())) continue
+        if (step === 'starved' && (await stream.refill())) continue
       } catch (error) {
         // A cancellation by a holder that is shutting down is a fetch failure too.
         if (hasCode(error, 'FETCH_FAILED') || source.signal.aborted) throw error
@@ -63,7 +89,7 @@ export async function* mergeInMapOrder(
     }
     if (!merge.isEmpty) yield merge.take()
   } finally {
-    for (const stream of streams) stream.close()
+    for (const stream of streams) stream?.close()
   }
 }
 
@@ -105,14 +131,14 @@ class HolderStream {
 class BucketMerge {
   /** The first map whose bucket is not complete. */
   map = 0
-  readonly #streams: readonly HolderStream[]
+  readonly #streams: readonly (HolderStream | undefined)[]
   readonly #places: readonly number[]
   #pieces: BucketPiece[] = []
   #files: BucketFile[] = []
   #sizeBytes = 0
   #isInsideBucket = false
 
-  constructor(streams: readonly HolderStream[], places: readonly number[]) {
+  constructor(streams: readonly (HolderStream | undefined)[], places: readonly number[]) {
     this.#streams = streams
     this.#places = places
   }
@@ -126,8 +152,8 @@ class BucketMerge {
     const places = this.#places
     while (this.map < places.length) {
       const place = places[this.map]!
-      const stream = this.#streams[place]!
-      if (stream.next === stream.pieces.length) return 'starved'
+      const stream = this.#streams[place]
+      if (stream === undefined || stream.next === stream.pieces.length) return 'starved'
       const piece = stream.pieces[stream.next]!
       const { map, view, path, start, end, isLast } = piece
       if (map !== this.map) {
@@ -137,8 +163,9 @@ class BucketMerge {
         while (places[this.map] === place && this.map < map)
         continue
       }
+      const isWhole = isLast && !this.#isInsideBucket
       // A damaged bucket must not be completed by the bytes of the next one.
-      const isAlone = path === undefined && !(isSmall(piece) && areWholeBatches(view, start, end))
+      const isAlone = path === undefined && !(isWhole && isSmall(piece) && areWholeBatches(view, start, end))
       if (isAlone && !this.isEmpty) return 'full'
       if (path !== undefined) this.#files.push({ map, at: this.#sizeBytes, file: { path, start, end } })
       else if (end > start) {
@@ -160,6 +187,7 @@ class BucketMerge {
     this.#sizeBytes = 0
     const only = pieces.length === 1 ? pieces[0] : undefined
     const bytes = only === undefined ? joinPieces(pieces) : bytesOf(only)
+    if (this.#isInsideBucket) return { bytes, continues: true }
     return files.length === 0 ? { bytes } : { bytes, files }
   }
 }

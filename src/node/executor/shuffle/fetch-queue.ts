@@ -1,128 +1,244 @@
-import type { z } from 'zod'
-import { bodyOf, collect, type PeerId, type Reply } from '../../../base/index.ts'
-import type { fetchBuckets } from '../../../rdd/index.ts'
+import { ShoalError, type PeerId } from '../../../base/index.ts'
 import { EXECUTOR } from '../../config.ts'
+import { badReply, type BucketReply, type BucketRequest } from './bucket-stream.ts'
+import { SHUFFLE } from './config.ts'
 
-export type BucketRequest = z.infer<typeof fetchBuckets.request>
-export type BucketReply = Reply<z.infer<typeof fetchBuckets.reply>>
-type Ask = (peer: PeerId, request: BucketRequest, signal: AbortSignal) => Promise<BucketReply>
+/** Counted for each prefetched partition besides its bytes, so that the number of empty ones is bounded too. */
+const OVERHEAD_BYTES = 256
 
-/** The buckets of one reduce partition at one peer. */
-export interface BucketFetch {
-  peer: PeerId
-  request: BucketRequest
-  /** The version of the shuffle's contents. */
-  version: number
+export interface FetchQueuePorts {
+  /** The reply's body is not compressed. */
+  ask(peer: PeerId, request: BucketRequest): Promise<BucketReply>
+  isConnected(peer: PeerId): boolean
 }
 
-interface Prefetch extends BucketFetch {
-  key: string
-  abort: AbortController
-  /** Set once the peer is asked. Resolves with undefined when the task has to ask again. */
-  reply?: Promise<BucketReply | undefined>
-  heldBytes: number
+/** The map outputs that one peer holds of one version of a shuffle. */
+export interface FetchSource {
+  readonly peer: PeerId
+  readonly shuffle: string
+  readonly maps: number[]
+  /** The estimated size of a partition. Each reply corrects it. */
+  expectedBytes: number
+  /** By partition: the prefetches that no task has taken. */
+  readonly prefetches: Map<number, Fetch>
+  /** The fetches that are not yet requested. */
+  readonly queued: Set<Fetch>
+}
+
+/** The buckets of one reduce partition at one source. */
+interface Fetch {
+  source: FetchSource
+  reduce: number
+  bytes: Uint8Array | undefined
+  /** Set once a task waits for it. */
+  reader: Reader | undefined
+}
+
+interface Reader {
+  signal: AbortSignal
+  resolve(buckets: Uint8Array | BucketReply): void
+  reject(error: unknown): void
 }
 
 /**
- * Prefetches buckets into memory while their tasks wait for a worker. Large ones are skipped: they are bound by
- * bandwidth, and an unread body would hold credit and time out.
+ * Batches and paces a peer's requests for buckets. A request carries as many queued partitions of its source as fit into
+ * an inline reply. Running tasks go first and never wait for memory. The partitions of waiting tasks are prefetched
+ * within a budget, except for large ones: these are bound by bandwidth, and an unread body would hold credit.
+ *
+ * The queues are bounded by the tasks that the leader assigns to this executor.
  */
-export class BucketPrefetcher {
-  readonly #ask: Ask
-  /** Not yet requested, oldest first. Bounded by the tasks that the leader assigns to this executor. */
-  readonly #queued = new Map<string, Prefetch>()
-  /** Requested, but not yet taken by a task. */
-  readonly #begun = new Map<string, Prefetch>()
+export class FetchQueue {
+  readonly #ports: FetchQueuePorts
+  readonly #awaited = new Set<Fetch>()
+  readonly #ahead = new Set<Fetch>()
+  readonly #firstContacts = new Set<PeerId>()
+  /** Prefetched bytes, and reservations for the replies that will bring more. */
   #heldBytes = 0
+  #isScheduled = false
 
-  constructor(ask: Ask) {
-    this.#ask = ask
+  constructor(ports: FetchQueuePorts) {
+    this.#ports = ports
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes
   }
 
   /** @returns A handle that drops the prefetches which no task has taken. */
-  add(fetches: readonly BucketFetch[]): Disposable {
-    const added: Prefetch[] = []
-    for (const fetch of fetches) {
-      const key = keyOf(fetch)
-      if (this.#queued.has(key) || this.#begun.has(key)) continue
-      const prefetch = { ...fetch, key, abort: new AbortController(), heldBytes: 0 }
-      this.#queued.set(key, prefetch)
-      added.push(prefetch)
+  prefetch(partitions: readonly { source: FetchSource; reduce: number }[]): Disposable {
+    const added: Fetch[] = []
+    for (const { source, reduce } of partitions) {
+      if (source.prefetches.has(reduce)) continue
+      const fetch = { source, reduce, bytes: undefined, reader: undefined }
+      source.prefetches.set(reduce, fetch)
+      this.#enqueue(fetch)
+      added.push(fetch)
     }
-    this.#beginNext()
     return {
       [Symbol.dispose]: () => {
-        for (const prefetch of added) if (this.#remove(prefetch)) prefetch.abort.abort()
-        this.#beginNext()
+        for (const fetch of added) if (isPrefetch(fetch)) this.#remove(fetch)
       },
     }
   }
 
-  /** Returns the prefetched reply, or sends a new request. */
-  async take(fetch: BucketFetch, signal: AbortSignal): Promise<BucketReply> {
-    const key = keyOf(fetch)
-    const found = this.#begun.get(key) ?? this.#queued.get(key)
-    // Outputs that were computed again may have the same content at other peers.
-    const prefetch = found && areSame(found.request.maps, fetch.request.maps) ? found : undefined
-    if (prefetch !== undefined) {
-      signal.throwIfAborted()
-      this.#remove(prefetch)
-      this.#beginNext()
-      signal.addEventListener('abort', () => prefetch.abort.abort(signal.reason), { once: true })
-    }
-    return (await prefetch?.reply) ?? (await this.#ask(fetch.peer, fetch.request, signal))
+  /**
+   * Returns small buckets whole, and large ones as a reply that the caller must read or close.
+   * @param signal Only prevents the request, because other tasks may share it once it is sent.
+   */
+  take(source: FetchSource, reduce: number, signal: AbortSignal): Promise<Uint8Array | BucketReply> {
+    return new Promise((resolve, reject) => {
+      const found = source.prefetches.get(reduce)
+      const fetch = found ?? { source, reduce, bytes: undefined, reader: undefined }
+      const isRequested = found !== undefined && !source.queued.has(found)
+      const { bytes } = fetch
+      this.#remove(fetch)
+      if (bytes !== undefined) return resolve(bytes)
+      fetch.reader = { signal, resolve, reject }
+      if (!isRequested) this.#enqueue(fetch)
+    })
   }
 
-  #beginNext(): void {
-    for (const [key, prefetch] of this.#queued) {
-      if (this.#begun.size >= EXECUTOR.prefetchesMax || !this.#fits(EXECUTOR.prefetchBytesMax)) return
-      this.#queued.delete(key)
-      this.#begun.set(key, prefetch)
-      prefetch.reply = this.#fetch(prefetch)
-    }
+  #enqueue(fetch: Fetch): void {
+    fetch.source.queued.add(fetch)
+    const queue = fetch.reader === undefined ? this.#ahead : this.#awaited
+    queue.add(fetch)
+    this.#schedule()
   }
 
-  async #fetch(prefetch: Prefetch): Promise<BucketReply | undefined> {
-    const { key, peer, request, abort } = prefetch
-    const isTaken = (): boolean => this.#begun.get(key) !== prefetch && !abort.signal.aborted
-    try {
-      const { head, body } = await this.#ask(peer, request, abort.signal)
-      if (isTaken()) return { head, body }
-      const { sizeBytes = Infinity } = head
-      if (sizeBytes <= EXECUTOR.prefetchBytesMax && this.#fits(sizeBytes) && !abort.signal.aborted) {
-        prefetch.heldBytes = sizeBytes
-        this.#heldBytes += sizeBytes
-        // With the headers of the buckets, and compressed, it may be longer.
-        return { head, body: bodyOf(await collect(body, 2 * EXECUTOR.prefetchBytesMax)) }
+  #dequeue(fetch: Fetch): void {
+    if (fetch.source.queued.delete(fetch) && !this.#ahead.delete(fetch)) this.#awaited.delete(fetch)
+  }
+
+  #remove(fetch: Fetch): void {
+    this.#dequeue(fetch)
+    if (isPrefetch(fetch)) fetch.source.prefetches.delete(fetch.reduce)
+    if (fetch.bytes !== undefined) this.#heldBytes -= fetch.bytes.length + OVERHEAD_BYTES
+    fetch.bytes = undefined
+    this.#schedule()
+  }
+
+  /** Deferred, so that the tasks of one batch share their requests. */
+  #schedule(): void {
+    if (this.#isScheduled || this.#awaited.size + this.#ahead.size === 0) return
+    this.#isScheduled = true
+    void Promise.resolve().then(() => {
+      this.#isScheduled = false
+      for (const fetch of this.#awaited) {
+        if (fetch.reader?.signal.aborted === true) this.#fail(fetch, fetch.reader.signal.reason)
+        else this.#tryRequest(fetch)
       }
-    } catch (error) {
-      // A second try would double the time until a dead peer is noticed.
-      if (isTaken()) throw error
+      for (const fetch of this.#ahead)
+        if (!this.#fits(roomFor(fetch.source)) || !this.#tryRequest(fetch)) break
+    })
+  }
+
+  /** False while too many other holders are being dialled. */
+  #tryRequest(first: Fetch): boolean {
+    const { source } = first
+    if (!this.#firstContacts.has(source.peer) && !this.#ports.isConnected(source.peer)) {
+      if (this.#firstContacts.size >= SHUFFLE.firstContactsMax) return false
+      this.#firstContacts.add(source.peer)
     }
-    abort.abort()
-    this.#remove(prefetch)
-    this.#beginNext()
-    return undefined
+    const fitting = (SHUFFLE.replyFill * EXECUTOR.wholeReplyBytesMax) / source.expectedBytes
+    const count = this.#fits(roomFor(source)) ? Math.min(fitting, SHUFFLE.requestPartitionsMax) : 1
+    const batch: [Fetch, ...Fetch[]] = [first]
+    this.#dequeue(first)
+    for (const fetch of source.queued) {
+      if (batch.length + 1 > count) break
+      this.#dequeue(fetch)
+      batch.push(fetch)
+    }
+    void this.#request(batch)
+    return true
+  }
+
+  async #request(batch: [Fetch, ...Fetch[]]): Promise<void> {
+    const [first, ...others] = batch
+    const { source, reduce } = first
+    const { peer, shuffle, maps } = source
+    let reservedBytes = batch.some(isPrefetch) ? roomFor(source) : 0
+    this.#heldBytes += reservedBytes
+    try {
+      const request: BucketRequest = { shuffle, reduce, maps }
+      if (others.length > 0) request.also = others.map(other => other.reduce)
+      const reply = await this.#ports.ask(peer, request)
+      if (this.#firstContacts.delete(peer)) this.#schedule()
+      const { sizeBytes = Infinity, sizes, checksum } = reply.head
+      for (const fetch of batch.splice(sizes?.length ?? 1)) if (isWanted(fetch)) this.#enqueue(fetch)
+      // Holders of 0.3.0 send no checksum, and one partition a request.
+      const leastBytes = checksum === undefined ? EXECUTOR.wholeReplyBytesMax : 0
+      source.expectedBytes = Math.max(sizeBytes / batch.length, leastBytes)
+      if (sizes === undefined && sizeBytes > EXECUTOR.wholeReplyBytesMax) {
+        if (first.reader !== undefined) return first.reader.resolve(reply)
+        if (
+          !isWanted(first) ||
+          sizeBytes > EXECUTOR.prefetchBytesMax ||
+          !this.#fits(sizeBytes - reservedBytes)
+        ) {
+          this.#remove(first)
+          await reply.body[Symbol.asyncIterator]().return?.()
+          return
+        }
+        this.#heldBytes += sizeBytes - reservedBytes
+        reservedBytes = sizeBytes
+      }
+      this.#deliver(batch, await readWhole(reply, batch), sizes)
+    } catch (error) {
+      this.#firstContacts.delete(peer)
+      for (const fetch of batch) this.#fail(fetch, error)
+    } finally {
+      this.#heldBytes -= reservedBytes
+      this.#schedule()
+    }
+  }
+
+  #deliver(batch: readonly Fetch[], body: Uint8Array, sizes = [body.length]): void {
+    if (sizes.length !== batch.length || sizes.reduce((sum, size) => sum + size) !== body.length)
+      throw badReply('the body does not have the sizes of its head')
+    let at = 0
+    for (const [index, fetch] of batch.entries()) {
+      const bytes = body.subarray(at, (at += sizes[index]!))
+      if (isPrefetch(fetch)) {
+        fetch.bytes = bytes
+        this.#heldBytes += bytes.length + OVERHEAD_BYTES
+      } else fetch.reader?.resolve(bytes)
+    }
+  }
+
+  /** A task that does not wait yet will ask again. */
+  #fail(fetch: Fetch, error: unknown): void {
+    this.#remove(fetch)
+    fetch.reader?.reject(error)
   }
 
   #fits(bytes: number): boolean {
     return this.#heldBytes + bytes <= EXECUTOR.prefetchedBytesMax
   }
+}
 
-  /** False when a task has taken it, or it was removed before. */
-  #remove(prefetch: Prefetch): boolean {
-    const from = prefetch.reply === undefined ? this.#queued : this.#begun
-    if (from.get(prefetch.key) !== prefetch) return false
-    from.delete(prefetch.key)
-    this.#heldBytes -= prefetch.heldBytes
-    return true
+function isPrefetch(fetch: Fetch): boolean {
+  return fetch.source.prefetches.get(fetch.reduce) === fetch
+}
+
+function isWanted(fetch: Fetch): boolean {
+  return fetch.reader !== undefined || isPrefetch(fetch)
+}
+
+/** The memory to reserve for a reply. */
+function roomFor({ expectedBytes }: FetchSource): number {
+  const inlineBytes = EXECUTOR.wholeReplyBytesMax + SHUFFLE.requestPartitionsMax * OVERHEAD_BYTES
+  return Math.max(inlineBytes, Math.min(Math.ceil(expectedBytes), EXECUTOR.prefetchBytesMax))
+}
+
+async function readWhole({ body }: BucketReply, batch: readonly Fetch[]): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let sizeBytes = 0
+  for await (const chunk of body) {
+    if (!batch.some(isWanted)) throw new ShoalError('CANCELLED', { what: 'a prefetch' })
+    sizeBytes += chunk.length
+    // The size in the head leaves out the headers of the buckets.
+    if (sizeBytes > 2 * EXECUTOR.prefetchBytesMax) throw badReply('the body is longer than its head says')
+    chunks.push(chunk)
   }
-}
-
-function keyOf({ peer, request: { shuffle, reduce }, version }: BucketFetch): string {
-  return `${peer} ${shuffle} ${version} ${reduce}`
-}
-
-function areSame(maps: readonly number[], others: readonly number[]): boolean {
-  return maps === others || (maps.length === others.length && maps.every((map, i) => map === others[i]))
+  return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
 }

@@ -2,6 +2,7 @@ import { close, open, read } from 'node:fs'
 import { promisify } from 'node:util'
 import type { FilePart } from '../worker/file-part.ts'
 import { viewOf } from './bucket-stream.ts'
+import { SHUFFLE } from './config.ts'
 
 /** Descriptors, because a FileHandle costs more than reading a small bucket. */
 const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)]
@@ -33,11 +34,63 @@ export async function* readPieces({
   }
 }
 
-/** The result is short if the file is missing or truncated. */
-export async function readPart(part: FilePart): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = []
-  for await (const piece of readPieces(part)) pieces.push(piece)
-  return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
+interface OpenFile {
+  descriptor: Promise<number>
+  /** Reads in progress, plus one while the file is cached. */
+  users: number
+}
+
+/** Keeps files open for a moment, because opening and closing one costs the main thread more than reading a bucket. */
+export class OpenFiles {
+  readonly #files = new Map<string, OpenFile>()
+  #expiry: NodeJS.Timeout | undefined
+
+  /** Fills `target`. @returns false when the file is gone, unreadable or too short */
+  async read(path: string, start: number, target: Uint8Array): Promise<boolean> {
+    const file = this.#files.get(path) ?? this.#open(path)
+    file.users += 1
+    try {
+      const descriptor = await file.descriptor
+      for (let at = 0; at < target.length;) {
+        const { bytesRead } = await readFile(descriptor, target, at, target.length - at, start + at)
+        if (bytesRead === 0) return false
+        at += bytesRead
+      }
+      return true
+    } catch {
+      this.forget(path)
+      return false
+    } finally {
+      release(file)
+    }
+  }
+
+  forget(path: string): void {
+    const file = this.#files.get(path)
+    this.#files.delete(path)
+    if (file !== undefined) release(file)
+  }
+
+  clear(): void {
+    clearTimeout(this.#expiry)
+    this.#expiry = undefined
+    for (const path of this.#files.keys()) this.forget(path)
+  }
+
+  /** Nothing is evicted: each request scans all files of its shuffle, which would defeat an LRU cache. */
+  #open(path: string): OpenFile {
+    const file = { descriptor: openFile(path, 'r'), users: 0 }
+    if (this.#files.size < SHUFFLE.openFilesMax) {
+      file.users = 1
+      this.#files.set(path, file)
+      this.#expiry ??= setTimeout(() => this.clear(), SHUFFLE.openFileMs).unref()
+    }
+    return file
+  }
+}
+
+function release(file: OpenFile): void {
+  if (--file.users === 0) file.descriptor.then(closeFile).catch(() => {})
 }
 
 export interface Page {
@@ -53,10 +106,12 @@ export interface Page {
  */
 export class PageCache {
   readonly #pagesMax: number
+  readonly #files: OpenFiles
   readonly #byFile = new Map<string, Map<number, Page>>()
   readonly #byAge = new Set<Page>()
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, files: OpenFiles) {
+    this.#files = files
     this.#pagesMax = Math.floor(bytesMax / (PAGE_BYTES + PAGED_BYTES_MAX))
   }
 
@@ -71,8 +126,9 @@ export class PageCache {
     const end = Math.min(start + PAGE_BYTES + PAGED_BYTES_MAX, sizeBytes)
     const pages = this.#byFile.get(path) ?? new Map<number, Page>()
     this.#byFile.set(path, pages)
-    const page = { path, start, view: viewOf(await readPart({ path, start, end })) }
-    if (page.view.byteLength < end - start) return undefined
+    const bytes = Buffer.allocUnsafeSlow(end - start)
+    if (!(await this.#files.read(path, start, bytes))) return undefined
+    const page = { path, start, view: viewOf(bytes) }
     // Meanwhile another task may have loaded it, or another output may have taken the name.
     if (this.#byFile.get(path) !== pages || pages.has(start / PAGE_BYTES)) return page
     pages.set(start / PAGE_BYTES, page)

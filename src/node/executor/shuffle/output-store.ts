@@ -5,7 +5,7 @@ import type { TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
-import { PageCache, readPieces } from './output-files.ts'
+import { OpenFiles, PageCache, readPieces } from './output-files.ts'
 import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
 import { SpillingStore } from '../../disk/spilling-store.ts'
 
@@ -16,7 +16,6 @@ interface Sealed extends StoredOutput {
   id: TaskId
   shuffle: { key: string; map: number } | undefined
   inputs: string | undefined
-  checksum: number
 }
 
 type SealFields = Pick<Sealed, 'jobId' | 'session' | 'id' | 'checksum'> &
@@ -67,6 +66,7 @@ export class OutputStore {
   readonly #sealed: SpillingStore<Sealed>
   /** The map outputs among them, by shuffle. */
   readonly #shuffles = new Map<string, BucketIndex<Sealed>>()
+  readonly #files = new OpenFiles()
   readonly #pages: PageCache
 
   /**
@@ -88,7 +88,7 @@ export class OutputStore {
       pathOf: fileNumber => join(options.directory, `${fileNumber}.out`),
       onRelease: this.#onRelease.bind(this),
     })
-    this.#pages = new PageCache(options.memoryBytesMax * EXECUTOR.outputPagesShare)
+    this.#pages = new PageCache(options.memoryBytesMax * EXECUTOR.outputPagesShare, this.#files)
     this.#onBehind = options.onBehind ?? (() => {})
   }
 
@@ -244,7 +244,12 @@ export class OutputStore {
   ): StoredBuckets {
     const found = (this.#shuffles.get(shuffle) ?? new BucketIndex<Sealed>()).find(reduce, maps)
     if ('missing' in found) throw lost(found.missing)
-    return new StoredBuckets(found, this.#pages, lost)
+    return new StoredBuckets(found, { files: this.#files, pages: this.#pages }, lost)
+  }
+
+  /** Of this peer's outputs of the shuffle; 0 if it has none. */
+  meanBucketBytes(shuffle: string): number {
+    return this.#shuffles.get(shuffle)?.meanBucketBytes ?? 0
   }
 
   /**
@@ -310,12 +315,16 @@ export class OutputStore {
       index?.delete(shuffle.map)
       if (index?.size === 0) this.#shuffles.delete(shuffle.key)
     }
-    if (file !== undefined) this.#pages.forget(file)
+    if (file !== undefined) {
+      this.#pages.forget(file)
+      this.#files.forget(file)
+    }
     await this.#sealed.delete(key)
   }
 
   async close(): Promise<void> {
     this.#shuffles.clear()
+    this.#files.clear()
     await this.#sealed.close()
     await rm(this.#directory, { recursive: true, force: true })
   }

@@ -1,55 +1,66 @@
+import { crc32 } from 'node:zlib'
 import {
+  Backoff,
   bodyOf,
-  collect,
-  markSingleWrite,
-  ShoalError,
+  hasCode,
+  slowdown,
+  untilAborted,
+  WholeBody,
   type PeerId,
   type Transport,
 } from '../../../base/index.ts'
 import { fetchBuckets, type ShuffleLocations } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
+import type { StreamChunk } from '../worker/worker-protocol.ts'
+import { holdersOf, mergeInMapOrder, rotated } from './bucket-merge.ts'
+import { bucketReply } from './bucket-reply.ts'
 import {
-  BucketPrefetcher,
-  type BucketFetch,
+  badReply,
+  BucketParser,
+  fetchFailed,
+  type BucketPiece,
   type BucketReply,
   type BucketRequest,
-} from './bucket-prefetcher.ts'
-import type { StreamChunk } from '../worker/worker-protocol.ts'
-import { holdersOf, mergeInMapOrder } from './bucket-merge.ts'
-import {
-  BUCKET_BYTES_MAX,
-  bucketHeader,
-  BucketParser,
-  bytesOf,
-  fetchFailed,
-  isSmall,
-  joinPieces,
-  type BucketPiece,
 } from './bucket-stream.ts'
-import { inChunks } from './chunks.ts'
-import { compress, decompress } from './compression.ts'
-import { PAGED_BYTES_MAX, readPieces } from './output-files.ts'
+import { decompress, decompressWhole } from './compression.ts'
+import { SHUFFLE } from './config.ts'
+import { FetchQueue, type FetchSource } from './fetch-queue.ts'
 import type { OutputStore } from './output-store.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
-
-/** Replies smaller than a few packets are not compressed. */
-const COMPRESS_BYTES_MIN = 8 * 1024
 
 /** The shuffle service: serves this peer's map outputs, and fetches buckets for its reduce tasks. */
 export class ShuffleExchange {
   readonly #transport: Transport
   readonly #store: OutputStore
-  readonly #prefetcher: BucketPrefetcher
+  readonly #isFar: (peer: PeerId) => boolean
+  readonly #isAlive: (peer: PeerId) => boolean
+  readonly #queue: FetchQueue
+  /** By the list of maps, which all tasks with the same locations share. */
+  readonly #sources = new WeakMap<number[], FetchSource & { version: number }>()
+  /** Differs between peers, so that they do not all ask the same holder first. */
+  readonly #rotation: number
   #fetchedBytes = 0
   #wireBytes = 0
 
-  /** @param isFar True for peers on other hosts, whose replies are compressed. */
-  constructor(transport: Transport, store: OutputStore, isFar: (peer: PeerId) => boolean) {
+  /**
+   * @param isFar True for peers on other hosts, whose replies are compressed.
+   * @param isAlive False for peers that membership has found dead. Fetches from them are not retried.
+   */
+  constructor(
+    transport: Transport,
+    store: OutputStore,
+    isFar: (peer: PeerId) => boolean,
+    isAlive: (peer: PeerId) => boolean = () => true,
+  ) {
     this.#transport = transport
     this.#store = store
-    this.#prefetcher = new BucketPrefetcher((peer, request, signal) =>
-      transport.call(peer, fetchBuckets, { ...request, ...(isFar(peer) && { mayPack: true }) }, { signal }),
-    )
+    this.#isFar = isFar
+    this.#isAlive = isAlive
+    this.#rotation = crc32(transport.self)
+    this.#queue = new FetchQueue({
+      ask: (peer, request) => this.#ask(peer, request),
+      isConnected: peer => transport.linkTo(peer) !== undefined,
+    })
   }
 
   /** Cumulative bytes fetched from other peers, after and before decompression. */
@@ -58,80 +69,39 @@ export class ShuffleExchange {
   }
 
   /** The answer to `rdd.shuffle.fetch`. */
-  async serve(request: BucketRequest): Promise<BucketReply> {
-    const { shuffle, mayPack = false } = request
-    const buckets = this.#stored(request)
-    const { sizeBytes, isOnDisk } = buckets
-    const head = { packed: mayPack && sizeBytes >= COMPRESS_BYTES_MIN, sizeBytes }
-    const framed = this.#framed(shuffle, buckets)
-    const body = head.packed ? compress(framed) : framed
-    // Reading thousands of files could take longer than the caller waits for the head.
-    if (isOnDisk || sizeBytes > EXECUTOR.wholeReplyBytesMax) return { head, body }
-    return { head, body: bodyOf(await collect(body, Infinity)) }
-  }
-
-  async *#framed(shuffle: string, buckets: StoredBuckets): AsyncGenerator<Uint8Array> {
-    for await (const pieces of buckets.read(EXECUTOR.chunkBytes)) {
-      for (let first = 0; first < pieces.length;) {
-        let end = first
-        while (end < pieces.length && isSmall(pieces[end]!)) end += 1
-        if (end > first) yield joinPieces(pieces.slice(first, end), { withHeaders: true })
-        if (end < pieces.length) yield* this.#framedLarge(shuffle, pieces[end]!)
-        first = end + 1
-      }
-    }
-  }
-
-  async *#framedLarge(shuffle: string, bucket: BucketPiece): AsyncGenerator<Uint8Array> {
-    const { map, path, start, end } = bucket
-    if (end - start > BUCKET_BYTES_MAX) {
-      const details = { what: 'shuffle bucket', bytes: end - start, limitBytes: BUCKET_BYTES_MAX }
-      throw new ShoalError(
-        'TOO_LARGE',
-        details,
-        `bucket ${map} of shuffle ${shuffle} is too large to send: use more partitions`,
-      )
-    }
-    yield bucketHeader(map, end - start)
-    let at = start
-    for await (const piece of path === undefined ? [bytesOf(bucket)] : readPieces({ path, start, end })) {
-      at += piece.byteLength
-      if (path !== undefined) markSingleWrite(piece)
-      yield* inChunks(piece)
-    }
-    // The output was dropped mid-transfer. The reader must not mistake the next bucket for its remainder.
-    if (at !== end) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
+  serve(request: BucketRequest, onProgress: () => void = () => {}): Promise<BucketReply> {
+    const { shuffle, maps } = request
+    return bucketReply(request, reduce => this.#stored({ shuffle, reduce, maps }), onProgress)
   }
 
   /** Prefetches the remote buckets of a queued task. @returns A handle that drops those left unread. */
   prefetch(buckets: readonly { locations: ShuffleLocations; reduce: number }[]): Disposable {
-    return this.#prefetcher.add(
-      buckets.flatMap(({ locations: { shuffle, peers, version }, reduce }) =>
-        holdersOf(peers)
-          .list.filter(({ peer }) => peer !== this.#transport.self)
-          .map(({ peer, maps }) => ({ peer, request: { shuffle, reduce, maps }, version })),
+    return this.#queue.prefetch(
+      buckets.flatMap(({ locations, reduce }) =>
+        rotated(holdersOf(locations.peers).list, this.#rotation)
+          .filter(({ peer }) => peer !== this.#transport.self)
+          .map(({ peer, maps }) => ({ source: this.#sourceOf(locations, peer, maps), reduce })),
       ),
     )
   }
 
   /** One bucket of each map output, in map order, wherever they are. */
-  fetch(
-    { shuffle, peers, version }: ShuffleLocations,
-    reduce: number,
-    signal: AbortSignal,
-  ): AsyncIterable<StreamChunk> {
-    return mergeInMapOrder(shuffle, peers, {
+  fetch(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk> {
+    const { shuffle, peers } = locations
+    const merged = mergeInMapOrder(shuffle, peers, {
       signal,
+      rotation: this.#rotation,
       open: (peer, maps) =>
         peer === this.#transport.self
           ? this.#own({ shuffle, reduce, maps })
-          : this.#remote({ peer, request: { shuffle, reduce, maps }, version }, signal),
+          : this.#remote(this.#sourceOf(locations, peer, maps), reduce, signal),
     })
+    return untilAborted(merged, signal)
   }
 
   /** Workers read all but tiny buckets from the files themselves. */
   async *#own(request: BucketRequest): AsyncGenerator<BucketPiece[]> {
-    yield* this.#stored(request).read(PAGED_BYTES_MAX)
+    yield* this.#stored(request).read()
   }
 
   /** @throws FETCH_FAILED where an output is missing */
@@ -141,22 +111,97 @@ export class ShuffleExchange {
     )
   }
 
-  async *#remote(fetch: BucketFetch, signal: AbortSignal): AsyncGenerator<BucketPiece[]> {
-    const { head, body } = await this.#prefetcher.take(fetch, signal)
-    const chunks = head.packed ? decompress(this.#countWire(body)) : body
-    const parser = new BucketParser()
-    for await (const chunk of chunks) {
-      this.#fetchedBytes += chunk.byteLength
-      if (!head.packed) this.#wireBytes += chunk.byteLength
-      yield parser.push(chunk)
+  #sourceOf({ shuffle, version }: ShuffleLocations, peer: PeerId, maps: number[]): FetchSource {
+    let source = this.#sources.get(maps)
+    if (source?.shuffle !== shuffle || source.version !== version) {
+      const expectedBytes = maps.length * this.#store.meanBucketBytes(shuffle)
+      source = { peer, shuffle, version, maps, expectedBytes, prefetches: new Map(), queued: new Set() }
+      this.#sources.set(maps, source)
     }
-    parser.end()
+    return source
   }
 
-  async *#countWire(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      this.#wireBytes += chunk.byteLength
-      yield chunk
+  /** Retries after transient errors. A stream resumes where it broke off. */
+  async *#remote(source: FetchSource, reduce: number, signal: AbortSignal): AsyncGenerator<BucketPiece[]> {
+    const { peer, shuffle, maps } = source
+    const parser = new BucketParser()
+    let backoff: Backoff | undefined
+    let checksum: number | undefined
+    for (let offset = 0, retries = 0; ; retries++) {
+      try {
+        const reply = await (offset === 0
+          ? this.#queue.take(source, reduce, signal)
+          : this.#ask(peer, { shuffle, reduce, maps, offset }))
+        if (reply instanceof Uint8Array) yield parser.push(reply)
+        else {
+          if (offset === 0) checksum = reply.head.checksum
+          for await (const chunk of untilAborted(reply.body, signal)) {
+            if (reply.head.checksum !== checksum) throw badReply('the map outputs changed during the fetch')
+            offset += chunk.length
+            retries = 0
+            yield parser.push(chunk)
+          }
+        }
+        return parser.end()
+      } catch (error) {
+        const canResume = offset === 0 || checksum !== undefined
+        if (!canResume || retries >= this.#retriesAfter(error, peer)) throw error
+        backoff ??= new Backoff({ minMs: SHUFFLE.retryMs, maxMs: SHUFFLE.retryMaxMs })
+        await backoff.wait({ signal })
+        if (!this.#isAlive(peer)) throw error
+      }
     }
+  }
+
+  /** A broken connection means a dead holder, unless this peer lacks the processor time to keep its connections. */
+  #retriesAfter(error: unknown, peer: PeerId): number {
+    if (!this.#isAlive(peer)) return 0
+    const isTimeout = hasCode(error, 'TIMEOUT')
+    const isBroken = isTimeout || hasCode(error, 'CONNECTION_LOST') || hasCode(error, 'UNREACHABLE')
+    if (hasCode(error, 'BUSY') || (isBroken && slowdown() > 1)) return SHUFFLE.retriesMax
+    // The holder is slow, or the task has left the stream unread for long.
+    return isTimeout && this.#transport.linkTo(peer) !== undefined ? 1 : 0
+  }
+
+  /** Decompresses and counts the reply. The call has the transport's timeout. */
+  async #ask(peer: PeerId, request: BucketRequest): Promise<BucketReply> {
+    const asked = this.#isFar(peer) ? { ...request, mayPack: true } : request
+    const { head, body } = await this.#transport.call(peer, fetchBuckets, asked)
+    if (body instanceof WholeBody) {
+      const plain = head.packed
+        ? bodyOf(decompressWhole(Buffer.concat(body.chunks), 2 * EXECUTOR.wholeReplyBytesMax))
+        : body
+      this.#wireBytes += body.sizeBytes
+      this.#fetchedBytes += plain.sizeBytes
+      return { head, body: plain }
+    }
+    const wire = counted(body, bytes => (this.#wireBytes += bytes))
+    return {
+      head,
+      body: counted(head.packed ? decompress(wire) : wire, bytes => (this.#fetchedBytes += bytes), wire),
+    }
+  }
+}
+
+/** @param source Closed as well: a generator does not pass on a `return` before its first step, or while it waits. */
+function counted(
+  chunks: AsyncIterable<Uint8Array>,
+  onBytes: (bytes: number) => void,
+  source?: AsyncIterator<Uint8Array>,
+): AsyncIterableIterator<Uint8Array> {
+  const iterator = chunks[Symbol.asyncIterator]()
+  return {
+    async next() {
+      const step = await iterator.next()
+      if (step.done !== true) onBytes(step.value.length)
+      return step
+    },
+    async return() {
+      await Promise.all([source?.return?.(), iterator.return?.()])
+      return { done: true, value: undefined }
+    },
+    [Symbol.asyncIterator]() {
+      return this
+    },
   }
 }

@@ -1,49 +1,62 @@
 import { EXECUTOR } from '../../config.ts'
 import type { IndexedBucket } from './bucket-index.ts'
-import { NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
-import { PAGED_BYTES_MAX, readPart, type Page, type PageCache } from './output-files.ts'
+import { HEADER_BYTES, NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
+import { PAGED_BYTES_MAX, type OpenFiles, type Page, type PageCache } from './output-files.ts'
 import type { Spillable } from '../../disk/spilling-store.ts'
-
-/** The limit of concurrent disk reads for one request. */
-const READS_MAX = 16
+import { SHUFFLE } from './config.ts'
 
 /** An entry of the output store. */
 export interface StoredOutput extends Spillable {
   sizeBytes: number
+  checksum: number
   /** A view of `bytes`, created when the first bucket is read. */
   view: DataView | undefined
   /** A reader may still refer to `bytes`, so they must not be freed eagerly. */
   isShared: boolean
 }
 
+interface Disk {
+  files: OpenFiles
+  pages: PageCache
+}
+
 /** The buckets of one reduce partition in this peer's map outputs: those that have bytes, and the last one. */
 export class StoredBuckets {
   readonly sizeBytes: number = 0
-  readonly isOnDisk: boolean = false
-  readonly #pages: PageCache
+  /** With the headers of the wire format. */
+  readonly framedBytes: number
+  /** Combines the checksums of the outputs. */
+  readonly checksum: number = 0
+  readonly #disk: Disk
   readonly #lost: (map: number) => Error
   /** Bytes are looked up when a bucket's turn comes, so that outputs can spill meanwhile. */
   readonly #found: readonly IndexedBucket<StoredOutput>[]
 
   /** @param lost Makes the error for a map output that cannot be read. */
-  constructor(found: readonly IndexedBucket<StoredOutput>[], pages: PageCache, lost: (map: number) => Error) {
+  constructor(found: readonly IndexedBucket<StoredOutput>[], disk: Disk, lost: (map: number) => Error) {
     this.#found = found
-    this.#pages = pages
+    this.#disk = disk
     this.#lost = lost
     for (const { output, start, end } of found) {
       this.sizeBytes += end - start
-      this.isOnDisk ||= output.bytes === undefined && end > start
+      this.checksum = (Math.imul(this.checksum, 31) + output.checksum) >>> 0
     }
+    this.framedBytes = this.sizeBytes + HEADER_BYTES * found.length
   }
 
-  /**
-   * One piece for each bucket, about a chunk's worth at a time.
-   * @param readBytesMax Larger buckets on disk are not read: their pieces name the file.
-   */
-  async *read(readBytesMax: number): AsyncGenerator<BucketPiece[]> {
+  /** Reads from the file that a piece names. */
+  async readInto(
+    target: Uint8Array,
+    { map, path, start }: { map: number; path: string; start: number },
+  ): Promise<void> {
+    if (!(await this.#disk.files.read(path, start, target))) throw this.#lost(map)
+  }
+
+  /** One piece for each bucket, about a chunk's worth at a time. Unless a bucket on disk is tiny, its piece names the file. */
+  async *read(): AsyncGenerator<BucketPiece[]> {
     for (let next = 0; next < this.#found.length;) {
       const reads: Promise<void>[] = []
-      const pieces = this.#gather(next, readBytesMax, reads)
+      const pieces = this.#gather(next, reads)
       if (reads.length > 0) await Promise.all(reads)
       const lost = pieces.find(
         ({ path, view, start, end }) => view === NO_BYTES && path === undefined && end > start,
@@ -55,7 +68,7 @@ export class StoredBuckets {
   }
 
   /** A piece that cannot be read is left without its bytes. */
-  #gather(first: number, readBytesMax: number, reads: Promise<void>[]): BucketPiece[] {
+  #gather(first: number, reads: Promise<void>[]): BucketPiece[] {
     const pieces: BucketPiece[] = []
     for (let at = first, heldBytes = 0; at < this.#found.length; at++) {
       const { output, map, start, end } = this.#found[at]!
@@ -65,31 +78,23 @@ export class StoredBuckets {
       pieces.push(piece)
       if (view !== NO_BYTES) output.isShared = true
       else if (file !== undefined && end > start) {
-        if (end - start > readBytesMax) {
+        if (end - start > PAGED_BYTES_MAX) {
           piece.path = file
           continue
         }
-        const page = end - start <= PAGED_BYTES_MAX ? this.#pages.get(file, start) : undefined
+        const page = this.#disk.pages.get(file, start)
         if (page === undefined) reads.push(this.#fill(piece, file, output.sizeBytes))
         else pointInto(piece, page)
       }
       heldBytes += end - start
-      if (heldBytes >= EXECUTOR.chunkBytes || reads.length === READS_MAX) break
+      if (heldBytes >= EXECUTOR.chunkBytes || reads.length === SHUFFLE.readsMax) break
     }
     return pieces
   }
 
   async #fill(piece: BucketPiece, path: string, sizeBytes: number): Promise<void> {
-    const { start, end } = piece
-    try {
-      const page =
-        end - start <= PAGED_BYTES_MAX
-          ? await this.#pages.load(path, start, sizeBytes)
-          : { path, start, view: viewOf(await readPart({ path, start, end })) }
-      if (page !== undefined && page.start + page.view.byteLength >= end) pointInto(piece, page)
-    } catch {
-      // A file that cannot be read is a lost output.
-    }
+    const page = await this.#disk.pages.load(path, piece.start, sizeBytes)
+    if (page !== undefined && page.start + page.view.byteLength >= piece.end) pointInto(piece, page)
   }
 }
 

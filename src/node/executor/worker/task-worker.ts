@@ -21,7 +21,7 @@ import {
 import { BlockReadAhead } from './block-read-ahead.ts'
 import { enterEnvironment, restoreWorkingDirectory, warnOfEnvironment } from './environment.ts'
 import { readCacheFile } from './cache-files.ts'
-import { readFilePart, type FilePart } from './file-part.ts'
+import { readBuckets } from './bucket-reader.ts'
 import { WorkerCache } from './worker-cache.ts'
 import { processPort } from './process-port.ts'
 import { OutputCredit } from './output-credit.ts'
@@ -119,20 +119,7 @@ const ports: TaskPorts = {
   async *fetchBuckets({ shuffle, node }, reduce) {
     const stream = inbox.open()
     post({ type: 'fetch-buckets', stream, node, reduce })
-    for await (const { bytes, files } of inbox.read(stream)) {
-      if (files === undefined) {
-        yield bytes
-        continue
-      }
-      // Copies, because the task may free what it has read.
-      let from = 0
-      for (const { map, at, file } of files) {
-        if (at > from) yield new Uint8Array(bytes.subarray(from, at))
-        from = at
-        yield* bucketInFile(shuffle, map, file)
-      }
-      if (from < bytes.length) yield new Uint8Array(bytes.subarray(from))
-    }
+    yield* readBuckets(inbox.read(stream), { shuffle, peer: settings.self })
   },
   cache: {
     read: (key, holders) => cache.read(key, holders),
@@ -222,16 +209,6 @@ async function* fetchCached(key: CacheKey, holders: readonly string[]): AsyncGen
   const stream = inbox.open()
   post({ type: 'fetch-cached', stream, key, holders })
   for await (const { bytes } of inbox.read(stream)) yield bytes
-}
-
-/** Reads a bucket of a local map output. A missing file is a fetch failure. */
-function* bucketInFile(shuffle: string, map: number, file: FilePart): Generator<Uint8Array> {
-  try {
-    yield* readFilePart(file)
-  } catch (cause) {
-    const what = `map output ${map} of shuffle ${shuffle} could not be read from its file`
-    throw new ShoalError('FETCH_FAILED', { shuffle, map, peer: settings.self }, what, { cause })
-  }
 }
 
 /** Reads from the local disk, and on an error resumes at the same offset from another holder. */

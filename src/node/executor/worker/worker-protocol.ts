@@ -100,10 +100,12 @@ export interface BucketFile {
   file: FilePart
 }
 
-/** The next bytes of a stream. Those of a shuffle are whole batches, of any number of buckets. */
+/** The next bytes of a stream. Those of a shuffle are any number of whole buckets, or a part of one. */
 export interface StreamChunk {
   bytes: Uint8Array
   files?: readonly BucketFile[]
+  /** The bucket goes on in the next chunk, and may be cut inside a batch. */
+  continues?: boolean
 }
 
 /** The first message to a process. */

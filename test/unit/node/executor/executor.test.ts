@@ -15,7 +15,6 @@ import {
 } from '../../../../src/base/index.ts'
 import { EXECUTOR } from '../../../../src/node/config.ts'
 import { Executor } from '../../../../src/node/executor/executor.ts'
-import { bucketHeader } from '../../../../src/node/executor/shuffle/bucket-stream.ts'
 import {
   encodePlan,
   fetchBuckets,
@@ -225,12 +224,10 @@ test('every command that waits for a plan reports progress while the plan arrive
 test('the buckets of a task are fetched while it waits for the worker, and not again when it runs', async () => {
   const plan = await planOf(mesh => mesh.range(0, 1, 1, 1).keyBy(String).partitionBy(2))
   const node = planStages(plan).at(-1)!.reads[0]!
-  const asked: number[] = []
-  const bothAsked = Promise.withResolvers<void>()
+  const asked: number[][] = []
   leader.handle(fetchBuckets, async ({ head }) => {
-    if (asked.push(head.reduce) === 2) bothAsked.resolve()
-    await bothAsked.promise
-    return { head: { packed: false, sizeBytes: 0 }, body: bodyOf(bucketHeader(0, 0)) }
+    asked.push([head.reduce, ...(head.also ?? [])])
+    return { head: { packed: false, sizeBytes: 0, sizes: [8, 8] }, body: bodyOf(new Uint8Array(16)) }
   })
   await leader.call(EXECUTOR_ID, runTasks, {
     ...request('s/1', plan, []),
@@ -240,7 +237,7 @@ test('the buckets of a task are fetched while it waits for the worker, and not a
   })
   await waitFor('both reports', () => ended.length === 2)
   expect(ended).toMatchObject([{ type: 'result' }, { type: 'result' }])
-  expect(asked).toEqual([0, 1])
+  expect(asked).toEqual([[0, 1]])
 })
 
 test('what a task throws reaches the leader, cut when it is huge', async () => {

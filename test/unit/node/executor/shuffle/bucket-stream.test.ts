@@ -1,10 +1,7 @@
-import { Writable } from 'node:stream'
-import { setImmediate as turn } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ShoalError, writeAndFree, type PeerId } from '../../../../../src/base/index.ts'
+import { ShoalError, type PeerId } from '../../../../../src/base/index.ts'
 import {
-  bucketHeader,
   bytesOf,
   viewOf,
   fetchFailed,
@@ -14,6 +11,8 @@ import {
 import { mergeInMapOrder } from '../../../../../src/node/executor/shuffle/bucket-merge.ts'
 import { decodeRows, encodeRows, wholeBatchBytes } from '../../../../../src/rdd/index.ts'
 import { gather } from '../../../../support/gather.ts'
+import { SHUFFLE } from '../../../../../src/node/executor/shuffle/config.ts'
+import { readBuckets as readInWorker } from '../../../../../src/node/executor/worker/bucket-reader.ts'
 
 interface Bucket {
   map: number
@@ -25,7 +24,12 @@ interface ReadPiece extends Bucket {
 }
 
 function framed(buckets: readonly Bucket[]): Uint8Array {
-  return Buffer.concat(buckets.flatMap(({ map, bytes }) => [bucketHeader(map, bytes.byteLength), bytes]))
+  return Buffer.concat(
+    buckets.flatMap(({ map, bytes }) => [
+      new Uint8Array(Uint32Array.of(map, bytes.byteLength).buffer),
+      bytes,
+    ]),
+  )
 }
 
 async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<ReadPiece> {
@@ -94,19 +98,6 @@ describe('framing', () => {
       if (whole.has(length)) await read
       else await expect(read, `cut at ${length}`).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
     }
-  })
-
-  test('batches of rows are never cut, and come as soon as they are whole', async () => {
-    const batches = Array.from({ length: 9 }, (_, i) =>
-      encodeRows(Array.from({ length: 50 * i + 1 }, () => `row ${i}`)),
-    )
-    const bytes = framed([{ map: 3, bytes: Buffer.concat(batches) }])
-    const sizes = Array.from({ length: 100 }, () => 100)
-    const pieces = await gather(readBuckets(cut(bytes, sizes)))
-    expect(pieces.length).toBeGreaterThan(6)
-    for (const piece of pieces)
-      expect(wholeBatchBytes(piece.bytes)).toEqual({ whole: piece.bytes.length, nextBytes: 0 })
-    expect(Buffer.compare(whole(pieces)[0]!.bytes, Buffer.concat(batches))).toBe(0)
   })
 })
 
@@ -234,34 +225,61 @@ describe('merging', () => {
   })
 })
 
+test('a task has a bounded number of streams open, however many holders there are', async () => {
+  const peers = Array.from({ length: 1_500 }, (_, map) => `p${(map >> 1) % 600}`)
+  const holders = new Holders()
+  let openMax = 0
+  const source = {
+    signal: holders.signal,
+    rotation: 5,
+    open(peer: PeerId, maps: number[]) {
+      openMax = Math.max(openMax, holders.opened.length - holders.closed.length)
+      return holders.open(peer, maps)
+    },
+  }
+  expect(rowsOf(await gather(mergeInMapOrder('s/f', peers, source)))).toEqual([...peers.keys()])
+  expect(openMax).toBeLessThanOrEqual(SHUFFLE.openHoldersMax)
+  expect(holders.opened[0]).toBe('p5: 10,11')
+})
+
+/** What a task reads of these buckets. It frees each result, as a sort does. */
+async function readByTask(buckets: Uint8Array[], chunkBytes: number): Promise<Uint8Array[]> {
+  const body = framed(buckets.map((bytes, map) => ({ map, bytes })))
+  const parser = new BucketParser()
+  async function* open(): AsyncGenerator<BucketPiece[]> {
+    for (let at = 0; at < body.length; at += chunkBytes) yield parser.push(body.subarray(at, at + chunkBytes))
+  }
+  async function* piped() {
+    const source = { signal: new AbortController().signal, open }
+    for await (const chunk of mergeInMapOrder(
+      's/f',
+      buckets.map(() => 'a'),
+      source,
+    ))
+      yield { ...chunk, bytes: new Uint8Array(chunk.bytes) }
+  }
+  const read: Uint8Array[] = []
+  for await (const bytes of readInWorker(piped(), { shuffle: 's/f', peer: 'b' })) {
+    read.push(new Uint8Array(bytes))
+    structuredClone(bytes.buffer, { transfer: [bytes.buffer] })
+  }
+  return read
+}
+
 test.each([1, 7, 16, 100, 1_000, 5_000])(
-  'batches that were joined from chunks of %i bytes are freed once written, and no other bytes with them',
+  'a worker makes whole batches of chunks of %i bytes',
   async chunkBytes => {
-    const batches = [1, 90, 3, 3, 900, 40, 1].map(rows =>
+    const batches = [1, 90, 3, 3, 300, 40, 1].map(rows =>
       encodeRows(Array.from({ length: rows }, (_, i) => `row ${i} of ${rows}`)),
     )
-    const bucket = Buffer.concat(batches)
-    const body = new Uint8Array(Buffer.concat([bucketHeader(0, bucket.length), bucket]))
-    const written: Buffer[] = []
-    const pipe = new Writable({
-      write(bytes: Buffer, _encoding, done) {
-        written.push(Buffer.from(bytes))
-        done()
-      },
-    })
-    const parser = new BucketParser()
-    const joined: ArrayBufferLike[] = []
-    for (let at = 0; at < body.length; at += chunkBytes) {
-      for (const piece of parser.push(body.subarray(at, at + chunkBytes))) {
-        if (piece.end > 0 && piece.view.buffer !== body.buffer) joined.push(piece.view.buffer)
-        writeAndFree(pipe, bytesOf(piece))
-        await turn()
-      }
-    }
-    parser.end()
-    expect(Buffer.concat(written).equals(bucket)).toBe(true)
-    expect(body.buffer.detached).toBe(false)
-    expect(joined.length).toBeGreaterThan(0)
-    expect(joined.filter(({ byteLength }) => byteLength > 0)).toEqual([])
+    const buckets = [batches[0]!, Buffer.concat(batches), ...batches]
+    const read = await readByTask(buckets, chunkBytes)
+    for (const bytes of read) expect(wholeBatchBytes(bytes)).toEqual({ whole: bytes.length, nextBytes: 0 })
+    expect(Buffer.concat(read).equals(Buffer.concat(buckets))).toBe(true)
   },
 )
+
+test('a worker does not complete a truncated bucket with the next one', async () => {
+  const buckets = [encodeRows([1, 2, 3]).slice(0, 24), encodeRows([4])]
+  expect(await readByTask(buckets, 10)).toEqual(buckets)
+})

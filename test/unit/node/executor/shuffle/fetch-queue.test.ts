@@ -1,117 +1,172 @@
+import { setImmediate as turn } from 'node:timers/promises'
+import * as fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
 import { asPeerId, bodyOf, collect } from '../../../../../src/base/index.ts'
 import { EXECUTOR } from '../../../../../src/node/config.ts'
-import {
-  BucketPrefetcher,
-  type BucketFetch,
-  type BucketReply,
-} from '../../../../../src/node/executor/shuffle/bucket-prefetcher.ts'
+import type { BucketReply } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
+import { SHUFFLE } from '../../../../../src/node/executor/shuffle/config.ts'
+import { FetchQueue, type FetchSource } from '../../../../../src/node/executor/shuffle/fetch-queue.ts'
 
-let asked: { reduce: number; signal: AbortSignal; reply: PromiseWithResolvers<BucketReply> }[]
-let prefetcher: BucketPrefetcher
-let task: AbortController
+interface Asked extends PromiseWithResolvers<BucketReply> {
+  peer: string
+  reduces: number[]
+}
 
-beforeEach(() => {
+const { signal } = new AbortController()
+let queue: FetchQueue
+let asked: Asked[]
+let isConnected: boolean
+
+function reset(): void {
   asked = []
-  task = new AbortController()
-  prefetcher = new BucketPrefetcher((_peer, { reduce }, signal) => {
-    const reply = Promise.withResolvers<BucketReply>()
-    asked.push({ reduce, signal, reply })
-    return reply.promise
+  isConnected = true
+  queue = new FetchQueue({
+    isConnected: () => isConnected,
+    ask(peer, { reduce, also = [] }) {
+      asked.push({ peer, reduces: [reduce, ...also], ...Promise.withResolvers<BucketReply>() })
+      return asked.at(-1)!.promise
+    },
   })
-})
-
-function fetchOf(reduce: number, version = 1): BucketFetch {
-  return { peer: asPeerId('there'), request: { shuffle: 's/f', reduce, maps: [0, 2] }, version }
 }
 
-function fetches(count: number): BucketFetch[] {
-  return Array.from({ length: count }, (_, reduce) => fetchOf(reduce))
+beforeEach(reset)
+
+function sourceOf(peer: number, expectedBytes = 0): FetchSource {
+  return {
+    peer: asPeerId(`p${peer}`),
+    shuffle: 's/f',
+    maps: [0],
+    expectedBytes,
+    prefetches: new Map(),
+    queued: new Set(),
+  }
 }
 
-/** Answers a request with its own number, and lets the prefetcher see it. */
-async function answer(at: number, size: { sizeBytes?: number } = { sizeBytes: 1 }): Promise<void> {
-  asked[at]!.reply.resolve({ head: { packed: false, ...size }, body: bodyOf(Uint8Array.of(at)) })
-  await new Promise(setImmediate)
+function range(length: number): number[] {
+  return Array.from({ length }, (_, index) => index)
 }
 
-async function read(fetch: BucketFetch): Promise<number[]> {
-  return [...(await collect((await prefetcher.take(fetch, task.signal)).body, 1))]
+function prefetch(source: FetchSource, reduces: number[]): Disposable {
+  return queue.prefetch(reduces.map(reduce => ({ source, reduce })))
 }
 
-test('a task gets what was fetched for it without another request, once', async () => {
-  prefetcher.add([fetchOf(0)])
-  await answer(0)
-  expect(await read(fetchOf(0))).toEqual([0])
-  expect(asked).toHaveLength(1)
-  const again = read(fetchOf(0))
-  await new Promise(setImmediate)
-  await answer(1)
-  expect(await again).toEqual([1])
+/** Each partition is filled with its own number. */
+async function answer({ reduces, resolve }: Asked, { bytes = 1, isOld = false } = {}): Promise<void> {
+  const sent = reduces.slice(0, isOld ? 1 : Math.max(1, EXECUTOR.wholeReplyBytesMax / bytes))
+  const head = { packed: false, sizeBytes: sent.length * bytes, ...(!isOld && { checksum: 1 }) }
+  resolve({
+    head: { ...head, ...(sent.length > 1 && { sizes: sent.map(() => bytes) }) },
+    body: bodyOf(...sent.map(reduce => Buffer.alloc(bytes, reduce))),
+  })
+  await turn()
+}
+
+async function taken(source: FetchSource, reduce: number): Promise<number | undefined> {
+  const reply = await queue.take(source, reduce, signal)
+  return (reply instanceof Uint8Array ? reply : await collect(reply.body, Infinity))[0]
+}
+
+test('each holder is asked once for all waiting tasks', async () => {
+  const sources = range(63).map(peer => sourceOf(peer, 4_000))
+  for (const reduce of range(4)) queue.prefetch(sources.map(source => ({ source, reduce })))
+  await turn()
+  const first = sources.map(source => taken(source, 0))
+  for (const each of asked) await answer(each, { bytes: 4_000 })
+  expect(new Set(await Promise.all(first))).toEqual(new Set([0]))
+  for (const source of sources)
+    for (const reduce of [3, 1, 2]) expect(await taken(source, reduce)).toBe(reduce)
+  expect(asked).toHaveLength(63)
 })
 
-test('what was fetched of other map outputs of that peer is not used', async () => {
-  prefetcher.add([fetchOf(0)])
-  await answer(0)
-  const moved = fetchOf(0)
-  moved.request.maps = [0, 1]
-  const rows = read(moved)
-  await new Promise(setImmediate)
-  await answer(1)
-  expect(await rows).toEqual([1])
+test('partitions that would not fit into one inline reply are requested in parallel', async () => {
+  prefetch(sourceOf(0, 20_000), range(5))
+  await turn()
+  expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1', '2,3', '4'])
 })
 
-test('what was fetched of other contents of the shuffle is not used', async () => {
-  prefetcher.add([fetchOf(0, 1)])
-  await answer(0)
-  const rows = read(fetchOf(0, 2))
-  await new Promise(setImmediate)
-  await answer(1)
-  expect(await rows).toEqual([1])
+test('a holder of 0.3.0 is asked for the other partitions one by one, in parallel', async () => {
+  prefetch(sourceOf(0), range(3))
+  await turn()
+  await answer(asked[0]!, { isOld: true })
+  expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1,2', '1', '2'])
 })
 
-test.each([
-  ['large', { sizeBytes: EXECUTOR.prefetchBytesMax + 1 }],
-  ['of unknown size', {}],
-])('a reply that is %s is cancelled, unless its task waits for it', async (_, size) => {
-  const added = prefetcher.add(fetches(2))
-  const rows = read(fetchOf(0))
-  await answer(0, size)
-  await answer(1, size)
-  expect(await rows).toEqual([0])
-  added[Symbol.dispose]()
-  expect(asked.map(({ signal }) => signal.aborted)).toEqual([false, true])
-  task.abort()
-  expect(asked[0]!.signal.aborted).toBe(true)
+test('first contacts are paced, and a running task goes first', async () => {
+  isConnected = false
+  for (const peer of range(63)) prefetch(sourceOf(peer), [0])
+  await turn()
+  void taken(sourceOf(99), 0)
+  await turn()
+  expect(asked).toHaveLength(SHUFFLE.firstContactsMax)
+  await answer(asked[0]!)
+  expect(asked.slice(SHUFFLE.firstContactsMax)).toMatchObject([{ peer: 'p99' }])
 })
 
-test('a failure reaches a task that waits for the reply; a later task asks again', async () => {
-  prefetcher.add(fetches(2))
-  const waiting = read(fetchOf(0))
-  for (const { reply } of asked) reply.reject(new RangeError('gone'))
-  await expect(waiting).rejects.toThrow('gone')
-  const later = read(fetchOf(1))
-  await new Promise(setImmediate)
-  await answer(2)
-  expect(await later).toEqual([2])
+test('a failed request fails the task that waits for it; the others ask again', async () => {
+  const source = sourceOf(0)
+  prefetch(source, [0, 1])
+  const first = taken(source, 0)
+  await turn()
+  asked[0]!.reject(new Error('gone'))
+  await expect(first).rejects.toThrow('gone')
+  const second = taken(source, 1)
+  await turn()
+  await answer(asked[1]!)
+  expect(await second).toBe(1)
 })
 
-test('requests are bounded, and those of a task that has ended are released', () => {
-  const first = prefetcher.add([fetchOf(-1)])
-  prefetcher.add(fetches(2 * EXECUTOR.prefetchesMax))
-  expect(asked).toHaveLength(EXECUTOR.prefetchesMax)
-  first[Symbol.dispose]()
-  expect(asked[0]!.signal.aborted).toBe(true)
-  expect(asked).toHaveLength(EXECUTOR.prefetchesMax + 1)
+test.each([[[1, 2]], [[1, 1, 0]]])(
+  'a reply of two bytes for two partitions must not have the sizes %j',
+  async sizes => {
+    const source = sourceOf(0)
+    const both = Promise.all([taken(source, 0), taken(source, 1)])
+    await turn()
+    asked[0]!.resolve({ head: { packed: false, sizeBytes: 2, sizes }, body: bodyOf(Uint8Array.of(0, 1)) })
+    await expect(both).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
+  },
+)
+
+test('a large partition is not prefetched, and its body is closed', async () => {
+  prefetch(sourceOf(0), [0])
+  await turn()
+  const body = bodyOf(Uint8Array.of(1))[Symbol.asyncIterator]()
+  asked[0]!.resolve({ head: { packed: false, sizeBytes: EXECUTOR.prefetchBytesMax + 1 }, body })
+  await turn()
+  expect([queue.heldBytes, (await body.next()).done]).toEqual([0, true])
 })
 
-test('bytes are bounded, and those that a task takes are released', async () => {
-  const fitting = EXECUTOR.prefetchedBytesMax / EXECUTOR.prefetchBytesMax
-  prefetcher.add(fetches(fitting + 1))
-  for (let at = 0; at <= fitting; at++) await answer(at, { sizeBytes: EXECUTOR.prefetchBytesMax })
-  expect(asked.filter(({ signal }) => signal.aborted).map(({ reduce }) => reduce)).toEqual([fitting])
-  prefetcher.add([fetchOf(100)])
-  expect(asked).toHaveLength(fitting + 1)
-  await read(fetchOf(0))
-  expect(asked.at(-1)!.reduce).toBe(100)
+test('in any order of events, tasks get their own partitions within the budget, and nothing is left', async () => {
+  const step = fc.tuple(
+    fc.constantFrom('prefetch', 'take', 'drop', 'answer', 'answer', 'answer'),
+    fc.nat(200),
+  )
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(step, { minLength: 80, maxLength: 120 }),
+      fc.boolean(),
+      async (steps, connected) => {
+        reset()
+        isConnected = connected
+        const sources = range(12).map(peer => sourceOf(peer))
+        const handles: Disposable[] = []
+        const reads: Promise<boolean>[] = []
+        for (const [kind, n] of steps) {
+          const source = sources[n % 12]!
+          if (kind === 'prefetch') handles.push(prefetch(source, range(n % 17)))
+          else if (kind === 'take') reads.push(taken(source, n % 7).then(got => got === n % 7))
+          else if (kind === 'drop') handles[n % 20]?.[Symbol.dispose]()
+          else if (asked.length > 0) {
+            const bytes = [1, 25_000, 900_000, 900_000, 1_100_000][n % 5]
+            await answer(asked.splice(n % asked.length, 1)[0]!, { bytes, isOld: n % 3 === 0 })
+          }
+          expect(queue.heldBytes).toBeLessThanOrEqual(1.01 * EXECUTOR.prefetchedBytesMax)
+        }
+        for (await turn(); asked.length > 0;) await answer(asked.pop()!)
+        expect(await Promise.all(reads)).not.toContain(false)
+        for (const handle of handles) handle[Symbol.dispose]()
+        expect(queue.heldBytes).toBe(0)
+      },
+    ),
+    { numRuns: 20, seed: 1 },
+  )
 })

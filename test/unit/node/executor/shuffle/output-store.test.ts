@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { joinPieces } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
+import { HEADER_BYTES } from '../../../../../src/node/executor/shuffle/bucket-stream.ts'
 import { readPieces } from '../../../../../src/node/executor/shuffle/output-files.ts'
 import type { StoredBuckets } from '../../../../../src/node/executor/shuffle/stored-buckets.ts'
 import { OutputStore } from '../../../../../src/node/executor/shuffle/output-store.ts'
 import { gather } from '../../../../support/gather.ts'
+import { bucketReply } from '../../../../../src/node/executor/shuffle/bucket-reply.ts'
 
 /** Undefined when it is not there. */
 async function resultBytes(
@@ -52,7 +53,12 @@ async function bucketOf(
     if (error === lost) return undefined
     throw error
   }
-  const bytes = joinPieces((await gather(found.read(Infinity))).flat())
+  const { body } = await bucketReply(
+    { shuffle, reduce, maps: [map] },
+    () => found,
+    () => {},
+  )
+  const bytes = new Uint8Array(Buffer.concat(await gather(body)).subarray(HEADER_BYTES))
   expect(bytes.length).toBe(found.sizeBytes)
   return bytes
 }
@@ -211,7 +217,7 @@ test('an output that its task wrote to a file is served from there in pieces, an
   expect(store.list()).toMatchObject([{ sizeBytes: 3_000_000, shuffle: { key: 's/f', map: 4 } }])
   const found = store.buckets({ shuffle: 's/f', reduce: 1, maps: [4] }, () => new Error('lost'))
   const part = { path: file, start: 10, end: bytes.length }
-  expect(await gather(found.read(1_000))).toMatchObject([[part]])
+  expect(await gather(found.read())).toMatchObject([[part]])
   const sizes = (await gather(readPieces(part))).map(piece => piece.length)
   expect(Math.max(...sizes)).toBeLessThanOrEqual(1 << 20)
   expect(await bucketOf(store, 's/f', 4, 1)).toEqual(bytes.subarray(10))

@@ -1,7 +1,7 @@
 import { readdir, rm } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
-import { afterEach, beforeEach, expect, test } from 'vitest'
-import { WholeBody } from '../../../../../src/base/index.ts'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { ShoalError, WholeBody } from '../../../../../src/base/index.ts'
 import { OutputStore } from '../../../../../src/node/executor/shuffle/output-store.ts'
 import { compress } from '../../../../../src/node/executor/shuffle/compression.ts'
 import { ShuffleExchange } from '../../../../../src/node/executor/shuffle/shuffle-exchange.ts'
@@ -12,6 +12,7 @@ import { encodeRows, fetchBuckets } from '../../../../../src/rdd/index.ts'
 import { gather } from '../../../../support/gather.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../../../support/net/memory-transport.ts'
 import { tempFolder } from '../../../../support/temp-folder.ts'
+import { pinSlowdown } from '../../../../../src/base/overload.ts'
 
 const SHUFFLE = 's/f'
 /** Well compressible, as columns of text are. */
@@ -156,6 +157,7 @@ test('of many empty buckets only the last is sent', async () => {
 async function spread(
   buckets: readonly Uint8Array[][],
   memoryBytesMax: number,
+  isFar = false,
 ): Promise<(reduce: number) => Promise<StreamChunk[]>> {
   const exchanges: ShuffleExchange[] = []
   for (const [turn, transport] of [here, there].entries()) {
@@ -170,7 +172,7 @@ async function spread(
       const names = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, inputs: '' }
       await store.sealMapOutput({ ...names, offsets, checksum: crc32(bytes) }, bytes)
     }
-    exchanges.push(new ShuffleExchange(transport, store, () => false))
+    exchanges.push(new ShuffleExchange(transport, store, () => isFar))
   }
   there.handle(fetchBuckets, ({ head }) => exchanges[1]!.serve(head))
   const peers = buckets.map((_, map) => (map % 2 === 0 ? 'here' : 'there'))
@@ -211,6 +213,79 @@ test.each([
     expect(contentOf(await read(reduce)).equals(wanted), `partition ${reduce}`).toBe(true)
   }
   await expect(read(70)).rejects.toMatchObject({ code: 'FETCH_FAILED' })
+})
+
+test.each([
+  ['in memory', 1e9, false],
+  ['on disk', 0, false],
+  ['on disk, compressed', 0, true],
+])('tasks that run together share requests for buckets %s', async (_, memoryBytesMax, isFar) => {
+  const buckets = bucketsOf(8, 40, n => (n === 75 ? 1_200_000 : [0, 30, 1_500][n % 3]!))
+  const read = await spread(buckets, memoryBytesMax, isFar)
+  let requests = 0
+  there.dispatcher.watcher = () => void requests++
+  for (const [reduce, chunks] of (await Promise.all(buckets[0]!.map((_, reduce) => read(reduce)))).entries())
+    expect(contentOf(chunks).equals(Buffer.concat(buckets.map(ofMap => ofMap[reduce]!)))).toBe(true)
+  expect(requests).toBeLessThan(10)
+})
+
+const TIMEOUT = new ShoalError('TIMEOUT', { what: 'a body', timeoutMs: 1 })
+const LOST = new ShoalError('CONNECTION_LOST', { peer: 'there' })
+
+test.each([
+  { name: 'resumes after a timeout', error: TIMEOUT, offsets: [0, 1_001], isRead: true },
+  {
+    name: 'resumes after a connection was lost to overload',
+    error: LOST,
+    factor: 3,
+    offsets: [0, 1_001],
+    isRead: true,
+  },
+  { name: 'fails at once when a connection is lost otherwise', error: LOST, offsets: [0] },
+  { name: 'fails at once when the holder is dead', error: LOST, factor: 3, isAlive: false, offsets: [0] },
+  { name: 'does not resume other outputs', error: TIMEOUT, head: { checksum: 1 }, offsets: [0, 1_001] },
+  { name: 'does not resume at a holder of 0.3.0', error: TIMEOUT, head: {}, offsets: [0] },
+])('a fetch $name', async ({ error, factor = 1, isAlive = true, head, offsets, isRead = false }) => {
+  pinSlowdown(factor)
+  onTestFinished(() => pinSlowdown(1))
+  const server = await exchange(there, BUCKET)
+  const asked: number[] = []
+  const begun = Promise.withResolvers<void>()
+  there.handle(fetchBuckets, async ({ head: request }) => {
+    const reply = await server.serve(request)
+    if (asked.push(request.offset ?? 0) > 1) return reply
+    async function* broken(): AsyncGenerator<Uint8Array> {
+      yield (await gather(reply.body))[0]!.subarray(0, 1_001)
+      await begun.promise
+      throw error
+    }
+    return { head: head ? { packed: false, ...head } : reply.head, body: broken() }
+  })
+  const store = new OutputStore({ directory: folder.path, memoryBytesMax: 0, peer: 'here' })
+  const client = new ShuffleExchange(
+    here,
+    store,
+    () => false,
+    () => isAlive,
+  )
+  const read = async (): Promise<boolean> => {
+    const chunks: StreamChunk[] = []
+    const locations = { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 }
+    for await (const chunk of client.fetch(locations, 0, new AbortController().signal)) {
+      chunks.push(chunk)
+      begun.resolve()
+    }
+    return contentOf(chunks).equals(BUCKET)
+  }
+  expect(await read().catch(({ code }) => code)).toBe(isRead || 'FETCH_FAILED')
+  expect(asked).toEqual(offsets)
+})
+
+test('a cancelled task does not wait for a holder', async () => {
+  const task = new AbortController()
+  there.handle(fetchBuckets, () => new Promise(() => task.abort(new Error('cancelled'))))
+  const locations = { shuffle: SHUFFLE, node: 0, peers: ['there'], version: 0 }
+  await expect(gather((await exchange(here)).fetch(locations, 0, task.signal))).rejects.toThrow('cancelled')
 })
 
 test('hundreds of tiny buckets reach the worker as one chunk', async () => {

@@ -1,0 +1,142 @@
+import { bodyOf, collect, markSingleWrite, ShoalError } from '../../../base/index.ts'
+import { EXECUTOR } from '../../config.ts'
+import {
+  BUCKET_BYTES_MAX,
+  copyPiece,
+  HEADER_BYTES,
+  viewOf,
+  writeHeader,
+  type BucketPiece,
+  type BucketReply,
+  type BucketRequest,
+} from './bucket-stream.ts'
+import { compress, compressWhole } from './compression.ts'
+import { SHUFFLE } from './config.ts'
+import type { StoredBuckets } from './stored-buckets.ts'
+
+/** Replies smaller than a few packets are not compressed. */
+const COMPRESS_BYTES_MIN = 8 * 1024
+
+/**
+ * Answers `rdd.shuffle.fetch`: with as many of the partitions as fit into an inline body, or else with a stream of the first.
+ * @param onProgress Reading thousands of files may take longer than the caller waits for the head.
+ */
+export async function bucketReply(
+  { reduce, also = [], offset = 0, mayPack = false }: BucketRequest,
+  bucketsOf: (reduce: number) => StoredBuckets,
+  onProgress: () => void,
+): Promise<BucketReply> {
+  const first = bucketsOf(reduce)
+  const partitions = [first]
+  let { sizeBytes, framedBytes } = first
+  const isWhole = offset === 0 && framedBytes <= EXECUTOR.wholeReplyBytesMax
+  for (const other of isWhole ? also : []) {
+    const buckets = bucketsOf(other)
+    if (framedBytes + buckets.framedBytes > EXECUTOR.wholeReplyBytesMax) break
+    partitions.push(buckets)
+    sizeBytes += buckets.sizeBytes
+    framedBytes += buckets.framedBytes
+  }
+  const packed = mayPack && sizeBytes >= COMPRESS_BYTES_MIN
+  const head: BucketReply['head'] = { packed, sizeBytes, checksum: first.checksum }
+  if (!isWhole) {
+    const rest = sentFrom(offset, framed(partitions, framedBytes))
+    return { head, body: packed ? compress(rest) : rest }
+  }
+  if (partitions.length > 1) head.sizes = partitions.map(buckets => buckets.framedBytes)
+  const bytes = await collect(framed(partitions, framedBytes, onProgress), Infinity)
+  return { head, body: bodyOf(packed ? compressWhole(bytes) : bytes) }
+}
+
+async function* sentFrom(offset: number, buffers: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let skipBytes = offset
+  for await (const buffer of buffers) {
+    const rest = buffer.subarray(skipBytes)
+    skipBytes -= buffer.length - rest.length
+    markSingleWrite(rest)
+    if (rest.length > 0) yield rest
+  }
+}
+
+/** The partitions in the wire format, in buffers of their own. Files are read straight into these. */
+async function* framed(
+  partitions: readonly StoredBuckets[],
+  framedBytes: number,
+  onProgress?: () => void,
+): AsyncGenerator<Uint8Array> {
+  const startMs = performance.now()
+  const buffer = new ReplyBuffer(framedBytes)
+  for (const buckets of partitions) {
+    for await (const pieces of buckets.read()) {
+      for (let next = 0; next < pieces.length;) {
+        next = buffer.fill(buckets, pieces, next)
+        if (buffer.reads.length > 0) await Promise.all(buffer.reads.splice(0))
+        // A report is a message, which a quick reply can do without.
+        if (performance.now() - startMs > SHUFFLE.progressAfterMs) onProgress?.()
+        if (buffer.isFull) yield buffer.take()
+      }
+    }
+  }
+}
+
+class ReplyBuffer {
+  /** The buffer is uninitialized where one of these has not succeeded. */
+  readonly reads: Promise<void>[] = []
+  #leftBytes: number
+  #bytes: Uint8Array | undefined
+  #at = 0
+  #isInsideBucket = false
+
+  constructor(totalBytes: number) {
+    this.#leftBytes = totalBytes
+  }
+
+  get isFull(): boolean {
+    return this.#at === this.#leftBytes || this.#at + HEADER_BYTES > SHUFFLE.replyBufferBytes
+  }
+
+  /** Consumes pieces until it is full or has to wait for the disk. @returns the index of the first unfinished one */
+  fill(buckets: StoredBuckets, pieces: readonly BucketPiece[], first: number): number {
+    this.#bytes ??= Buffer.allocUnsafeSlow(Math.min(this.#leftBytes, SHUFFLE.replyBufferBytes))
+    const bytes = this.#bytes
+    const view = viewOf(bytes)
+    let next = first
+    while (next < pieces.length && !this.isFull && this.reads.length < SHUFFLE.readsMax) {
+      const piece = pieces[next]!
+      const { map, path, start, end } = piece
+      if (end - start > BUCKET_BYTES_MAX) {
+        this.reads.push(Promise.reject(tooLarge(piece)))
+        break
+      }
+      if (!this.#isInsideBucket) {
+        writeHeader(view, this.#at, map, end - start)
+        this.#at += HEADER_BYTES
+      }
+      const length = Math.min(end - start, bytes.length - this.#at)
+      if (path === undefined) copyPiece(piece, length, view, this.#at)
+      else
+        this.reads.push(buckets.readInto(bytes.subarray(this.#at, this.#at + length), { map, path, start }))
+      this.#at += length
+      piece.start += length
+      this.#isInsideBucket = piece.start < end
+      if (!this.#isInsideBucket) next += 1
+    }
+    return next
+  }
+
+  take(): Uint8Array {
+    const bytes = this.#bytes!.subarray(0, this.#at)
+    this.#leftBytes -= this.#at
+    this.#bytes = undefined
+    this.#at = 0
+    return bytes
+  }
+}
+
+function tooLarge({ map, start, end }: BucketPiece): ShoalError {
+  return new ShoalError(
+    'TOO_LARGE',
+    { what: 'shuffle bucket', bytes: end - start, limitBytes: BUCKET_BYTES_MAX },
+    `a bucket of map output ${map} is too large to send: use more partitions`,
+  )
+}
