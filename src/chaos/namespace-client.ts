@@ -1,5 +1,6 @@
 import {
   below,
+  bodyOf,
   hasCode,
   pick,
   ShoalError,
@@ -216,7 +217,8 @@ async function perform(
       })
       return null
     case 'append':
-      await fs.append(path, bytesOf(text), { signal })
+      // A whole body is repeated after a failover, and a stream is not.
+      await fs.append(path, isVariant ? bytesOf(text) : bodyOf(Buffer.from(text)), { signal })
       return null
     case 'concat':
       await fs.concat(path, [text], { signal })

@@ -1,3 +1,4 @@
+import { RepeatableContent } from '../../dht/client.ts'
 import { readLocal } from '../../node/files/local-file.ts'
 import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
@@ -26,13 +27,16 @@ export async function appendFiles(
     const failure: { error?: unknown } = {}
     const all = async function* (): AsyncGenerator<Uint8Array, void> {
       try {
-        for (const { bytes } of sources) yield* progress.measure(bytes)
+        for (const { bytes, openAt } of sources) yield* openAt?.(0) ?? bytes
       } catch (error) {
         failure.error = error
         throw error
       }
     }
-    const adding = mesh.fs.append(path, all(), { signal }).catch((error: unknown) => {
+    const content = sources.every(({ openAt }) => openAt !== undefined)
+      ? new RepeatableContent(all, bytes => progress.add(bytes))
+      : progress.measure(all())
+    const adding = mesh.fs.append(path, content, { signal }).catch((error: unknown) => {
       // The mesh only sees the stream end; the local error has the cause.
       throw failure.error ?? error
     })

@@ -54,11 +54,7 @@ export class AdminClient {
     options: AbortOptions & { deletedMs?: number; to?: string } = {},
   ): Promise<{ path: string }> {
     const { signal, ...head } = options
-    return this.#requests.ask(
-      namespaceUndelete,
-      { path, ...head, session: this.#requests.nextSession() },
-      signal,
-    )
+    return this.#requests.change(namespaceUndelete, { path, ...head }, signal)
   }
 
   /** Permanently deletes trash entries of at least this age. @param options.ageMs @default 0: all of them */
@@ -68,8 +64,8 @@ export class AdminClient {
     const { signal, ageMs = 0 } = options
     const total = { entries: 0, files: 0 }
     for (;;) {
-      const request = { ageMs, session: this.#requests.nextSession() }
-      const { entries, files, more } = await this.#requests.ask(namespaceExpunge, request, signal)
+      const request = { ageMs }
+      const { entries, files, more } = await this.#requests.change(namespaceExpunge, request, signal)
       total.entries += entries
       total.files += files
       if (!more) return total
@@ -91,11 +87,7 @@ export class AdminClient {
     limits: { names?: number | null; bytes?: number | null },
     options: AbortOptions = {},
   ): Promise<void> {
-    await this.#requests.ask(
-      namespaceSetQuota,
-      { path, ...limits, session: this.#requests.nextSession() },
-      options.signal,
-    )
+    await this.#requests.change(namespaceSetQuota, { path, ...limits }, options.signal)
   }
 
   /** Creates a read-only snapshot at `<directory>/.snapshot/<name>`. @param name @default the time in UTC */
@@ -104,13 +96,8 @@ export class AdminClient {
     name: string = snapshotName(),
     options: AbortOptions = {},
   ): Promise<{ path: string; name: string }> {
-    const request = {
-      path: directory,
-      name,
-      action: 'create' as const,
-      session: this.#requests.nextSession(),
-    }
-    const { path } = await this.#requests.ask(namespaceSnapshot, request, options.signal)
+    const request = { path: directory, name, action: 'create' as const }
+    const { path } = await this.#requests.change(namespaceSnapshot, request, options.signal)
     invariant(path !== undefined, 'a new snapshot has a path')
     return { path, name }
   }
@@ -121,24 +108,13 @@ export class AdminClient {
     to: string,
     options: AbortOptions = {},
   ): Promise<void> {
-    const request = {
-      path: directory,
-      name,
-      to,
-      action: 'rename' as const,
-      session: this.#requests.nextSession(),
-    }
-    await this.#requests.ask(namespaceSnapshot, request, options.signal)
+    const request = { path: directory, name, to, action: 'rename' as const }
+    await this.#requests.change(namespaceSnapshot, request, options.signal)
   }
 
   async deleteSnapshot(directory: string, name: string, options: AbortOptions = {}): Promise<void> {
-    const request = {
-      path: directory,
-      name,
-      action: 'delete' as const,
-      session: this.#requests.nextSession(),
-    }
-    await this.#requests.ask(namespaceSnapshot, request, options.signal)
+    const request = { path: directory, name, action: 'delete' as const }
+    await this.#requests.change(namespaceSnapshot, request, options.signal)
   }
 
   /** Oldest first. */
@@ -154,8 +130,8 @@ export class AdminClient {
     options: AbortOptions & { recursive?: boolean } = {},
   ): Promise<{ files: number }> {
     const { signal, ...head } = options
-    const request = { path, replication, ...head, session: this.#requests.nextSession() }
-    return this.#requests.ask(namespaceSetReplication, request, signal)
+    const request = { path, replication, ...head }
+    return this.#requests.change(namespaceSetReplication, request, signal)
   }
 
   /** Sets metadata that is stored but not enforced. An empty owner or group clears it. */
@@ -164,8 +140,8 @@ export class AdminClient {
     attributes: { mode?: number; owner?: string; group?: string; modifiedMs?: number; recursive?: boolean },
     options: AbortOptions = {},
   ): Promise<{ entries: number }> {
-    const request = { path, ...attributes, session: this.#requests.nextSession() }
-    return this.#requests.ask(namespaceSetAttributes, request, options.signal)
+    const request = { path, ...attributes }
+    return this.#requests.change(namespaceSetAttributes, request, options.signal)
   }
 
   /** Sets the modification time (@default the current log time), or creates an empty file. */
@@ -174,11 +150,7 @@ export class AdminClient {
     options: AbortOptions & { modifiedMs?: number; create?: boolean } = {},
   ): Promise<{ created: boolean }> {
     const { signal, ...head } = options
-    return this.#requests.ask(
-      namespaceTouch,
-      { path, ...head, session: this.#requests.nextSession() },
-      signal,
-    )
+    return this.#requests.change(namespaceTouch, { path, ...head }, signal)
   }
 
   /** Lists the open writes at or below a path. With a token, returns only that write, including its blocks. */

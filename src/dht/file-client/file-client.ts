@@ -1,4 +1,4 @@
-import { contentBytes, type FileContent } from './file-content.ts'
+import { RepeatableContent, type FileContent } from './file-content.ts'
 import {
   bodyOf,
   invariant,
@@ -24,6 +24,7 @@ import {
 } from '../messages/block-messages.ts'
 import {
   fileAppend,
+  fileAppendOnce,
   fileCheck,
   fileConcat,
   fileGet,
@@ -31,6 +32,7 @@ import {
   fileLocateSmall,
   filePut,
   filePutMany,
+  filePutOnce,
   fileTruncate,
   fileVerify,
   LOCATE_SMALL_MAX,
@@ -56,11 +58,11 @@ import {
   type Usage,
 } from '../messages/namespace-messages.ts'
 import type { FileFormat } from '../namespace-types.ts'
-import { readAhead } from './read-ahead.ts'
+import { writeOnce } from './write-once.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { AdminClient } from './admin-client.ts'
 
-export { retryIfReplaced }
+export { RepeatableContent, retryIfReplaced }
 
 /** Requests of one `locateSmall` in flight, so that the peer and the client work at the same time. */
 const LOCATES_AT_ONCE = 4
@@ -128,27 +130,28 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Writes a file, which becomes visible atomically. It is not retried, because a source can be read only once: after
-   * UNDER_REPLICATED or a lost connection nothing is visible and the caller may put again. A `.csv` or `.tsv` is split
+   * Writes a file, which becomes visible atomically. If the peer is lost, text, bytes and arrays of these are written
+   * through another one, exactly once; a stream fails. A `.csv` or `.tsv` is split
    * between records unless `format` says otherwise.
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
     const { signal, ...head } = options
     const format = head.format ?? formatOf(path)
     const request = { path, ...head, ...(format !== undefined && { format }) }
-    const source = contentBytes(path, content)
-    try {
-      const body = await readAhead(source)
-      return await this.#requests.send(
-        filePut,
-        { ...request, ...(body instanceof WholeBody && { small: true }) },
-        body,
-        signal,
-      )
-    } finally {
-      // Not awaited: a source that hangs in `next` would hang in `return` too.
-      source.return().catch(() => undefined)
-    }
+    return await writeOnce(this.#requests, {
+      path,
+      content,
+      signal,
+      isAppend: false,
+      isResumable: head.token !== undefined || head.from !== undefined,
+      send: (body, attempt) => {
+        const sized = { ...request, ...(body instanceof WholeBody && { small: true }) }
+        return attempt === undefined
+          ? this.#requests.send(filePut, sized, body, signal)
+          : this.#requests.send(filePutOnce, { ...sized, attempt }, body, signal)
+      },
+      recover: file => file,
+    })
   }
 
   /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. */
@@ -166,11 +169,22 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Appends to a file atomically. It is not retried: after a lost connection, check the file's size first.
+   * Appends to a file atomically. It fails over as `put` does. After a stream has failed, check the file's size.
    * Errors: NOT_FOUND, WRITE_CONFLICT while another append is open.
    */
   async append(path: string, content: FileContent, options: AbortOptions = {}): Promise<AppendReply> {
-    return this.#requests.send(fileAppend, { path, seams: true }, contentBytes(path, content), options.signal)
+    const { signal } = options
+    return await writeOnce(this.#requests, {
+      path,
+      content,
+      signal,
+      isAppend: true,
+      send: (body, attempt) =>
+        attempt === undefined
+          ? this.#requests.send(fileAppend, { path, seams: true }, body, signal)
+          : this.#requests.send(fileAppendOnce, { path, attempt }, body, signal),
+      recover: (file, appended) => ({ ...file, appended }),
+    })
   }
 
   /**
@@ -181,8 +195,8 @@ export class FileClient extends AdminClient {
   async concat(path: string, sources: readonly string[], options: AbortOptions = {}): Promise<SpliceReply> {
     if (typeof sources === 'string')
       throw invalid('sources', `they are a list of paths, such as ['${String(sources)}']`)
-    const request = { path, sources: [...sources], session: this.#requests.nextSession() }
-    return this.#requests.ask(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS)
+    const request = { path, sources: [...sources] }
+    return this.#requests.change(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS)
   }
 
   /**
@@ -197,8 +211,8 @@ export class FileClient extends AdminClient {
   ): Promise<SpliceReply> {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw invalid('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
-    const request = { path, sizeBytes, skipTrash, session: this.#requests.nextSession() }
-    return this.#requests.ask(fileTruncate, request, signal, SPLICE_TIMEOUT_MS)
+    const request = { path, sizeBytes, skipTrash }
+    return this.#requests.change(fileTruncate, request, signal, SPLICE_TIMEOUT_MS)
   }
 
   /**
@@ -209,7 +223,7 @@ export class FileClient extends AdminClient {
     const { signal, ...request } = options
     let opened: GetReply | undefined
     let at = 0
-    let retries = 0
+    const retries = this.#requests.retries(signal)
     for (;;) {
       const range: typeof request = opened === undefined ? request : { ...request, start: opened.start + at }
       if (opened !== undefined) range.end = opened.start + opened.bytes
@@ -223,13 +237,13 @@ export class FileClient extends AdminClient {
         opened ??= reply.head
         for await (const chunk of reply.body) {
           at += chunk.length
-          retries = 0
+          retries.reset()
           yield chunk
         }
         invariant(at === opened.bytes, `${path}: ${at} of ${opened.bytes} bytes came before the end`)
         return
       } catch (error) {
-        await this.#requests.backOff(error, retries++, signal)
+        await retries.after(error)
       }
     }
   }
@@ -257,11 +271,7 @@ export class FileClient extends AdminClient {
     options: AbortOptions & { parents?: boolean } = {},
   ): Promise<{ created: boolean }> {
     const { signal, ...head } = options
-    return this.#requests.ask(
-      namespaceMkdir,
-      { path, ...head, session: this.#requests.nextSession() },
-      signal,
-    )
+    return this.#requests.change(namespaceMkdir, { path, ...head }, signal)
   }
 
   /**
@@ -290,11 +300,7 @@ export class FileClient extends AdminClient {
 
   /** Resolves with the new path: inside the target when that is a directory. */
   async mv(from: string, to: string, options: AbortOptions = {}): Promise<{ path: string }> {
-    return this.#requests.ask(
-      namespaceMv,
-      { from, to, session: this.#requests.nextSession() },
-      options.signal,
-    )
+    return this.#requests.change(namespaceMv, { from, to }, options.signal)
   }
 
   /**
@@ -307,8 +313,8 @@ export class FileClient extends AdminClient {
     to: string,
     { overwrite = false, signal }: AbortOptions & { overwrite?: boolean } = {},
   ): Promise<{ path: string }> {
-    const request = { from, to, overwrite, session: this.#requests.nextSession() }
-    return this.#requests.ask(namespaceRename, request, signal)
+    const request = { from, to, overwrite }
+    return this.#requests.change(namespaceRename, request, signal)
   }
 
   /** Moves a path to the trash, where `undelete` can restore it for a day; `skipTrash` deletes it permanently. */
@@ -317,7 +323,7 @@ export class FileClient extends AdminClient {
     options: AbortOptions & { recursive?: boolean; skipTrash?: boolean } = {},
   ): Promise<{ files: number; directories: number; sizeBytes: number; trash?: string | undefined }> {
     const { signal, ...head } = options
-    return this.#requests.ask(namespaceRm, { path, ...head, session: this.#requests.nextSession() }, signal)
+    return this.#requests.change(namespaceRm, { path, ...head }, signal)
   }
 
   /** A stale read also reports its staleness, as `asOf`. */

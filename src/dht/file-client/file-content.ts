@@ -1,9 +1,41 @@
+import { WholeBody } from '../../base/body.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 type Piece = string | Uint8Array
 
 /** The content of a file, whole or in chunks. Strings are stored as UTF-8. */
 export type FileContent = Piece | AsyncIterable<Piece> | Iterable<Piece>
+
+/** Content that can be opened again and gives the same bytes, so that its write can be repeated. */
+export class RepeatableContent implements AsyncIterable<Uint8Array> {
+  readonly #open: () => AsyncIterable<Uint8Array>
+  readonly #onBytes: ((bytes: number) => void) | undefined
+  #reportedBytes = 0
+
+  /** @param onBytes Reports progress. Bytes that are read again do not count. */
+  constructor(open: () => AsyncIterable<Uint8Array>, onBytes?: (bytes: number) => void) {
+    this.#open = open
+    this.#onBytes = onBytes
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void> {
+    let bytes = 0
+    for await (const chunk of this.#open()) {
+      bytes += chunk.length
+      if (bytes > this.#reportedBytes) this.#onBytes?.(bytes - this.#reportedBytes)
+      this.#reportedBytes = Math.max(bytes, this.#reportedBytes)
+      yield chunk
+    }
+  }
+}
+
+/** False for streams, which can be read only once. */
+export function isRepeatable(content: FileContent): boolean {
+  return (
+    typeof content === 'string' ||
+    [Uint8Array, Array, WholeBody, RepeatableContent].some(kind => content instanceof kind)
+  )
+}
 
 /** @throws VALUE_REFUSED at the first piece that is neither text nor bytes */
 export async function* contentBytes(path: string, content: FileContent): AsyncGenerator<Uint8Array, void> {

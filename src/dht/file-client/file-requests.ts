@@ -1,7 +1,8 @@
 import {
+  Backoff,
   hasCode,
   hexDigits,
-  sleep,
+  slowdown,
   systemRandom,
   type CallOptions,
   type ErrorCode,
@@ -10,6 +11,7 @@ import {
   type Reply,
 } from '../../base/index.ts'
 import type { SessionSeq } from '../namespace/namespace-commands.ts'
+import { ClientSessions } from './client-sessions.ts'
 
 /** Sends requests to the client's current peer, which changes on failover. */
 export interface FileClientPort {
@@ -35,30 +37,45 @@ export interface FileClientOptions {
 
 /** Errors after which another peer may succeed. An unrequested CANCELLED means that the peer is shutting down. */
 const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED']
-/** Before the first retry; doubled each time, so that five take 1.5 s: time to find another peer. */
-const RETRY_MS = 50
+/** Before the first retry; doubled each time, so that five take about 2 s: time to find another peer. */
+const RETRY_MS = 80
+const RETRY_MS_MAX = 5_000
 const DAY_MS = 86_400_000
+
+/** The retry budget of one operation. */
+export interface Retries {
+  /** Waits before the next retry, or rethrows if the error is not retryable or the retries are used up. */
+  after(error: unknown): Promise<void>
+  /** The operation has made progress. */
+  reset(): void
+}
 
 /** Sends a client's requests and retries them when a peer dies. Mutations are numbered for deduplication. */
 export class FileRequests {
   readonly #port: FileClientPort
-  readonly #clientId: string
+  readonly sessions: ClientSessions
   readonly #timeoutMs: number
   readonly #putTimeoutMs: number
   readonly #retriesMax: number
-  #seq = 0
 
   constructor(port: FileClientPort, options: FileClientOptions) {
     const { random = systemRandom, timeoutMs = 30_000, putTimeoutMs = DAY_MS, retriesMax = 5 } = options
     this.#port = port
-    this.#clientId = options.clientId ?? hexDigits(random, 4)
+    this.sessions = new ClientSessions(options.clientId ?? hexDigits(random, 4))
     this.#timeoutMs = timeoutMs
     this.#putTimeoutMs = putTimeoutMs
     this.#retriesMax = retriesMax
   }
 
-  nextSession(): SessionSeq {
-    return { clientId: this.#clientId, seq: ++this.#seq }
+  /** Sends a mutation with retries. It takes effect once. */
+  async change<Request, ReplyHead>(
+    type: MessageType<Request & { session?: SessionSeq | undefined }, ReplyHead>,
+    head: NoInfer<Request>,
+    signal: AbortSignal | undefined,
+    timeoutMs?: number,
+  ): Promise<ReplyHead> {
+    using opened = this.sessions.open()
+    return await this.ask(type, { ...head, session: opened.session }, signal, timeoutMs)
   }
 
   /** Sends with retries. Only for idempotent requests: reads, and mutations with a session. */
@@ -68,11 +85,12 @@ export class FileRequests {
     signal: AbortSignal | undefined,
     timeoutMs = this.#timeoutMs,
   ): Promise<ReplyHead> {
-    for (let retries = 0; ; retries++) {
+    const retries = this.retries(signal)
+    for (;;) {
       try {
         return (await this.#port.call(type, head, { timeoutMs, signal })).head
       } catch (error) {
-        await this.backOff(error, retries, signal)
+        await retries.after(error)
       }
     }
   }
@@ -87,7 +105,7 @@ export class FileRequests {
     return (await this.#port.call(type, head, { body, timeoutMs: this.#putTimeoutMs, signal })).head
   }
 
-  /** Opens a streamed reply, without retries. The caller resumes after `backOff`. */
+  /** Opens a streamed reply, without retries. The caller resumes with `retries`. */
   async open<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     head: Request,
@@ -96,11 +114,23 @@ export class FileRequests {
     return this.#port.call(type, head, { timeoutMs: this.#timeoutMs, signal })
   }
 
-  /** Waits before the next retry, or rethrows if the error is not retryable or the retries are used up. */
-  async backOff(error: unknown, retries: number, signal: AbortSignal | undefined): Promise<void> {
-    signal?.throwIfAborted()
-    if (!PEER_GONE.some(code => hasCode(error, code)) || retries === this.#retriesMax) throw error
-    await sleep(RETRY_MS * 2 ** retries, { signal })
+  /** @param alsoOn Retryable errors besides the loss of the peer. */
+  retries(signal: AbortSignal | undefined, alsoOn: readonly ErrorCode[] = []): Retries {
+    let backoff: Backoff | undefined
+    let retries = 0
+    return {
+      after: async error => {
+        signal?.throwIfAborted()
+        if (![...PEER_GONE, ...alsoOn].some(code => hasCode(error, code)) || retries++ === this.#retriesMax)
+          throw error
+        backoff ??= new Backoff({ minMs: RETRY_MS * slowdown(), maxMs: RETRY_MS_MAX })
+        await backoff.wait({ signal })
+      },
+      reset() {
+        backoff = undefined
+        retries = 0
+      },
+    }
   }
 }
 

@@ -34,7 +34,8 @@ async function readSome(
   paths: string[],
   { signal, ...request }: SmallFileOptions,
 ): Promise<(SmallFile | undefined)[]> {
-  for (let retries = 0; ; retries++) {
+  const retries = requests.retries(signal)
+  for (;;) {
     try {
       const { head, body } = await requests.open(fileGetSmall, { paths, ...request }, signal)
       const all = await collect(body, SMALL_READS.bytes)
@@ -46,7 +47,7 @@ async function readSome(
       const reason = `it has ${all.length} bytes for ${paths.length} paths, and names ${at} in ${files.length} files`
       throw new ShoalError('BAD_MESSAGE', { type: fileGetSmall.name, reason })
     } catch (error) {
-      await requests.backOff(error, retries, signal)
+      await retries.after(error)
     }
   }
 }

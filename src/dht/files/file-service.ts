@@ -1,4 +1,4 @@
-import { collect, type AbortOptions, type BlockId, type PeerId } from '../../base/index.ts'
+import { collect, type AbortOptions, type BlockId, type Incoming, type PeerId } from '../../base/index.ts'
 import { BlockHealth } from '../health/block-health.ts'
 import { BlockReader, type BlockRange } from '../transfer/block-reader.ts'
 import {
@@ -19,13 +19,23 @@ import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
 import { FileSplicer } from '../writes/file-splicer.ts'
 import { RangeReader } from './range-reader.ts'
 import { FileWriter, type FileSource } from '../writes/file-writer.ts'
-import { fileAppend, fileGet, filePut, filePutMany, type PutReply } from '../messages/file-messages.ts'
+import {
+  fileAppend,
+  fileAppendOnce,
+  fileGet,
+  filePut,
+  filePutMany,
+  filePutOnce,
+  type PutReply,
+} from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
 import { PausedUploads } from '../writes/paused-uploads.ts'
 import { serveSmallGets } from './small-get.ts'
 import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
+import { ClientWrites } from '../writes/client-writes.ts'
+import { serveSettlements } from '../writes/write-attempts.ts'
 import { putMany } from '../writes/small-put.ts'
 import { StagedWriter, type StagedTarget } from '../writes/staged-writer.ts'
 import type { ReadBlock, WriteOptions } from '../writes/write-opening.ts'
@@ -37,6 +47,8 @@ import type { ReadBlock, WriteOptions } from '../writes/write-opening.ts'
 export class FileService implements AsyncDisposable {
   /** The size of partitions in drafts. Undefined while this peer takes no blocks. */
   readonly draftPartitionBytes: () => number | undefined
+  /** The puts and appends that clients have requested. */
+  readonly clientWrites: ClientWrites
   readonly #writer: FileWriter
   readonly #staged: (target: StagedTarget) => StagedWriter
   readonly #reader: FileReader
@@ -53,6 +65,7 @@ export class FileService implements AsyncDisposable {
       const self = ports.peers().find(({ peerId }) => peerId === ports.transport.self)
       return (self?.weight ?? 0) > 0 && ports.store.failure === undefined ? all.partitionBytes : undefined
     }
+    this.clientWrites = new ClientWrites(ports)
     this.#blocks = new BlockService(ports, all)
     this.#replicas = new ReplicaService(ports, all)
     const sink: ReplicaSink = { send: this.#replicas.send, askToCopy: this.askToCopy.bind(this) }
@@ -74,7 +87,11 @@ export class FileService implements AsyncDisposable {
     ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
       const contents = splitBody(filePutMany.name, head.files, await collect(body, BATCH_BYTES_MAX))
       const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))
-      return { files: await putMany({ ports, defaults: all, sink }, files, { signal, onProgress }) }
+      return {
+        files: await this.clientWrites.run(signal, stop =>
+          putMany({ ports, defaults: all, sink }, files, { signal: stop, onProgress }),
+        ),
+      }
     })
     new FileChecker(ports, this.#health).register(ports.transport)
   }
@@ -160,21 +177,24 @@ export class FileService implements AsyncDisposable {
     this.#health.register(transport)
     this.smallBlocks.register(transport)
     serveSmallGets(ports, this.smallBlocks)
-    transport.handle(filePut, async upload => {
-      const {
-        head: { path, small, ...options },
-        body,
-        signal,
-        onProgress,
-      } = upload
-      return small === true
-        ? this.#writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
-        : this.#writer.put(path, uploads.bodyOf(upload), { ...options, signal, onProgress })
-    })
-    transport.handle(fileAppend, async upload => {
-      const { head, signal, onProgress } = upload
-      return this.#writer.append(head.path, uploads.bodyOf(upload), { seams: head.seams, signal, onProgress })
-    })
+    serveSettlements(ports)
+    const put = (upload: Incoming<WriteOptions & { path: string; small?: boolean | undefined }>) =>
+      this.clientWrites.run(upload.signal, async signal => {
+        const { head, body, onProgress } = upload
+        const { path, small, ...options } = head
+        return small === true
+          ? this.#writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
+          : this.#writer.put(path, uploads.bodyOf(upload), { ...options, signal, onProgress })
+      })
+    const append = (upload: Incoming<Pick<WriteOptions, 'attempt'> & { path: string }>, seams = false) =>
+      this.clientWrites.run(upload.signal, signal => {
+        const { head, onProgress } = upload
+        return this.#writer.append(head.path, uploads.bodyOf(upload), { ...head, seams, signal, onProgress })
+      })
+    transport.handle(filePut, put)
+    transport.handle(filePutOnce, put)
+    transport.handle(fileAppend, upload => append(upload, upload.head.seams))
+    transport.handle(fileAppendOnce, upload => append(upload, true))
     transport.handle(fileGet, async ({ head: { path, ...options }, signal }) => {
       const asOf = options.consistency === 'stale' ? { asOf: ports.asOf() } : {}
       const { body, ...head } = await this.#reader.open(path, { ...options, signal })

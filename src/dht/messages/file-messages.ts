@@ -13,6 +13,7 @@ import {
   path,
   peerId,
   session,
+  sessionSeq,
   sha256,
   seam,
 } from './message-fields.ts'
@@ -49,6 +50,8 @@ const partitionPlace = z.object({
 })
 export type PartitionPlace = z.infer<typeof partitionPlace>
 
+const token = z.string().regex(/^[\w-]{1,64}$/)
+
 const putRequest = z.object({
   path,
   overwrite: z.boolean().optional(),
@@ -58,10 +61,7 @@ const putRequest = z.object({
   format: format.optional(),
   replication: z.int().min(1).max(16).optional(),
   /** Identifies the upload, so that it can be resumed. */
-  token: z
-    .string()
-    .regex(/^[\w-]{1,64}$/)
-    .optional(),
+  token: token.optional(),
   /** The number of partitions already stored under this token, which the body omits. */
   from: count.optional(),
   /** Retain a partial upload for a day, instead of for the ordinary lease. */
@@ -114,6 +114,11 @@ export const filePutMany = message({
 
 export type PutOutcome = z.infer<typeof filePutMany.reply>['files'][number]
 
+const appendReply = putReply.extend({
+  /** The number of bytes appended. */
+  appended: count,
+})
+
 /** Body: the bytes to append. A bad path or a concurrent append is refused before any byte is read. */
 export const fileAppend = message({
   name: 'dht.file.append',
@@ -124,12 +129,43 @@ export const fileAppend = message({
     /** The client can read files whose blocks begin inside records. */
     seams: z.boolean().optional(),
   }),
-  reply: putReply.extend({
-    /** The number of bytes appended. */
-    appended: count,
-  }),
+  reply: appendReply,
 })
 export type AppendReply = z.infer<typeof fileAppend.reply>
+
+const attempt = z.object({
+  /** The number under which this attempt commits. */
+  session: sessionSeq,
+  /** The same for all attempts of a write, so that an append takes over the lease of its predecessor. */
+  token,
+})
+export type WriteAttempt = z.infer<typeof attempt>
+
+/** As `filePut`, and `fileSettle` can decide its outcome. It has a name of its own, as peers of 0.3.0 would drop the field. */
+export const filePutOnce = message({
+  name: 'dht.file.put.once',
+  from: 'everyone',
+  bodyClass: 'ingress',
+  request: putRequest.omit({ token: true, from: true, keep: true }).extend({ attempt }),
+  reply: putReply,
+})
+
+/** The same for `fileAppend`. */
+export const fileAppendOnce = message({
+  name: 'dht.file.append.once',
+  from: 'everyone',
+  bodyClass: 'ingress',
+  request: z.object({ path, attempt }),
+  reply: appendReply,
+})
+
+/** Decides the outcome of an attempt, at any peer. Without `file` it has not committed, and never will. */
+export const fileSettle = message({
+  name: 'dht.file.settle',
+  from: 'everyone',
+  request: z.object({ path, session: sessionSeq, isAppend: z.boolean(), sentBytes: count }),
+  reply: z.object({ file: putReply.optional() }),
+})
 
 const spliceReply = z.object({ sizeBytes: count, partitions: count })
 export type SpliceReply = z.infer<typeof spliceReply>

@@ -16,13 +16,13 @@ export async function openAppend(
   defaults: FileOptions,
   readBlock: ReadBlock,
   path: string,
-  { signal, seams = false }: AppendOptions & { seams?: boolean | undefined },
+  { signal, attempt, seams = false }: AppendOptions & { seams?: boolean | undefined },
 ): Promise<WriteOpening> {
   signal?.throwIfAborted()
   const { leaseMs } = defaults
-  const begun = accepted(
-    await ports.propose({ type: 'begin-append', path, leaseMs }, { signal, isStoring: true }),
-  )
+  const command = { type: 'begin-append', path, leaseMs, ...(attempt && { token: attempt.token }) } as const
+  // Not cancellable: only its result can release the lease, which blocks all other appends.
+  const begun = accepted(await ports.propose(command, { isStoring: true }))
   const { fileId, lease, format, replication, partitions, sizeBytes } = begun
   const { partitionBytes = defaults.partitionBytes } = begun
   const opening: WriteOpening = {
@@ -41,6 +41,7 @@ export async function openAppend(
     ...(seams && { writeId: appendWriteId(lease, ports.random), commitsBlocks: true }),
   }
   try {
+    signal?.throwIfAborted()
     const namespace = ports.namespace()
     const blocks = namespace.blocksOf(namespace.pathOf(fileId) ?? path)
     const last = blocks.at(-1)

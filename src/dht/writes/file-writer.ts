@@ -7,6 +7,7 @@ import type { DraftPiece } from './draft-writer.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
+import { commitWrite } from './write-attempts.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import {
   openWrite,
@@ -48,11 +49,10 @@ export class FileWriter {
     const { fileId, lease } = opening
     return this.#write(opening, source, options, async (file, signal) => {
       const { blockCount } = file
-      accepted(
-        await this.#ports.propose(
-          { type: 'commit-file', fileId, blockCount, lease },
-          { signal, isStoring: true },
-        ),
+      await commitWrite(
+        this.#ports,
+        { type: 'commit-file', fileId, blockCount, lease },
+        { path, session: options.attempt?.session, signal },
       )
       return this.#result(file)
     })
@@ -84,7 +84,7 @@ export class FileWriter {
         commitsBlocks === true
           ? { type: 'commit-append' as const, ...commit, blocks, ...(seam !== undefined && { seam }) }
           : { type: 'commit-file' as const, ...commit }
-      accepted(await this.#ports.propose(command, { signal, isStoring: true }))
+      await commitWrite(this.#ports, command, { path, session: options.attempt?.session, signal })
       return { ...this.#result(file), appended: bytes - visibleBytes }
     })
   }

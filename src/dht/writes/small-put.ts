@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { hasCode } from '../../base/index.ts'
-import { newFileId, unleasedBlockId } from '../block-id.ts'
+import { unleasedBlockId } from '../block-id.ts'
 import { REPLICATION, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { PutOutcome } from '../messages/file-messages.ts'
@@ -10,7 +10,8 @@ import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-write
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { OpenFile } from './block-stream.ts'
 import { Splitter } from './splitter.ts'
-import { localFileId, type WriteOptions } from './write-opening.ts'
+import { commitWrite } from './write-attempts.ts'
+import { fileIdFor, type WriteOptions } from './write-opening.ts'
 
 /** Files of at most `SMALL_BLOCK_BYTES` take one log entry: first their blocks are written, without a lease, and then their names. */
 
@@ -33,10 +34,12 @@ export async function putSmall(
   const { signal = new AbortController().signal } = options
   const written = await writeUnleased(parts, path, bytes, options, signal)
   if (written === undefined) return undefined
+  const session = options.attempt?.session
   try {
-    accepted(await parts.ports.propose({ type: 'put-file', ...written.entry }, { signal, isStoring: true }))
+    await commitWrite(parts.ports, { type: 'put-file', ...written.entry }, { path, session, signal })
   } catch (error) {
-    if (hasCode(error, 'LEASE_LOST')) return undefined
+    // The refusal has used up an attempt's number, so its client makes the next one.
+    if (hasCode(error, 'LEASE_LOST') && session === undefined) return undefined
     throw error
   }
   return written.file
@@ -93,7 +96,7 @@ async function writeUnleased(
   if (bytes.length > partitionBytes && new Splitter({ format, partitionBytes }).push(bytes).length > 1)
     return undefined
 
-  const fileId = options.near === true ? localFileId(ports, replication) : newFileId(ports.random)
+  const fileId = fileIdFor(ports, options)
   const entry: SmallFile = { path, fileId, overwrite, parents, format, replication, partitionBytes }
   if (bytes.length === 0)
     return { entry, file: { fileId, bytes: 0, blockCount: 0, degraded: 0, fullDisks: [] } }

@@ -1,5 +1,5 @@
-import { hasCode, withDeadline, type FileId } from '../../base/index.ts'
-import { accepted, ignoreRejection, type FileServicePorts } from '../file-ports.ts'
+import { Backoff, hasCode, slowdown, withDeadline, type FileId } from '../../base/index.ts'
+import { accepted, type FileServicePorts } from '../file-ports.ts'
 
 /** A write as the log granted it. */
 export interface WriteGrant {
@@ -11,18 +11,26 @@ export interface WriteGrant {
 
 /** Timeout for logging that a write is abandoned; its lease expires in any case. */
 const ABANDON_TIMEOUT_MS = 10_000
+/** The first delay before a failed renewal is repeated. */
+const RETRY_MS = 1_000
+
+/** The `abandon-file` proposals in flight, for each peer. */
+const releasing = new WeakMap<FileServicePorts, Set<Promise<unknown>>>()
 
 /** Keeps the lease of a write alive until disposed of. */
 export class WriteLease implements Disposable {
   readonly #ports: FileServicePorts
   readonly #grant: WriteGrant
   readonly #lost = new AbortController()
-  readonly #timer: NodeJS.Timeout
+  readonly #backoff: Backoff
+  /** Undefined once disposed of. */
+  #timer: NodeJS.Timeout | undefined
 
   constructor(ports: FileServicePorts, grant: WriteGrant) {
     this.#ports = ports
     this.#grant = grant
-    this.#timer = setInterval(() => this.#extend(), grant.leaseMs / 3).unref()
+    this.#backoff = new Backoff({ minMs: Math.min(RETRY_MS, grant.leaseMs / 10), maxMs: grant.leaseMs / 10 })
+    this.#schedule(grant.leaseMs / 3)
   }
 
   /** Aborts when the log says that the lease is gone. */
@@ -31,21 +39,34 @@ export class WriteLease implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
+    this.#timer = undefined
   }
 
-  #extend(): void {
+  #schedule(afterMs: number): void {
+    this.#timer = setTimeout(() => void this.#extend(), afterMs).unref()
+  }
+
+  async #extend(): Promise<void> {
     const { fileId, lease, leaseMs } = this.#grant
-    const extend = async (): Promise<void> => {
+    let nextMs = leaseMs / 3
+    try {
       using deadline = withDeadline('a lease extension', leaseMs / 3, this.lost)
-      accepted(
-        await this.#ports.propose({ type: 'extend-lease', fileId, leaseMs, lease }, { signal: deadline }),
-      )
+      // An overloaded peer may be late with the next renewal, so it asks for a longer lease.
+      const command = {
+        type: 'extend-lease',
+        fileId,
+        lease,
+        leaseMs: Math.round(leaseMs * slowdown()),
+      } as const
+      accepted(await this.#ports.propose(command, { signal: deadline }))
+      this.#backoff.reset()
+    } catch (error) {
+      // Log time does not advance without a leader, so only a refusal means that the lease is lost.
+      if (hasCode(error, 'LEASE_LOST')) return this.#lost.abort(error)
+      nextMs = this.#backoff.nextMs()
     }
-    // Log time does not advance without a leader, so only a refusal means that the lease is lost.
-    extend().catch((error: unknown) => {
-      if (hasCode(error, 'LEASE_LOST')) this.#lost.abort(error)
-    })
+    if (this.#timer !== undefined) this.#schedule(nextMs)
   }
 }
 
@@ -56,5 +77,14 @@ export function abandonWrite(ports: FileServicePorts, fileId: FileId, lease?: nu
     const command = { type: 'abandon-file' as const, fileId, ...(lease !== undefined && { lease }) }
     await ports.propose(command, { signal: deadline })
   }
-  ignoreRejection(abandon())
+  const pending = releasing.get(ports) ?? new Set()
+  const done: Promise<unknown> = abandon()
+    .catch(() => undefined)
+    .then(() => pending.delete(done))
+  releasing.set(ports, pending.add(done))
+}
+
+/** Waits until the writes abandoned so far have released their leases, or failed to. */
+export async function leasesReleased(ports: FileServicePorts): Promise<void> {
+  await Promise.all(releasing.get(ports) ?? [])
 }

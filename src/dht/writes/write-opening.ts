@@ -5,11 +5,15 @@ import { REPLICATION, type FileOptions } from '../config.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus, FileFormat, Seam } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
+import type { WriteAttempt } from '../messages/file-messages.ts'
+import { attemptFileId } from './write-attempts.ts'
 import { abandonWrite, type WriteGrant } from './write-lease.ts'
 
 export interface AppendOptions extends AbortOptions {
   /** Called while replicas make progress, during which the source may not be read. */
   onProgress?: (() => void) | undefined
+  /** Lets the client settle this write at another peer. */
+  attempt?: WriteAttempt | undefined
 }
 
 export interface WriteOptions extends AppendOptions {
@@ -78,9 +82,7 @@ export async function openWrite(
   const { token, from = 0, keep = false, signal, partitionBytes = defaults.partitionBytes } = options
   signal?.throwIfAborted()
   const leaseMs = token !== undefined && keep ? defaults.resumableLeaseMs : defaults.leaseMs
-  const localBlocks = options.isLarge === true ? LOCAL_BLOCKS : 1
-  const fileId =
-    options.near === true ? localFileId(ports, replication, localBlocks) : newFileId(ports.random)
+  const fileId = fileIdFor(ports, options)
   const propose = async (): Promise<{ fileId: FileId; lease: number; blocks: number }> => {
     const file = { path, fileId, leaseMs, overwrite, parents, format, replication, partitionBytes }
     const command = { type: 'begin-file' as const, ...file, ...(token !== undefined && { token }) }
@@ -120,6 +122,15 @@ export async function openWrite(
     visibleBytes: 0,
     isResumable: token !== undefined,
   }
+}
+
+/** Chooses the id of a new file. */
+export function fileIdFor(ports: FileServicePorts, options: WriteOptions): FileId {
+  const { attempt, near, isLarge, replication = REPLICATION } = options
+  if (attempt !== undefined) return attemptFileId(attempt.session)
+  return near === true
+    ? localFileId(ports, replication, isLarge === true ? LOCAL_BLOCKS : 1)
+    : newFileId(ports.random)
 }
 
 /** Random ids tried: enough for hundreds of peers. A peer that stores no blocks never finds a match. */

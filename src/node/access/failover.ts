@@ -1,4 +1,4 @@
-import { hasCode, sleep, type AbortOptions, type ErrorCode } from '../../base/index.ts'
+import { Backoff, hasCode, slowdown, type AbortOptions, type ErrorCode } from '../../base/index.ts'
 import { FAILOVER } from '../config.ts'
 
 /** These codes mean that the peer is gone. CANCELLED without an abort by the caller comes from a stopping peer. */
@@ -18,6 +18,7 @@ export async function withFailover<T>(
   request: () => Promise<T>,
   { signal, triesMax = FAILOVER.triesMax, alsoRetryOn }: FailoverOptions,
 ): Promise<T> {
+  let backoff: Backoff | undefined
   for (let tries = 1; ; tries++) {
     try {
       return await request()
@@ -27,7 +28,8 @@ export async function withFailover<T>(
         PEER_GONE.some(code => hasCode(error, code)) ||
         (alsoRetryOn !== undefined && hasCode(error, alsoRetryOn))
       if (tries >= triesMax || !isRetryable) throw error
-      await sleep(Math.min(FAILOVER.retryMs * 2 ** tries, FAILOVER.retryMaxMs), { signal })
+      backoff ??= new Backoff({ minMs: FAILOVER.retryMs * slowdown(), maxMs: FAILOVER.retryMaxMs })
+      await backoff.wait({ signal })
     }
   }
 }

@@ -1,13 +1,20 @@
-import { hasCode, ShoalError, shuffled, systemRandom, withDeadline, type PeerId } from '../../base/index.ts'
+import {
+  hasCode,
+  ShoalError,
+  shuffled,
+  slowdown,
+  systemRandom,
+  withDeadline,
+  type PeerId,
+} from '../../base/index.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { missesLeader } from '../messages/report-messages.ts'
-import { dialFirst, type ClientTransport } from '../../net/client.ts'
+import { dialAny } from './dial-any.ts'
+import type { ClientTransport } from '../../net/client.ts'
 import { CHANNEL_LIMITS } from '../../net/config.ts'
 
 /** Delays the discovery of other peers, which short-lived programs do not need. */
 const DISCOVER_AFTER_MS = 1_000
-/** How long another peer may take to answer a dial. */
-const DIAL_TIMEOUT_MS = 5_000
 /** How long a peer may take to list the other peers. */
 const DISCOVER_TIMEOUT_MS = 10_000
 /** How often the peer list is refreshed. */
@@ -16,14 +23,16 @@ const DISCOVER_INTERVAL_MS = 60_000
 const DISCOVER_RETRY_MS = 250
 /** The timeout of the liveness probe that follows an unanswered request. */
 const PROBE_TIMEOUT_MS = 3_000
-/** The delay before the next peer is dialled in parallel. It allows for a live peer on a busy machine. */
-export const NEXT_PEER_MS = 1_500
+/** The timeout of the second probe, which runs while other peers are dialled. */
+const SECOND_PROBE_TIMEOUT_MS = 30_000
 /** How many peers a client remembers. */
 const PEERS_MAX = 64
 /** The number of random peers that one search asks whether they have a leader. */
 const SEARCH_PEERS = 4
 /** How long such a search may take. */
 const SEARCH_TIMEOUT_MS = 2_500
+/** The pause after a search that found no better peer. Each search costs the mesh several handshakes. */
+const SEARCH_PAUSE_MS = 1_000
 
 export interface AttachmentOptions {
   transport: Pick<ClientTransport, 'call' | 'connections' | 'dialAddress' | 'disconnect' | 'onConnection'>
@@ -37,8 +46,8 @@ export interface AttachmentOptions {
 }
 
 /**
- * Tracks the peer that a client is attached to. It fails over to another one when that peer disconnects, hangs, or is
- * partitioned from the leader.
+ * Tracks the peer that a client is attached to. It fails over to another one when that peer stops, disconnects or hangs,
+ * is partitioned from the leader, or has a full disk.
  */
 export class Attachment implements Disposable {
   readonly #transport: AttachmentOptions['transport']
@@ -49,6 +58,10 @@ export class Attachment implements Disposable {
   #discovered: readonly (readonly string[])[] = []
   #peer: PeerId
   #isLost = false
+  /** Connected peers that have announced their stop. */
+  readonly #stopping = new Set<PeerId>()
+  readonly #probes = new Map<PeerId, Promise<void>>()
+  #nextSearchMs = 0
   #failover: Promise<PeerId> | undefined
   #searching: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
@@ -67,8 +80,9 @@ export class Attachment implements Disposable {
     this.#peer = peer
     this.#seeds = addresses
     transport.onConnection((closed, state) => {
+      if (state === 'closed') this.#stopping.delete(closed)
       if (closed !== this.#peer) return
-      this.#isLost = state === 'closed'
+      this.#isLost = state === 'closed' || this.#stopping.has(closed)
       // Fail over at once: a client that only waits for results sends no request that would trigger it.
       if (this.#isLost) this.#failOverNow()
     })
@@ -120,16 +134,36 @@ export class Attachment implements Disposable {
     return peer !== this.#peer || this.#isLost
   }
 
+  /** Further requests go to another peer. The connection stays open, so that those in flight can finish. */
+  onStopping(peer: PeerId, alternatives: readonly (readonly string[])[]): void {
+    this.#stopping.add(peer)
+    const suggested = new Set(alternatives.flat())
+    const others = this.#discovered.filter(addresses => !addresses.some(address => suggested.has(address)))
+    this.#discovered = [...alternatives, ...others].slice(0, PEERS_MAX)
+    if (peer !== this.#peer) return
+    this.#isLost = true
+    this.#failOverNow()
+  }
+
   /** Checks that the peer responds, and fails over if it does not. @throws CONNECTION_LOST in that case */
   async probe(peer: PeerId): Promise<void> {
+    const probe = this.#probes.get(peer) ?? this.#probe(peer).finally(() => this.#probes.delete(peer))
+    this.#probes.set(peer, probe)
+    await probe
+  }
+
+  async #probe(peer: PeerId): Promise<void> {
     try {
       const { head } = await this.#transport.call(peer, peerStatus, {}, { timeoutMs: PROBE_TIMEOUT_MS })
       // Running jobs must move before their lease ends, however long the open request takes to fail.
-      if (!hasLeader(head)) void this.findLeader()
+      if (!followsLeader(head)) void this.findLeader()
     } catch (error) {
+      if (hasCode(error, 'BUSY')) return
       if (peer === this.#peer && !this.#isLost) {
+        const epoch = this.#epoch
         this.#isLost = true
-        this.#failOverNow()
+        await this.peer().catch(() => {})
+        if (!this.#isLost && epoch === this.#epoch) return
       }
       throw new ShoalError('CONNECTION_LOST', { peer }, 'the peer that one was attached to does not answer', {
         cause: error,
@@ -137,9 +171,9 @@ export class Attachment implements Disposable {
     }
   }
 
-  /** Fails over to a peer that is in contact with the leader, if the attached one is not. Never rejects. */
+  /** Fails over to a peer that follows the leader, if the attached one does not. Never rejects. */
   async findLeader(): Promise<void> {
-    if (this.#staysWithoutLeader) return
+    if (this.#staysWithoutLeader || performance.now() < this.#nextSearchMs) return
     this.#searching ??= this.#search()
       // No reachable peer has a leader, or the attached peer is gone, which is handled elsewhere.
       .catch(() => {})
@@ -163,21 +197,40 @@ export class Attachment implements Disposable {
     this.peer().catch(() => {})
   }
 
+  /**
+   * A silent peer may only be slow, and then the others probably are too. So the client stays if it answers before
+   * another one does.
+   */
   async #failOver(): Promise<PeerId> {
-    const dial = (address: string, ends: AbortSignal): Promise<PeerId> =>
-      this.#transport.dialAddress(address, {
-        signal: AbortSignal.any([AbortSignal.timeout(DIAL_TIMEOUT_MS), ends]),
-      })
+    const dial = async (
+      address: string,
+      limits: { signal: AbortSignal; timeoutMs: number },
+    ): Promise<PeerId> => {
+      const stopping = this.#stopping.values().find(peer => this.#leadsTo(address, peer))
+      const peer = stopping ?? (await this.#transport.dialAddress(address, limits))
+      if (this.#stopping.has(peer)) throw new Error(`${peer} is stopping`)
+      return peer
+    }
+    const over = new AbortController()
+    const signal = AbortSignal.any([over.signal, this.#disposed.signal])
+    const canStay = (): boolean => this.#isConnected() && !this.#stopping.has(this.#peer)
+    const answered = Promise.withResolvers<undefined>()
+    if (canStay()) {
+      this.#transport.call(this.#peer, peerStatus, {}, { signal, timeoutMs: SECOND_PROBE_TIMEOUT_MS }).then(
+        () => canStay() && answered.resolve(undefined),
+        () => {},
+      )
+    }
     let last: unknown
     try {
-      const peer = await dialFirst(this.#addresses(), dial, {
-        signal: this.#disposed.signal,
-        nextAfterMs: NEXT_PEER_MS,
-      })
-      this.#attachTo(peer)
-      return peer
+      const peer = await Promise.race([dialAny(this.#addresses(), dial, signal), answered.promise])
+      if (peer === undefined) this.#isLost = !canStay()
+      else this.#attachTo(peer)
+      return this.#peer
     } catch (error) {
       last = error instanceof AggregateError ? error.errors.at(-1) : error
+    } finally {
+      over.abort()
     }
     const reason = last instanceof Error ? last.message : String(last)
     throw new ShoalError(
@@ -190,7 +243,7 @@ export class Attachment implements Disposable {
 
   #attachTo(peer: PeerId): void {
     this.#peer = peer
-    this.#isLost = false
+    this.#isLost = this.#stopping.has(peer)
     this.#epoch += 1
     this.#discoverRetryMs = DISCOVER_RETRY_MS
     this.#scheduleDiscovery(DISCOVER_AFTER_MS)
@@ -204,11 +257,11 @@ export class Attachment implements Disposable {
     const statusOf = async (peer: PeerId): Promise<PeerStatus> =>
       (await this.#transport.call(peer, peerStatus, {}, { signal: deadline })).head
     const own = await statusOf(from)
-    if (hasLeader(own)) return
+    if (followsLeader(own)) return
     this.#remember(own)
     const over = new AbortController()
     const dialled = new Set<PeerId>()
-    const dial = async (address: string, signal: AbortSignal): Promise<PeerId> => {
+    const dial = async (address: string, { signal }: { signal: AbortSignal }): Promise<PeerId> => {
       const connected = this.#transport.connections().find(({ peer }) => this.#leadsTo(address, peer))
       if (connected !== undefined) return connected.peer
       const peer = await this.#transport.dialAddress(address, { signal })
@@ -219,16 +272,18 @@ export class Attachment implements Disposable {
     }
     const ask = async (addresses: readonly string[]): Promise<PeerId> => {
       const signal = AbortSignal.any([deadline, over.signal])
-      const peer = await dialFirst(addresses, dial, { signal, nextAfterMs: NEXT_PEER_MS })
-      if (hasLeader(await statusOf(peer))) return peer
+      const peer = await dialAny(addresses, dial, signal)
+      if (followsLeader(await statusOf(peer))) return peer
       throw new Error(`${peer} has no leader either`)
     }
     try {
       const found = await Promise.any(this.#others().map(ask))
       // After an election the attached peer has a leader again, too.
-      if (!hasLeader(await statusOf(from)) && epoch === this.#epoch && !this.#isLost) this.#attachTo(found)
+      if (!followsLeader(await statusOf(from)) && epoch === this.#epoch && !this.#isLost)
+        this.#attachTo(found)
     } finally {
       over.abort()
+      if (epoch === this.#epoch) this.#nextSearchMs = performance.now() + SEARCH_PAUSE_MS * slowdown()
       for (const peer of dialled) if (peer !== this.#peer) this.#transport.disconnect(peer)
     }
   }
@@ -298,6 +353,7 @@ export class Attachment implements Disposable {
   }
 }
 
-function hasLeader(status: PeerStatus): boolean {
-  return status.leader !== undefined && !missesLeader(status)
+/** A peer whose disk is full hears the leader, but cannot store its entries. */
+function followsLeader(status: PeerStatus): boolean {
+  return status.leader !== undefined && !missesLeader(status) && status.space !== 'full'
 }

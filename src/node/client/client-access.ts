@@ -1,4 +1,6 @@
 import {
+  adaptiveTimeout,
+  Backoff,
   bodyOf,
   hasCode,
   raceAbort,
@@ -9,12 +11,14 @@ import {
   type Logger,
   type PeerId,
 } from '../../base/index.ts'
-import { Attachment, NEXT_PEER_MS } from './attachment.ts'
+import { Attachment } from './attachment.ts'
+import { dialAny } from './dial-any.ts'
+import { FAILOVER } from '../config.ts'
 import type { LeaderWaitOptions } from './leader-retry.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { ClientTransport, dialFirst } from '../../net/client.ts'
-import { relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
+import { ClientTransport } from '../../net/client.ts'
+import { peerStopping, relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
 
 export interface ClientOptions {
   /** Multiaddrs of peers, tried in order; the first that answers is attached to. */
@@ -25,7 +29,10 @@ export interface ClientOptions {
   keyFile?: string
   /** Shown in the peer's list of clients. @default 'client' */
   name?: string
-  /** How long one peer may take to answer. The next is tried in parallel after 1.5 s. @default 5_000 */
+  /**
+   * How long one peer may take to answer. The next is tried in parallel after 1.5 s.
+   * @default 5_000, and longer while further peers are tried
+   */
   timeoutMs?: number
   log?: Logger
   signal?: AbortSignal
@@ -50,6 +57,10 @@ export async function openAccess(
       addresses: options.peers,
       staysWithoutLeader: options.waitMs === 0,
     })
+    transport.handle(peerStopping, ({ from, head }) => {
+      attachment.onStopping(from, head.alternatives)
+      return {}
+    })
     return {
       access: attachedAccess(transport, attachment),
       close: async () => {
@@ -69,14 +80,20 @@ interface Answered {
 }
 
 async function firstThatAnswers(transport: ClientTransport, options: ClientOptions): Promise<Answered> {
-  const { peers, timeoutMs = 5_000, signal = new AbortController().signal } = options
-  const dial = async (address: string, ends: AbortSignal): Promise<Answered> => ({
+  const { peers, timeoutMs, signal = new AbortController().signal } = options
+  const dial = async (
+    address: string,
+    limits: { signal: AbortSignal; timeoutMs: number },
+  ): Promise<Answered> => ({
     address,
-    peer: await transport.dialAddress(address, { signal: ends, timeoutMs: timerMs(timeoutMs) }),
+    peer: await transport.dialAddress(address, {
+      ...limits,
+      timeoutMs: timerMs(timeoutMs ?? limits.timeoutMs),
+    }),
   })
   let last: unknown
   try {
-    return await dialFirst(peers, dial, { signal, nextAfterMs: NEXT_PEER_MS })
+    return await dialAny(peers, dial, signal)
   } catch (error) {
     signal.throwIfAborted()
     const errors: unknown[] = error instanceof AggregateError ? error.errors : [error]
@@ -96,8 +113,12 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
 
 function attachedAccess(transport: ClientTransport, attachment: Attachment): MeshAccess {
   /** Fails over, so that the retry goes to a peer with a leader, if there is one. */
-  const leaveIfLeaderless = async (error: unknown, signal: AbortSignal | undefined): Promise<void> => {
-    if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNKNOWN_OUTCOME')) return
+  const leaveIfLeaderless = async (
+    peer: PeerId,
+    error: unknown,
+    signal: AbortSignal | undefined,
+  ): Promise<void> => {
+    if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNKNOWN_OUTCOME') && !isDiskFull(peer, error)) return
     const search = attachment.findLeader()
     await (signal === undefined ? search : raceAbort(search, signal))
   }
@@ -106,23 +127,27 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
     { signal }: AbortOptions,
     ask: (peer: PeerId, signal: AbortSignal) => Promise<T>,
   ): Promise<T> => {
+    const backoff = new Backoff({ minMs: FAILOVER.retryMs, maxMs: FAILOVER.retryMaxMs })
     for (let tries = 1; ; tries++) {
       const waiting = attachment.peer()
       const peer = await (signal === undefined ? waiting : raceAbort(waiting, signal))
       const lost = new AbortController()
-      const probe = setTimeout(() => {
+      const probe = adaptiveTimeout(() => {
         attachment.probe(peer).catch((error: unknown) => lost.abort(error))
       }, PROBE_AFTER_MS)
       try {
         return await ask(peer, AbortSignal.any([lost.signal, ...(signal === undefined ? [] : [signal])]))
       } catch (error) {
-        await leaveIfLeaderless(error, signal)
+        await leaveIfLeaderless(peer, error, signal)
         const isLost = attachment.onError(peer, error)
         // A caller that retries must know that this attempt may have taken effect.
         if (hasCode(error, 'UNKNOWN_OUTCOME')) throw error
-        if (!isLost || tries === RELAY_TRIES_MAX || signal?.aborted === true) throw error
+        // Unless the caller has aborted, this comes from a leader that stops.
+        const isRetryable = isLost || hasCode(error, 'CANCELLED')
+        if (!isRetryable || tries === RELAY_TRIES_MAX || signal?.aborted === true) throw error
+        if (!isLost) await backoff.wait({ signal })
       } finally {
-        clearTimeout(probe)
+        probe.clear()
       }
     }
   }
@@ -161,8 +186,10 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
         return await transport.call(asked, type, head, options)
       } catch (error) {
         attachment.onError(asked, error)
-        await leaveIfLeaderless(error, options?.signal)
-        throw error
+        await leaveIfLeaderless(asked, error, options?.signal)
+        if (!isDiskFull(asked, error) || attachment.current().peer === asked) throw error
+        // The client has moved, and callers repeat a request after this code.
+        throw new ShoalError('CONNECTION_LOST', { peer: asked }, error.message, { cause: error })
       }
     },
     handle: (type, handler) => transport.handle(type, handler),
@@ -173,6 +200,10 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
       attachment.onMoved(listener)
     },
   }
+}
+
+function isDiskFull(peer: PeerId, error: unknown): error is ShoalError<'DISK_FULL'> {
+  return hasCode(error, 'DISK_FULL') && error.details.peer === peer
 }
 
 /** The timeout for the relaying peer, which normally gives up by itself after `LEADER_CALL.quorumWaitMs`. */

@@ -1,4 +1,4 @@
-import { hasCode, sleep, type AbortOptions } from '../../base/index.ts'
+import { adaptiveClock, Backoff, hasCode, systemClock, type AbortOptions } from '../../base/index.ts'
 import { LEADER_RETRY } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
@@ -20,7 +20,10 @@ export interface LeaderWaitOptions {
 export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptions = {}): MeshAccess {
   const { waitMs = LEADER_RETRY.waitMs, onWaiting } = waitOptions
   const retry = async <T>(call: () => Promise<T>, { signal }: AbortOptions): Promise<T> => {
-    const untilMs = performance.now() + waitMs
+    // Overload stretches the default, but not a limit that the user has set.
+    const clock = waitOptions.waitMs === undefined ? adaptiveClock() : systemClock
+    const untilMs = clock.nowMs() + waitMs
+    const backoff = new Backoff({ minMs: LEADER_RETRY.pauseMs, maxMs: 4 * LEADER_RETRY.pauseMs })
     /** The error of the last attempt that may have taken effect. It overrides a later "nothing was changed". */
     let unknown: unknown
     for (let tries = 0; ; tries++) {
@@ -29,9 +32,9 @@ export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptio
       } catch (error) {
         if (hasCode(error, 'UNKNOWN_OUTCOME')) unknown = error
         else if (!hasCode(error, 'NO_QUORUM')) throw error
-        if (performance.now() >= untilMs) throw unknown ?? error
+        if (clock.nowMs() >= untilMs) throw unknown ?? error
         if (tries === 0) onWaiting?.()
-        await sleep(LEADER_RETRY.pauseMs, { signal })
+        await backoff.wait({ signal })
       }
     }
   }

@@ -1,6 +1,7 @@
-import { textBytes, type TextDecodingOptions, type FileId } from '../../base/index.ts'
+import { textBytes, type TextDecodingOptions } from '../../base/index.ts'
 import {
   FileClient,
+  RepeatableContent,
   type ClientPutOptions,
   type FileEntry,
   type PutReply,
@@ -68,28 +69,17 @@ export class FileSystem extends FileClient {
     const { onBytes, ...given } = options
     const { signal } = given
     const entry = await this.stat(from, { signal })
-    return await this.put(to, this.#watched(from, entry.fileId, onBytes, signal), {
-      ...layoutOptionsOf(entry),
-      ...given,
-    })
+    const version = entry.fileId === undefined ? {} : { fileId: entry.fileId }
+    const content = new RepeatableContent(
+      () => this.get(from, { signal, ...version, end: entry.sizeBytes }),
+      onBytes,
+    )
+    return await this.put(to, content, { ...layoutOptionsOf(entry), ...given })
   }
 
   /** Copies a directory recursively, several files at a time. */
   async cpTree(from: string, to: string, options: TreeCopyOptions = {}): Promise<void> {
     await copyTree(this, from, to, options)
-  }
-
-  async *#watched(
-    path: string,
-    fileId: FileId | undefined,
-    onBytes: ((bytes: number) => void) | undefined,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Uint8Array, void> {
-    const version = fileId === undefined ? {} : { fileId }
-    for await (const chunk of this.get(path, { signal, ...version })) {
-      onBytes?.(chunk.length)
-      yield chunk
-    }
   }
 
   /** Uploads a local file (`-`: standard input). Resumes if its peer dies. @throws LOCAL_FILE, as `put` does */

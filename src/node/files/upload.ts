@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { hasCode, ShoalError, sleep, type ErrorCode } from '../../base/index.ts'
+import { Backoff, hasCode, ShoalError, type ErrorCode } from '../../base/index.ts'
 import type { ClientPutOptions, FileClient, PutReply } from '../../dht/index.ts'
 import { counted, matchingBytes } from './download.ts'
 import type { LocalSource } from './local-file.ts'
@@ -28,6 +28,7 @@ export interface Uploaded extends PutReply {
 const RETRYABLE: readonly ErrorCode[] = [
   'CONNECTION_LOST',
   'UNREACHABLE',
+  'CANCELLED',
   'TIMEOUT',
   'NO_QUORUM',
   'NOT_LEADER',
@@ -36,7 +37,7 @@ const RETRYABLE: readonly ErrorCode[] = [
 ]
 /** Attempts without progress. With their backoff they outlast an election. */
 const TRIES_MAX = 8
-const RETRY_MS = 100
+const RETRY_MS = 150
 const RETRY_MS_MAX = 5_000
 /** Smaller files are sent again as a whole. */
 const RESUMABLE_BYTES_MIN = 2 ** 20
@@ -64,6 +65,7 @@ export async function uploadFile(
   const isResumable = resume || (source.sizeBytes ?? 0) >= RESUMABLE_BYTES_MIN
   let reported = 0
   let furthest = 0
+  const backoff = new Backoff({ minMs: RETRY_MS, maxMs: RETRY_MS_MAX })
   const report = (bytes: number, before?: boolean): void => {
     reported += bytes
     onBytes(bytes, before)
@@ -76,6 +78,7 @@ export async function uploadFile(
       if (start.bytes > furthest) {
         furthest = start.bytes
         tries = 0
+        backoff.reset()
       }
       report(start.bytes - reported, true)
       const from = start.blocks > 0 ? { from: start.blocks } : {}
@@ -99,7 +102,7 @@ export async function uploadFile(
         RETRYABLE.some(code => hasCode(error, code)) || (isResumable && hasCode(error, 'LEASE_LOST'))
       if (!isRetryable || tries >= TRIES_MAX) throw error
       onRetry?.(error, furthest)
-      await sleep(Math.min(RETRY_MS * 2 ** tries, RETRY_MS_MAX), { signal: put.signal })
+      await backoff.wait({ signal: put.signal })
     }
   }
 }

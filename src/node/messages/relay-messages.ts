@@ -25,3 +25,17 @@ export const relayToClient = message({
   request: z.object({ client: z.string(), type: z.string(), head: z.unknown() }),
   reply: z.object({ head: z.unknown() }),
 })
+
+/** The most peers that a stopping peer suggests to a client. */
+export const ALTERNATIVES_MAX = 8
+
+/** Tells a client to send its further requests to another peer, like GOAWAY in HTTP/2. */
+export const peerStopping = message({
+  name: 'node.peer.stopping',
+  from: 'peers',
+  request: z.object({
+    /** The addresses of some live peers. */
+    alternatives: z.array(z.array(z.string().max(1_024)).max(64)).max(ALTERNATIVES_MAX),
+  }),
+  reply: z.object({}),
+})

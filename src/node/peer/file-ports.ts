@@ -1,8 +1,19 @@
-import { systemClock, systemRandom, type Logger, type Transport } from '../../base/index.ts'
+import {
+  hasCode,
+  ShoalError,
+  systemClock,
+  systemRandom,
+  withDeadline,
+  type Logger,
+  type Transport,
+} from '../../base/index.ts'
 import type { BlockStore, FileServicePorts } from '../../dht/index.ts'
 import { LEADER_CALL } from '../config.ts'
 import type { MembersView } from '../status/members-view.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
+
+/** How long a read waits at a peer whose disk is full. It succeeds if the blocked write is not one that it needs. */
+const FULL_DISK_READ_MS = 500
 
 /** Connects `FileService` with the log, the members and the transport of its peer. */
 export function filePorts(parts: {
@@ -14,17 +25,43 @@ export function filePorts(parts: {
 }): FileServicePorts {
   const { transport, store, meshLog, members, log } = parts
   const { state } = meshLog
+  /** Such a peer cannot store log entries, and so applies none. A leader reports its full disk itself. */
+  const isBlocked = (): boolean => {
+    const { space, role } = meshLog.log.status()
+    return space === 'full' && role !== 'leader'
+  }
+  const diskFull = (): ShoalError =>
+    new ShoalError(
+      'DISK_FULL',
+      { peer: transport.self, freeBytes: 0 },
+      `the disk of ${nameOf(transport.self)} is full, so it cannot follow the log: free some space on it, or use another peer`,
+    )
+  const nameOf: FileServicePorts['nameOf'] = peer => state.members.member(peer)?.name ?? peer.slice(-6)
   return {
     transport,
     store,
-    propose: (command, { isStoring = false, ...options } = {}) =>
-      meshLog.proposeDht(command, { ...options, ...(isStoring && { waitMs: LEADER_CALL.storingWaitMs }) }),
-    readBarrier: options => meshLog.readBarrier(options),
+    async propose(command, { isStoring = false, ...options } = {}) {
+      // A lease is released even if this peer does not learn of it.
+      if (command.type !== 'abandon-file' && isBlocked()) throw diskFull()
+      return await meshLog.proposeDht(command, {
+        ...options,
+        ...(isStoring && { waitMs: LEADER_CALL.storingWaitMs }),
+      })
+    },
+    async readBarrier({ signal } = {}) {
+      using deadline = isBlocked() ? withDeadline('a read barrier', FULL_DISK_READ_MS, signal) : undefined
+      try {
+        await meshLog.readBarrier({ signal: deadline ?? signal })
+      } catch (error) {
+        const isLate = hasCode(error, 'NO_QUORUM') || hasCode(error, 'TIMEOUT')
+        throw isLate && (deadline !== undefined || isBlocked()) ? diskFull() : error
+      }
+    },
     namespace: () => state.namespace,
     slots: () => state.slots,
     peers: () => members.placed().filter(member => member.state !== 'left'),
     isAlive: peer => members.isAlive(peer),
-    nameOf: peer => state.members.member(peer)?.name ?? peer.slice(-6),
+    nameOf,
     appliedIndex: () => meshLog.log.status().appliedIndex,
     asOf: () => meshLog.log.asOf(),
     clock: systemClock,

@@ -33,7 +33,7 @@ async function serve(): Promise<Peer> {
   })
   process.on('message', (asked: StatusRequest | FaultCommand) => {
     if (asked.type === 'clock') setClock(asked.offsetMs)
-    else if (asked.type === 'fail-syncs') failSyncs(asked.paths)
+    else if (asked.type === 'fail-syncs') failSyncs(asked.paths, asked.code)
     else void peer.mesh.status().then(status => report({ type: 'status', seq: asked.seq, status }))
   })
   process.once('SIGTERM', () => {

@@ -195,6 +195,11 @@ export class PeerProcess {
     this.#tell({ type: 'fail-syncs', paths: folders.map(folder => join(this.dataDirectory, folder)) })
   }
 
+  /** Makes fsync report a full disk, for the log too, until it restarts. */
+  fillDisk(): void {
+    this.#tell({ type: 'fail-syncs', paths: [this.dataDirectory], code: 'ENOSPC' })
+  }
+
   #tell(order: FaultCommand): void {
     this.#child?.send(order)
   }

@@ -24,4 +24,4 @@ export interface StatusRequest {
 /** Injects a fault: a clock offset, or failing fsync below the paths. */
 export type FaultCommand =
   | { type: 'clock'; offsetMs: number }
-  | { type: 'fail-syncs'; paths: readonly string[] }
+  | { type: 'fail-syncs'; paths: readonly string[]; code?: string }

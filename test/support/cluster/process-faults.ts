@@ -5,6 +5,7 @@ import { systemFs } from '../../../src/dht/store/system-fs.ts'
 
 /** Syncs fail below these paths. */
 let failing: readonly string[] = []
+let failure = 'EIO'
 let clockOffsetMs = 0
 
 const RealDate = Date
@@ -43,8 +44,9 @@ export function setClock(offsetMs: number): void {
   clockOffsetMs = offsetMs
 }
 
-/** From now on, every sync below these paths fails with EIO. */
-export function failSyncs(paths: readonly string[]): void {
+/** From now on, every sync below these paths fails with this code. */
+export function failSyncs(paths: readonly string[], code = 'EIO'): void {
+  failure = code
   failing = paths
 }
 
@@ -55,7 +57,9 @@ function withFaults<Handle extends Pick<StoreFile, 'datasync' | 'sync'>>(
   for (const operation of ['datasync', 'sync'] as const) {
     handle[operation] = async () => {
       if (failing.some(prefix => path.startsWith(prefix))) {
-        throw Object.assign(new Error(`EIO: planted failure, ${operation} '${path}'`), { code: 'EIO' })
+        throw Object.assign(new Error(`${failure}: planted failure, ${operation} '${path}'`), {
+          code: failure,
+        })
       }
     }
   }

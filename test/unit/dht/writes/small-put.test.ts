@@ -88,7 +88,7 @@ describe('a small file', () => {
       expect(stored()).toEqual([0, 0, 0])
     })
     await mesh.client('ada').put('/f', 'late')
-    expect(entries()).toEqual(['fence-puts', 'put-file', ...LEASED])
+    expect(entries()).toEqual(['fence-puts', 'put-file', 'abandon-file', ...LEASED])
     expect(await text('/f')).toBe('late')
   })
 
@@ -130,6 +130,7 @@ describe('a small file', () => {
     const restored = new Namespace({ slotCount: mesh.slots.slotCount })
     restored.restore(unpack(pack(mesh.namespace.snapshot())))
     const context = { index: 100, term: 1, timeMs: Date.now() + mesh.aheadMs }
-    expect(restored.apply(entry, context)).toMatchObject({ error: { code: 'LEASE_LOST' } })
+    const { session: _, ...unnamed } = entry
+    expect(restored.apply(unnamed, context)).toMatchObject({ error: { code: 'LEASE_LOST' } })
   })
 })

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { asPeerId, bodyOf, type PeerId } from '../../../../src/base/index.ts'
+import { asPeerId, bodyOf, ShoalError, type PeerId } from '../../../../src/base/index.ts'
 import { Attachment, type AttachmentOptions } from '../../../../src/node/client/attachment.ts'
 
 const [A, B, C] = [asPeerId('a'), asPeerId('b'), asPeerId('c')]
@@ -78,4 +78,34 @@ test('it dials nobody when its peer has a leader, or when failover is disabled',
     await attachment.findLeader()
     expect(dialled).toEqual([])
   }
+})
+
+test('it leaves a peer whose disk is full', async () => {
+  const { attachment } = setUp(peer => ({ ...HEARS, space: peer === B ? 'ok' : 'full' }))
+  await attachment.findLeader()
+  expect(attachment.current().peer).toBe(B)
+})
+
+test('it follows the advice of a stopping peer, and does not return to one', async () => {
+  const { attachment, connected, dialled } = setUp(() => HEARS)
+  attachment.onStopping(A, [['/memory/p2p/b']])
+  expect(await attachment.peer()).toBe(B)
+  expect(connected).toContain(A)
+  attachment.onStopping(B, [['/memory/p2p/a']])
+  await expect(attachment.peer()).rejects.toThrow('is stopping')
+  expect(dialled).toEqual([B])
+})
+
+test.each([
+  { what: 'stays with a slow peer that answers before another one', timeouts: 1, peer: A },
+  { what: 'leaves a peer that hangs', timeouts: 2, peer: B },
+])('it $what, after one probe for all requests', async ({ timeouts, peer }) => {
+  let asked = 0
+  const says = (): object => {
+    if (asked++ < timeouts) throw new ShoalError('TIMEOUT', { what: 'a probe', timeoutMs: 3_000 })
+    return HEARS
+  }
+  const { attachment } = setUp(says, { addresses: ['host-b'] })
+  await Promise.allSettled([attachment.probe(A), attachment.probe(A), attachment.probe(A)])
+  expect([await attachment.peer(), asked]).toEqual([peer, 2])
 })

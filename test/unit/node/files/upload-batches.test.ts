@@ -98,7 +98,7 @@ describe('a folder of small files', () => {
     puts.length = 0
     let bytes = 0
     await files.cpTree(root(), '/copy', { onBytes: more => (bytes += more) })
-    expect([puts, bytes]).toEqual([[filePutMany.name, 'dht.file.put'], ALL.bytes + 65_537])
+    expect([puts, bytes]).toEqual([[filePutMany.name, 'dht.file.put.once'], ALL.bytes + 65_537])
     expect(mesh.namespace.stat('/copy/f0.csv')).toMatchObject({ format: 'binary', replication: 2 })
     await expectContents('/copy')
     await expect(files.cpTree(root(), '/copy')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })

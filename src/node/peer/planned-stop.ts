@@ -1,0 +1,64 @@
+import { setImmediate } from 'node:timers/promises'
+import { ShoalError, shuffled, systemRandom, withExactDeadline, type PeerId } from '../../base/index.ts'
+import type { FileService } from '../../dht/index.ts'
+import { ALTERNATIVES_MAX, peerStopping } from '../messages/relay-messages.ts'
+import { advertisable } from '../../net/client.ts'
+import type { MembersView } from '../status/members-view.ts'
+import type { PeerCore } from './peer-core.ts'
+
+/** Together with a leadership transfer, these fit into the 8 s that a peer's process allows for its stop. */
+const PLANNED_STOP = {
+  /** How long a client may take to acknowledge the notice. A blocked program reads it later. */
+  noticeMs: 500,
+  finishMs: 3_000,
+  releaseMs: 1_000,
+} as const
+
+/** Connection draining: the first step of a stop or a leave, while the peer still has the log and its connections. */
+export class PlannedStop {
+  readonly #base: PeerCore['base']
+  readonly #files: FileService
+  readonly #members: MembersView
+  #released: Promise<void> | undefined
+
+  constructor({ base }: PeerCore, files: FileService, members: MembersView) {
+    this.#base = base
+    this.#files = files
+    this.#members = members
+  }
+
+  /** Sends the clients to other peers, finishes their writes within a bound, and releases the leases of the rest. Idempotent. */
+  async releaseClients(): Promise<void> {
+    await (this.#released ??= this.#release())
+  }
+
+  async #release(): Promise<void> {
+    const { transport, name } = this.#base
+    const clients = (): PeerId[] =>
+      transport.connections().flatMap(({ peer, role }) => (role === 'client' ? [peer] : []))
+    transport.onConnection((peer, state) => {
+      if (state === 'open')
+        void setImmediate().then(() => (clients().includes(peer) ? this.#notify(peer) : undefined))
+    })
+    // A client's acknowledgement follows the last request that it sends here.
+    await Promise.all(clients().map(client => this.#notify(client)))
+    // Clients of all releases fail over on this code.
+    const reason = new ShoalError('CONNECTION_LOST', { peer: transport.self }, `peer ${name} is stopping`)
+    await this.#files.clientWrites.drain(reason, PLANNED_STOP)
+    // The last replies are written before the connections close.
+    await setImmediate()
+  }
+
+  /** Each client gets its own random sample, which spreads the clients over the mesh. */
+  async #notify(client: PeerId): Promise<void> {
+    const { transport } = this.#base
+    const others = this.#members.expected().filter(({ peerId }) => peerId !== transport.self)
+    const alternatives = shuffled(systemRandom, others)
+      .toSorted((a, b) => Number(a.draining) - Number(b.draining))
+      .slice(0, ALTERNATIVES_MAX)
+      .map(({ addresses }) => advertisable(addresses))
+    using signal = withExactDeadline('the notice of a stop', PLANNED_STOP.noticeMs)
+    // Clients before 0.4.0 do not know the message, and fail over when the connection closes.
+    await transport.call(client, peerStopping, { alternatives }, { signal }).catch(() => undefined)
+  }
+}

@@ -1,0 +1,135 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { ShoalError } from '../../../../src/base/index.ts'
+import { FileClient, type DhtCommand } from '../../../../src/dht/index.ts'
+import { FileSystem } from '../../../../src/node/files/file-system.ts'
+import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
+import { waitFor } from '../../../support/wait-for.ts'
+
+const LOST = new ShoalError('CONNECTION_LOST', { peer: 'ada' }, 'peer ada is stopping')
+const LARGE = 'line\n'.repeat(20_000)
+
+let mesh: DhtMesh
+beforeEach(async () => {
+  mesh = await DhtMesh.start(['ada', 'bob', 'cyd'])
+  await mesh.client('bob').put('/log', 'one\n')
+})
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await mesh[Symbol.asyncDispose]()
+})
+
+const read = async (path: string): Promise<string> => String(await bytesOf(mesh.client('bob').get(path)))
+const isCommit = ({ type }: DhtCommand): boolean => type.startsWith('commit-') || type === 'put-file'
+
+/** Kills ada while it proposes a commit, which reaches the log at once, after the settlement, or never. */
+function killAtCommit(arrival: string): void {
+  const { ports } = mesh.peer('ada')
+  const propose = ports.propose.bind(ports)
+  const late: DhtCommand[] = []
+  mesh.listeners.push(({ type }) => {
+    if (type === 'abandon-file') for (const command of late.splice(0)) mesh.apply(command)
+  })
+  ports.propose = async (command, options) => {
+    if (!isCommit(command)) return await propose(command, options)
+    if (arrival === 'at once') mesh.apply(command)
+    if (arrival === 'late') late.push(command)
+    mesh.kill('ada')
+    throw LOST
+  }
+}
+
+describe.each(['at once', 'late', 'never'])('when the commit of a killed peer arrives %s', arrival => {
+  test('an append takes effect once', async () => {
+    killAtCommit(arrival)
+    const { fileId } = mesh.namespace.stat('/log')
+    expect(await mesh.client('ada').append('/log', 'two\n')).toMatchObject({ fileId, bytes: 8, appended: 4 })
+    expect(await read('/log')).toBe('one\ntwo\n')
+    expect(mesh.namespace.openWrites()).toBe(0)
+  })
+
+  test.each([5, LARGE.length])('a put of %i bytes succeeds', async bytes => {
+    killAtCommit(arrival)
+    const reply = await mesh.client('ada').put('/f', LARGE.slice(0, bytes))
+    expect(reply).toMatchObject({ fileId: mesh.namespace.stat('/f').fileId, bytes, partitions: 1 })
+    expect(await read('/f')).toBe(LARGE.slice(0, bytes))
+    expect(mesh.namespace.openWrites()).toBe(0)
+  })
+})
+
+test('a copy is repeated, and reports each byte once', async () => {
+  await mesh.client('bob').put('/f', LARGE)
+  killAtCommit('never')
+  let reported = 0
+  await new FileSystem(mesh.port('ada')).cp('/f', '/g', { onBytes: bytes => (reported += bytes) })
+  expect([await read('/g'), reported]).toEqual([LARGE, LARGE.length])
+})
+
+test('a write is not repeated when the mesh may have forgotten its session', async () => {
+  killAtCommit('never')
+  mesh.listeners.push(({ type }) => {
+    const laterMs = Date.now() + 3_600_000
+    if (type === 'abandon-file') vi.spyOn(Date, 'now').mockReturnValue(laterMs)
+  })
+  await expect(mesh.client('ada').append('/log', 'two\n')).rejects.toMatchObject({ code: LOST.code })
+})
+
+test('a write through a peer of 0.3.0 works, and is never repeated', async () => {
+  const port = mesh.port('ada')
+  const files = new FileClient({
+    async call(type, head, options) {
+      if (type.name.endsWith('.once') && !mesh.isDead('ada'))
+        throw new ShoalError('UNKNOWN_MESSAGE', { type: type.name })
+      return await port.call(type, head, options)
+    },
+  })
+  await files.put('/f', ['a', 'b'].values())
+  killAtCommit('at once')
+  await expect(files.append('/f', 'c')).rejects.toMatchObject({ code: LOST.code })
+  expect(await read('/f')).toBe('abc')
+})
+
+test('a rename gets its result although a hundred later changes overtake its retry', async () => {
+  const port = mesh.port('ada')
+  let calls = 0
+  const files: FileClient = new FileClient({
+    async call(type, head, options) {
+      const reply = await port.call(type, head, options)
+      if (calls++ > 0) return reply
+      for (let n = 0; n < 100; n++) await files.mkdir(`/${n}`)
+      throw LOST
+    },
+  })
+  expect(await files.rename('/log', '/moved')).toMatchObject({ path: '/moved' })
+})
+
+describe('a peer that drains', () => {
+  async function appendUntil(end: Promise<void>): Promise<{ outcome: Promise<unknown> }> {
+    async function* stream(): AsyncGenerator<string> {
+      yield 'two\n'
+      await end
+    }
+    const outcome = mesh
+      .client('ada')
+      .append('/log', stream())
+      .catch((error: unknown) => error)
+    await waitFor('the lease', () => mesh.namespace.openWrites() === 1)
+    return { outcome }
+  }
+
+  test('finishes a stream that ends in time', async () => {
+    const end = Promise.withResolvers<void>()
+    const { outcome } = await appendUntil(end.promise)
+    const drained = mesh.peer('ada').service.clientWrites.drain(LOST, { finishMs: 60_000, releaseMs: 60_000 })
+    end.resolve()
+    await drained
+    expect(mesh.namespace.stat('/log').sizeBytes).toBe(8)
+    expect(await outcome).toMatchObject({ appended: 4 })
+  })
+
+  test('fails one that does not, names the cause, and releases its lease', async () => {
+    const { outcome } = await appendUntil(new Promise(() => {}))
+    await mesh.peer('ada').service.clientWrites.drain(LOST, { finishMs: 1, releaseMs: 60_000 })
+    expect(mesh.namespace.openWrites()).toBe(0)
+    expect(String(await outcome)).toMatch(/ada is stopping.*its source is a stream/)
+  })
+})
