@@ -78,7 +78,12 @@ export class FileService implements AsyncDisposable {
     )
     const readBlock: ReadBlock = (path, block, range) => this.#blockReader.read(path, block, range)
     this.#writer = new FileWriter(ports, all, sink, readBlock)
-    this.#ranges = new RangeReader(() => ports.namespace(), readBlock, all.prefetchBytes)
+    this.#ranges = new RangeReader(
+      () => ports.namespace(),
+      readBlock,
+      all.prefetchBytes,
+      wait => ports.readBarrier(wait),
+    )
     new FileSplicer(ports, all, sink, readBlock).register(ports.transport)
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
     this.#reader = new FileReader(ports, this.#ranges)
