@@ -131,8 +131,8 @@ export class FileClient extends AdminClient {
 
   /**
    * Writes a file, which becomes visible atomically. If the peer is lost, text, bytes and arrays of these are written
-   * through another one, exactly once; a stream fails. A `.csv` or `.tsv` is split
-   * between records unless `format` says otherwise.
+   * through another one, exactly once; a stream fails. A `.csv` or `.tsv` is split between records unless
+   * `format` says otherwise.
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
     const { signal, ...head } = options
