@@ -22,8 +22,6 @@ export const EXECUTOR = {
   outputPagesShare: 1 / 4,
   /** Buckets up to this size are sent with the head of their reply: a streamed body costs a round trip more. */
   wholeReplyBytesMax: 60 * 1024,
-  /** Bucket prefetches for queued tasks that are in flight or buffered. Further ones wait. */
-  prefetchesMax: 128,
   /** The size of one prefetch. The task fetches the rest itself. */
   prefetchBytesMax: 1024 * 1024,
   /** The total size of all prefetches. */
@@ -95,7 +93,7 @@ export const LEADER_CALL = {
 export const LEADER_RETRY = {
   /** How long a client retries while no leader answers. An election takes a second or two, longer on a busy machine. */
   waitMs: 10_000,
-  /** The delay between attempts. */
+  /** The first delay between attempts. It grows to four times as much. */
   pauseMs: 100,
 } as const
 
@@ -379,8 +377,8 @@ export const DETACHED_DRIVER = {
 export const FAILOVER = {
   /** Attempts at a request whose peer is lost, each through the currently attached peer. */
   triesMax: 6,
-  /** The base of the exponential backoff between them. */
-  retryMs: 50,
+  /** The first delay of the exponential backoff between them. */
+  retryMs: 150,
   /** The maximum backoff. */
   retryMaxMs: 5_000,
 } as const

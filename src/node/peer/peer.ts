@@ -36,6 +36,7 @@ import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { PeerReporter } from '../status/peer-reporter.ts'
 import { leaderSilence, serveStatus } from '../status/peer-status.ts'
+import { PlannedStop } from './planned-stop.ts'
 import { Relay } from './relay.ts'
 import { releaseSlotsOnStoreFailure } from '../log/store-failure.ts'
 import { openPeerCore, type PeerCore } from './peer-core.ts'
@@ -102,6 +103,7 @@ class RunningPeer implements Peer {
   readonly #capacity: PeerCapacity
   readonly #jobs: JobService
   readonly #relay: Relay
+  readonly #plannedStop: PlannedStop
   readonly #role: LeaderRole
   readonly #closing = new AbortController()
   readonly #failure = Promise.withResolvers<ShoalError>()
@@ -141,6 +143,7 @@ class RunningPeer implements Peer {
       },
       options.repair,
     )
+    this.#plannedStop = new PlannedStop(core, this.#files, members)
     this.#relay = new Relay({ transport, leader: meshLog.leader })
     this.#jobs = new JobService({
       transport,
@@ -183,7 +186,7 @@ class RunningPeer implements Peer {
       leads: () => meshLog.log.status().role === 'leader',
       handOver: () => meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
       onDrained: () => {
-        void this.#membership.leave().then(() => this.#drained.resolve())
+        void this.#leaveMesh().then(() => this.#drained.resolve())
       },
       log: log.child({ part: 'drain' }),
     })
@@ -300,14 +303,23 @@ class RunningPeer implements Peer {
   }
 
   async leave(): Promise<void> {
-    await this.#membership.leave()
+    await this.#leaveMesh()
     await this.stop()
+  }
+
+  /** Clients go first, because a peer that has left no longer receives the log. */
+  async #leaveMesh(): Promise<void> {
+    await this.#plannedStop.releaseClients()
+    await this.#membership.leave()
   }
 
   async stop(): Promise<void> {
     if (this.#closing.signal.aborted) return
     this.#meshLog.log.retire()
-    await this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 })
+    await Promise.all([
+      this.#plannedStop.releaseClients(),
+      this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
+    ])
     // Announce the stop, so that the new leader need not wait for this peer to time out.
     this.#membership.gossip.stop()
     await this.close()
