@@ -6,9 +6,6 @@ export interface DrainMonitorPorts extends DrainParts {
   self: PeerId
   /** Resolves when this peer has applied every entry that was acknowledged before the call. */
   readBarrier(options: { signal: AbortSignal }): Promise<void>
-  leads(): boolean
-  /** Transfers leadership to another peer. */
-  handOver(): Promise<unknown>
   /** Called when the drain is complete. */
   onDrained(): void
   log: Logger
@@ -51,7 +48,6 @@ export class DrainMonitor implements Disposable {
     try {
       using deadline = withDeadline('a fresh view of the drain', PEER.drainCheckTimeoutMs, this.#stop.signal)
       await this.#ports.readBarrier({ signal: deadline })
-      if (this.#ports.leads() && this.#ports.voters().length > 1) await this.#ports.handOver()
       const { done } = await drainProgress(this.#ports, self, deadline)
       if (!done || !this.#isDraining()) return
       this[Symbol.dispose]()

@@ -106,16 +106,8 @@ export function* scanDrain(parts: DrainParts, peer: PeerId): Generator<void, Dra
     scanned = 0
     yield
   }
-  const voters = parts.voters()
-  const hasReplacement = targets.some(
-    target => !voters.includes(target.peerId) && files.isAlive(target.peerId),
-  )
-  // Other draining voters may leave at the same moment, so they do not count towards the majority.
-  const staying = records.filter(
-    each =>
-      voters.includes(each.peerId) && each.state === 'up' && !each.draining && files.isAlive(each.peerId),
-  )
-  const votes = voters.includes(peer) && (hasReplacement || 2 * staying.length <= voters.length)
+  // Several voters that left before the log removed them could take the quorum with them.
+  const votes = parts.voters().includes(peer)
   const moved = member.mayDegrade === true ? unsafe === 0 && targets.length > 0 : slots === 0 && blocks === 0
   const { name, state, draining } = member
   return {

@@ -183,8 +183,6 @@ class RunningPeer implements Peer {
         bytesPerSecond: options.copyBytesPerSecond,
       }),
       readBarrier: barrier => meshLog.readBarrier(barrier),
-      leads: () => meshLog.log.status().role === 'leader',
-      handOver: () => meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
       onDrained: () => {
         void this.#leaveMesh().then(() => this.#drained.resolve())
       },

@@ -26,10 +26,10 @@ function progressOfA(draining, suspected) {
 }
 
 test.each([
-  ['waits for its replacement', 'a', '', false],
-  ['leaves without one if a majority stays', 'ab', 'f', true],
-  ['stays if the draining voters would take the majority with them', 'abc', 'f', false],
-  ['stays if the majority needs it because others are unresponsive', 'a', 'def', false],
-])('a draining voter %s', async (_, draining, suspected, done) => {
-  expect(await progressOfA(draining, suspected)).toMatchObject({ done, votes: !done })
+  ['waits for its replacement', 'a', ''],
+  ['waits for its removal if there is no replacement', 'ab', 'f'],
+  ['stays if the draining voters would take the majority with them', 'abc', 'f'],
+  ['stays if the majority needs it because others are unresponsive', 'a', 'def'],
+])('a draining voter %s', async (_, draining, suspected) => {
+  expect(await progressOfA(draining, suspected)).toMatchObject({ done: false, votes: true })
 })
