@@ -15,6 +15,8 @@ export interface SharedBroadcast {
 }
 
 export interface BroadcastsOptions extends BroadcastFetchPorts, RowFetcherPorts {
+  /** A member's host label. */
+  hostOf?: ((peer: string) => string | undefined) | undefined
   /** The spill directory. The caller empties it at start-up and shutdown. */
   directory: string
   /** The memory budget. Above it, the least recently used broadcasts spill to disk. */
@@ -174,7 +176,8 @@ export class Broadcasts {
     if (sizeBytes === undefined) return { state: 'unknown' }
     const nowMs = systemClock.nowMs()
     const chain =
-      this.#chains.get(id) ?? new BroadcastChain(self, sizeBytes, incoming?.receivedBytes ?? sizeBytes, nowMs)
+      this.#chains.get(id) ??
+      new BroadcastChain(self, sizeBytes, incoming?.receivedBytes ?? sizeBytes, nowMs, this.#options.hostOf)
     this.#chains.set(id, chain)
     const source = chain.step({ peer, receivedBytes, failed }, nowMs)
     return { state: 'tracked', source, movedBytes: chain.movedBytes }

@@ -10,6 +10,7 @@ export interface ChainReport {
 
 interface Member {
   readonly peer: string
+  readonly host: string
   readonly joined: { atMs: number; receivedBytes: number }
   reportedMs: number
   receivedBytes: number
@@ -24,17 +25,26 @@ interface Member {
 /**
  * Assigns each peer its source for a broadcast. Peers form a pipeline behind the tracker in order of arrival, so each
  * link carries the value once. An unresponsive peer is removed. A slow one becomes a leaf, which reads from the end of
- * the chain and serves no other peer.
+ * the chain and serves no other host. Only the first peer of a host reads from another host.
  */
 export class BroadcastChain {
   readonly #tracker: string
   readonly #sizeBytes: number
+  readonly #hostOf: (peer: string) => string | undefined
   readonly #members = new Map<string, Member>()
   /** The tracker first. Members that are not in it are leaves. */
   #chain: Member[] = []
   #movedBytes = 0
 
-  constructor(tracker: string, sizeBytes: number, receivedBytes: number, nowMs: number) {
+  /** @param hostOf A peer without a known host counts as a host of its own. */
+  constructor(
+    tracker: string,
+    sizeBytes: number,
+    receivedBytes: number,
+    nowMs: number,
+    hostOf: (peer: string) => string | undefined = () => undefined,
+  ) {
+    this.#hostOf = hostOf
     this.#tracker = tracker
     this.#sizeBytes = sizeBytes
     this.#join(tracker, receivedBytes, nowMs)
@@ -74,6 +84,7 @@ export class BroadcastChain {
   #join(peer: string, receivedBytes: number, nowMs: number): Member {
     const member: Member = {
       peer,
+      host: this.#hostOf(peer) ?? peer,
       joined: { atMs: nowMs, receivedBytes },
       reportedMs: nowMs,
       receivedBytes,
@@ -81,8 +92,10 @@ export class BroadcastChain {
       slowReports: 0,
       slowFollower: undefined,
     }
+    const isNear = ({ host }: Member): boolean => host === member.host
+    const isOnSlowHost = this.#members.values().some(isNear) && !this.#chain.some(isNear)
     this.#members.set(peer, member)
-    this.#chain.push(member)
+    if (!isOnSlowHost) this.#chain.push(member)
     return member
   }
 
@@ -107,8 +120,15 @@ export class BroadcastChain {
     const before = source.slowFollower
     if (before === undefined || rate > 2 * before || before > 2 * rate) {
       source.slowFollower = rate
-      this.#unlink(member)
-    } else if (source.peer !== this.#tracker) this.#unlink(source)
+      this.#demote(member, source)
+    } else if (source.peer !== this.#tracker) this.#demote(source, member)
+  }
+
+  /** The peers of a host share its link, so a slow hop between hosts makes leaves of all of them. */
+  #demote(slow: Member, otherEnd: Member): void {
+    const affected =
+      slow.host === otherEnd.host ? [slow] : this.#chain.slice(1).filter(({ host }) => host === slow.host)
+    for (const member of affected) this.#unlink(member)
   }
 
   #unlink(member: Member): void {
@@ -123,7 +143,18 @@ export class BroadcastChain {
     )
     // A leaf does not switch to a newcomer, which has fewer bytes than the leaf.
     if (place === -1 && member.source !== undefined && ahead.includes(member.source)) return member.source
-    return ahead.at(-1) ?? this.#chain[0]!
+    const isNear = ({ host, peer }: Member): boolean => host === member.host && !failed.includes(peer)
+    const near = ahead.findLast(isNear) ?? (place === -1 ? this.#before(member).findLast(isNear) : undefined)
+    if (near !== undefined) return near
+    // Hosts form a pipeline too, so that each uploads the value once.
+    const [firstOfLastHost] = [...Map.groupBy(ahead, ({ host }) => host).values()].at(-1) ?? []
+    return firstOfLastHost ?? this.#chain[0]!
+  }
+
+  /** The members that arrived earlier. Reading only from these rules out cycles among leaves. */
+  #before(member: Member): Member[] {
+    const all = [...this.#members.values()]
+    return all.slice(0, all.indexOf(member))
   }
 }
 

@@ -8,6 +8,8 @@ export interface ExecutorPorts {
   transport: Transport
   /** True of peers on other hosts. */
   isFar(peer: PeerId): boolean
+  /** A member's host label. */
+  hostOf?: (peer: string) => string | undefined
   /** The leader as this peer knows it. A task is reported to the leader at the time that it ends. */
   leader(): PeerId | undefined
   readBlock(

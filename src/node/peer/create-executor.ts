@@ -1,4 +1,4 @@
-import { asBlockId, hasLabels } from '../../base/index.ts'
+import { asBlockId, asPeerId, hasLabels } from '../../base/index.ts'
 import { type FileService, BLOCK_STORE_DEFAULTS } from '../../dht/index.ts'
 import { PEER } from '../config.ts'
 import { replicaTargets } from '../executor/cache/replica-targets.ts'
@@ -44,6 +44,7 @@ export function createExecutor(
       transport,
       leader: () => meshLog.log.leader()?.peerId,
       isFar: peer => isOnOtherHost(meshLog.state.members.member(self), meshLog.state.members.member(peer)),
+      hostOf: peer => meshLog.state.members.member(asPeerId(peer))?.labels.host,
       readSmallBlocks: (blockIds, signal, onRemote) =>
         files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
       readBlock: (blockId, range, _holders, signal) =>

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { BroadcastChain } from '../../../../src/node/broadcast/chain.machine.ts'
 import { BROADCAST } from '../../../../src/rdd/index.ts'
+import { below, seededRandom } from '../../../../src/base/index.ts'
 
 const SIZE = 24e6
 /** Bytes per ms: 20 Mbit/s. */
@@ -87,4 +88,40 @@ test('a peer is assigned the nearest source that it has not failed to read from'
   const ask = (peer: string, ...failed: string[]): string => chain.step({ peer, receivedBytes: 0, failed }, 0)
   expect([ask('p2'), ask('p3'), ask('p4')]).toEqual(['p1', 'p2', 'p3'])
   expect([ask('p4', 'p3'), ask('p4', 'p3', 'p2', 'p1')]).toEqual(['p2', 'p1'])
+})
+
+/** Peer `b2` is on host `b`. */
+function chainOverHosts(): BroadcastChain {
+  return new BroadcastChain('a1', SIZE, 0, 0, peer => peer[0])
+}
+
+test.each([1, 2, 3, 4, 5])(
+  'each host downloads and uploads once, in any order of arrival (seed %i)',
+  seed => {
+    const random = seededRandom(seed)
+    const chain = chainOverHosts()
+    const waiting = ['a', 'b', 'c', 'd', 'e'].flatMap(host => [2, 3, 4, 5].map(number => host + number))
+    const hops: string[] = []
+    while (waiting.length > 0) {
+      const [peer = ''] = waiting.splice(below(random, waiting.length), 1)
+      const source = chain.step({ peer, receivedBytes: 0, failed: [] }, 0)
+      if (source[0] !== peer[0]) hops.push(`${source[0]}${peer[0]}`)
+      chain.assertInvariants()
+    }
+    expect(hops.map(hop => hop.slice(1)).sort()).toEqual(['b', 'c', 'd', 'e'])
+    expect(new Set(hops.map(hop => hop[0])).size).toBe(4)
+  },
+)
+
+test('a slow host leaves the chain as a whole, and still downloads once', () => {
+  const chain = chainOverHosts()
+  let sources: string[] = []
+  let nowMs = 0
+  for (; nowMs < T / 2; nowMs += BROADCAST.reportMs)
+    sources = ['a1', 'b1', 'b2', 'c1'].map(peer =>
+      chain.step({ peer, receivedBytes: nowMs * (peer[0] === 'b' ? RATE / 10 : RATE), failed: [] }, nowMs),
+    )
+  expect(sources).toEqual(['a1', 'c1', 'b1', 'a1'])
+  expect(chain.step({ peer: 'b3', receivedBytes: 0, failed: [] }, nowMs)).toBe('b2')
+  expect(chain.step({ peer: 'b2', receivedBytes: 0, failed: ['b1'] }, nowMs)).toBe('c1')
 })
