@@ -31,15 +31,20 @@ export type {
 export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages/log-messages.ts'
 export type { MeshOperations } from './client/mesh-control.ts'
 export { MESH_DIRECTORY, MeshDirectory, type JoinedMesh, type LocalPeer } from './disk/mesh-directory.ts'
-export { defaultWorkers, thisMachine } from './machine.ts'
+export { defaultWorkers, thisMachine, type Machine } from './machine.ts'
 export { newMeshKey, writeMeshKey } from '../net/client.ts'
 export type { TaskIsolation } from './peer-options.ts'
 export type { FailureImpact, DrainProgress } from './messages/placement-messages.ts'
 export { isRunning, lockHolder, type ProcessRun } from './disk/process-lock.ts'
 export { connectivityOf, type Connectivity } from './status/connectivity.ts'
-export { pairLines } from './status/pair-lines.ts'
-export { replicaWarnings, peerWarnings, type HealthWarning } from './status/health-warnings.ts'
-export type { MeshReport, PeerVitals } from './messages/report-messages.ts'
+export { pairLines, someNames } from './status/pair-lines.ts'
+export {
+  LISTED_PEERS_MAX,
+  replicaWarnings,
+  peerWarnings,
+  type HealthWarning,
+} from './status/health-warnings.ts'
+export { isOverloaded, type MeshReport, type PeerVitals } from './messages/report-messages.ts'
 
 export interface ControlAttachOptions extends ControlOptions, ClientOptions {}
 

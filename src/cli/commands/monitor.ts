@@ -13,6 +13,7 @@ export function statusCommand(): Command {
       'refresh until Ctrl-C (default: every 2 s)',
       numberFrom('--watch', 0.1, 86_400),
     )
+    .option('--all', 'list every peer (default: a summary, above 20 members)')
     .option(
       '--check',
       'print only problems, for monitoring; exit code 0: well, 3: degraded, 4: critical, 1: no peer answers',

@@ -3,6 +3,8 @@ import { amountOf, resourcesText } from '../../base/resources.ts'
 import { byName } from '../../base/units.ts'
 import {
   connectivityOf,
+  LISTED_PEERS_MAX,
+  someNames,
   replicaWarnings,
   pairLines,
   peerWarnings,
@@ -18,6 +20,7 @@ import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
+import { loadSummary, notableMembers, overloadLines, shortened } from './status-summary.ts'
 import { watch } from './watch.ts'
 
 export { byName }
@@ -27,6 +30,8 @@ type MemberStatus = PeerStatus['members'][number]
 export interface StatusOptions {
   /** Refresh interval in seconds, or true for the default. */
   watch?: number | true
+  /** Lists every peer of a large mesh. */
+  all?: true
 }
 
 /**
@@ -34,8 +39,9 @@ export interface StatusOptions {
  */
 export async function showStatus(options: StatusOptions, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
+    const describe = options.all === true ? describeAll : describeReport
     if (options.watch !== undefined) {
-      await watch(async () => await mesh.report({ signal }), describeReport, options.watch, {
+      await watch(async () => await mesh.report({ signal }), describe, options.watch, {
         json: settings.json,
         signal,
       })
@@ -43,7 +49,7 @@ export async function showStatus(options: StatusOptions, settings: Settings): Pr
     }
     const report = await mesh.report({ signal })
     if (settings.json) printJson(statusJson(report))
-    else print(describeReport(report))
+    else print(describe(report))
   })
 }
 
@@ -73,25 +79,69 @@ export async function showLeader(settings: Settings): Promise<void> {
 }
 
 export function describeReport(report: MeshReport): string {
-  const { status } = report
-  const { members, name, version, upMs } = status
-  const vitals = vitalsOf(report)
-  const page = vitals.get(status.peerId)?.http
+  return report.status.members.length > LISTED_PEERS_MAX ? describeLarge(report) : describeAll(report)
+}
+
+function describeAll(report: MeshReport): string {
   return [
     ...describeLeader(report),
     '',
-    memberTable(status, vitals),
+    memberTable(report.status, vitalsOf(report)),
     '',
     ...describeFiles(report),
     ...slowLinks(report),
     ...localProcesses(report),
-    ...(page === undefined ? [] : [`web UI: ${page} (shoal open)`]),
+    ...webUi(report),
     ...healthWarningLines(report),
     '',
-    colors.dim(
-      `seen by ${name}: shoal ${version}, up ${humanMs(upMs)}, ${counted(members.length, 'member')}`,
-    ),
+    seenBy(report.status),
   ].join('\n')
+}
+
+/** Problems come first, and the length does not depend on the number of peers. */
+function describeLarge(report: MeshReport): string {
+  const { status } = report
+  const present = status.members.filter(({ state }) => state !== 'left')
+  const unwell = [...Map.groupBy(present, health)].filter(([state]) => state !== 'up')
+  const warnings = peerWarnings(report).toSorted((a, b) => a.level.localeCompare(b.level))
+  const problems = [
+    ...(status.leader === undefined ? [colors.red('no peer leads')] : []),
+    ...replicationProblems(report),
+    ...unwell.map(
+      ([state, of]) => `${counted(of.length, 'peer')} ${state}: ${someNames(of.map(({ name }) => name))}`,
+    ),
+    ...overloadLines(report),
+    ...shortened(warnings.map(colored)),
+    ...slowLinks(report),
+  ]
+  const members = notableMembers(report)
+  return [
+    ...(problems.length > 0
+      ? problems
+      : [colors.green(`no problems: ${counted(present.length, 'peer')} up`)]),
+    '',
+    ...describeLeader(report),
+    '',
+    memberTable({ ...status, members }, vitalsOf(report)),
+    colors.dim(`… and ${status.members.length - members.length} more (\`shoal status --all\` lists them)`),
+    '',
+    loadSummary(report),
+    ...describeFiles(report),
+    ...webUi(report),
+    '',
+    seenBy(status),
+  ].join('\n')
+}
+
+function webUi({ status, peers }: MeshReport): string[] {
+  const page = peers.find(({ peerId }) => peerId === status.peerId)?.vitals?.http
+  return page === undefined ? [] : [`web UI: ${page} (shoal open)`]
+}
+
+function seenBy({ members, name, version, upMs }: PeerStatus): string {
+  return colors.dim(
+    `seen by ${name}: shoal ${version}, up ${humanMs(upMs)}, ${counted(members.length, 'member')}`,
+  )
 }
 
 /** The leader, and how many voter failures the quorum can still tolerate. */
@@ -127,7 +177,11 @@ export function describeLeader(report: MeshReport): string[] {
 }
 
 export function slowLinks(report: MeshReport): string[] {
-  return pairLines(connectivityOf(report).pairs, 'slow')
+  const { pairs, overloaded } = connectivityOf(report)
+  const lines = pairLines(pairs, 'slow')
+  if (overloaded !== undefined)
+    lines.push(`${someNames(overloaded)} lacked processor time recently, which slows transfers`)
+  return lines
 }
 
 /** Stored data, its replication state, and disk usage. */
@@ -141,10 +195,9 @@ function describeFiles({ status, peers }: MeshReport): string[] {
   const parts = replicationProblems({ status, peers })
   if (parts.length === 0 && files.blocks === 0) parts.push('nothing is stored yet')
   else if (parts.length === 0) {
-    const isSilent = (peer: string): boolean =>
-      peers.some(({ peerId, vitals }) => peerId === peer && vitals === undefined)
+    const silent = new Set(peers.flatMap(({ peerId, vitals }) => (vitals === undefined ? [peerId] : [])))
     const isCertain = members.every(
-      ({ peerId, state, liveness }) => state !== 'up' || (liveness === 'alive' && !isSilent(peerId)),
+      ({ peerId, state, liveness }) => state !== 'up' || (liveness === 'alive' && !silent.has(peerId)),
     )
     parts.push(isCertain ? green('all there') : 'none is known to be lost, but not all peers answer')
   }
@@ -177,13 +230,13 @@ export function replicationProblems({ status: { files }, peers }: MeshReport): s
 
 /** Pids of the peers that listen only on loopback, and so must be on the attached peer's machine. */
 function localProcesses({ status: { members }, peers }: MeshReport): string[] {
-  const isLocal = (peer: string): boolean =>
-    members.some(
-      ({ peerId, addresses }) =>
-        peerId === peer && addresses.every(address => address.startsWith('/ip4/127.')),
-    )
+  const local = new Set(
+    members
+      .filter(({ addresses }) => addresses.every(address => address.startsWith('/ip4/127.')))
+      .map(({ peerId }) => peerId),
+  )
   const processes = peers.flatMap(({ peerId, name, vitals }) =>
-    vitals !== undefined && isLocal(peerId) ? [`${name} ${vitals.pid}`] : [],
+    vitals !== undefined && local.has(peerId) ? [`${name} ${vitals.pid}`] : [],
   )
   return processes.length === 0 ? [] : [`processes: ${processes.toSorted(byName).join(', ')}`]
 }

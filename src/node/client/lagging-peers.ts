@@ -8,10 +8,11 @@ const FIRST_PAUSE_MS = 50
  * Marks the peers that lag behind the log. Under write load most followers lack an entry at any moment, so the target
  * is the leader's initial applied index, and peers below it are polled for `catchUpMs`. So are peers that have not
  * heard from the leader, as they may only have been busy.
+ * @param poll Asks these peers again. Its result may include others, and lacks those that have died.
  */
 export async function markLagging(
   { status, peers }: MeshReport,
-  poll: () => Promise<ReportedPeer[]>,
+  poll: (only: string[]) => Promise<ReportedPeer[]>,
   { signal, catchUpMs = REPORT.catchUpMs }: AbortOptions & { catchUpMs?: number } = {},
 ): Promise<MeshReport['peers']> {
   const leaderAt = (all: readonly ReportedPeer[]): number =>
@@ -26,7 +27,10 @@ export async function markLagging(
   for (let pauseMs = FIRST_PAUSE_MS; latest.some(needsRecheck) && askedMs < endMs; pauseMs *= 2) {
     await sleep(Math.max(0, Math.min(pauseMs, endMs - systemClock.nowMs())), { signal })
     askedMs = systemClock.nowMs()
-    latest = await poll()
+    const asked = new Set(latest.filter(peer => needsRecheck(peer) || peer.peerId === status.leader))
+    const answers = await poll(Array.from(asked, ({ peerId }) => peerId))
+    const byId = new Map(answers.map(peer => [peer.peerId, peer]))
+    latest = latest.flatMap(peer => byId.get(peer.peerId) ?? (asked.has(peer) ? [] : peer))
   }
   const end = Math.max(goal, leaderAt(latest))
   return latest.map(peer =>

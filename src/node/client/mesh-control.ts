@@ -83,15 +83,15 @@ export class MeshControl implements AsyncDisposable {
     const [status, peers] = await Promise.all([this.status(options), this.#vitals(options)])
     const report = {
       status,
-      peers: await markLagging({ status, peers }, () => this.#vitals(options), options),
+      peers: await markLagging({ status, peers }, only => this.#vitals(options, only), options),
     }
     return { ...report, connectivity: connectivityOf(report) }
   }
 
-  async #vitals(options: AbortOptions): Promise<ReportedPeer[]> {
+  async #vitals(options: AbortOptions, only?: string[]): Promise<ReportedPeer[]> {
     const all: ReportedPeer[] = []
     for (;;) {
-      const request = { startAt: all.length }
+      const request = { startAt: all.length, ...(only !== undefined && { only }) }
       const { peers, more } = await this.#ask(meshVitals, request, options)
       all.push(...peers)
       if (!more || peers.length === 0) return all

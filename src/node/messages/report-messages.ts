@@ -7,6 +7,8 @@ import type { PeerStatus } from './log-messages.ts'
 const count = z.int().nonnegative()
 /** Human-readable reasons are truncated to this length. */
 const REASON_MAX = 1_000
+/** A machine that is merely busy stays below this. */
+const OVERLOADED_SLOWDOWN = 1.5
 
 const degradedLink = z.object({
   peer: z.string().max(128),
@@ -36,6 +38,12 @@ const peerVitals = z.object({
   resourcesInUse: resourcesSchema.optional(),
   /** CPU usage over the last few seconds, in cores. */
   cpuCores: z.number().nonnegative(),
+  /** The share of that time in which its main thread was busy. */
+  mainThreadUtilization: z.number().min(0).max(1).optional(),
+  /** The factor by which it stretches its timeouts: above 1 while it lacks processor time. */
+  slowdown: z.number().min(1).optional(),
+  /** It was overloaded in the last ten minutes, which is how long a link's measured rate is kept. */
+  wasOverloaded: z.boolean().optional(),
   rssBytes: count,
   /** The highest value since the process began. */
   rssPeakBytes: count,
@@ -87,8 +95,13 @@ const peerVitals = z.object({
 export type PeerVitals = z.infer<typeof peerVitals>
 
 /** True if a peer has had no recent contact with a leader, although it may know of one from gossip. */
-export function missesLeader(peer: Pick<PeerVitals, 'leaderSilentMs'> | undefined): boolean {
-  return (peer?.leaderSilentMs ?? 0) >= REPORT.leaderSilentMs
+export function missesLeader(peer: Pick<PeerVitals, 'leaderSilentMs' | 'slowdown'> | undefined): boolean {
+  return (peer?.leaderSilentMs ?? 0) >= REPORT.leaderSilentMs * (peer?.slowdown ?? 1)
+}
+
+/** True if a peer lacks so much processor time that its links would seem slow. */
+export function isOverloaded(peer: Pick<PeerVitals, 'slowdown'> | undefined): boolean {
+  return (peer?.slowdown ?? 1) >= OVERLOADED_SLOWDOWN
 }
 
 export const vitals = message({
@@ -106,7 +119,11 @@ export type ReportedPeer = z.infer<typeof reportedPeer>
 export const meshVitals = message({
   name: 'node.vitals.all',
   from: 'everyone',
-  request: z.object({ startAt: count }),
+  request: z.object({
+    startAt: count,
+    /** The members to ask, instead of all. Peers of 0.3.0 ignore it. */
+    only: z.array(z.string().max(128)).optional(),
+  }),
   reply: z.object({ peers: z.array(reportedPeer).max(REPORT.pagePeers), more: z.boolean() }),
 })
 

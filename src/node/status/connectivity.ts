@@ -17,6 +17,8 @@ export interface Connectivity {
   mayBeLost: number
   /** Names of the peers that the quorum depends on only because other voters have no direct link. */
   indispensable: string[]
+  /** Names of the peers whose links seem slow because they lacked processor time. These links are not in `pairs`. */
+  overloaded?: string[]
 }
 
 interface Edge extends Omit<DegradedLink, 'peer'> {
@@ -32,7 +34,14 @@ export function connectivityOf(report: MeshReport): Connectivity {
   const nameOf = (peer: string): string => names.get(peer) ?? peer.slice(-6)
   const alive = new Set(members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])))
   const edges = edgesOf(report).filter(({ ends }) => ends.every(peer => alive.has(peer)))
+  const starved = new Set(
+    report.peers.flatMap(({ peerId, vitals }) => (vitals?.wasOverloaded === true ? [peerId] : [])),
+  )
+  const causesOf = ({ ends, state }: Edge): string[] =>
+    state === 'slow' ? ends.filter(peer => starved.has(peer)) : []
+  const overloaded = [...new Set(edges.flatMap(causesOf))].map(nameOf).sort(byName)
   const pairs = edges
+    .filter(edge => causesOf(edge).length === 0)
     .map(({ ends: [a, b], relay, ...rest }): DegradedPair => {
       const [x, y] = [nameOf(a), nameOf(b)]
       const peers: DegradedPair['peers'] = byName(x, y) <= 0 ? [x, y] : [y, x]
@@ -42,7 +51,12 @@ export function connectivityOf(report: MeshReport): Connectivity {
   const here = voters.filter(voter => alive.has(voter))
   const gaps = edges.filter(({ ends, state }) => state !== 'slow' && ends.every(peer => here.includes(peer)))
   const { mayBeLost, indispensable } = marginOf(here, Math.floor(voters.length / 2) + 1, gaps)
-  return { pairs, mayBeLost, indispensable: indispensable.map(nameOf).sort(byName) }
+  return {
+    pairs,
+    mayBeLost,
+    indispensable: indispensable.map(nameOf).sort(byName),
+    ...(overloaded.length > 0 && { overloaded }),
+  }
 }
 
 function edgesOf({ peers }: MeshReport): Edge[] {

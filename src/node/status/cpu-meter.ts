@@ -1,13 +1,12 @@
 import type { Clock } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 
-/** Measures a process's CPU usage in cores, over a sliding window. */
-export class CpuMeter implements Disposable {
+/** Measures CPU usage in cores, over a sliding window. */
+export class CpuMeter {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #spentMs: () => number
   #before: { atMs: number; spentMs: number }
   #last: { atMs: number; spentMs: number }
-  #timer: NodeJS.Timeout | undefined
 
   /** @param spentMs processor time so far */
   constructor(clock: Pick<Clock, 'nowMs'>, spentMs: () => number) {
@@ -16,13 +15,9 @@ export class CpuMeter implements Disposable {
     this.#before = this.#last = this.#now()
   }
 
-  start(): void {
-    this.#timer = setInterval(() => this.sample(), REPORT.cpuWindowMs)
-    this.#timer.unref()
-  }
-
-  /** Starts a new window. The measurement includes the previous one, so it always spans a full window. */
+  /** Starts a new window if one is due. The measurement includes the previous one, so it always spans a full window. */
   sample(): void {
+    if (this.#clock.nowMs() - this.#last.atMs < REPORT.cpuWindowMs) return
     this.#before = this.#last
     this.#last = this.#now()
   }
@@ -31,10 +26,6 @@ export class CpuMeter implements Disposable {
     const { atMs, spentMs } = this.#now()
     const tookMs = atMs - this.#before.atMs
     return tookMs <= 0 ? 0 : Math.max(0, (spentMs - this.#before.spentMs) / tookMs)
-  }
-
-  [Symbol.dispose](): void {
-    clearInterval(this.#timer)
   }
 
   #now(): { atMs: number; spentMs: number } {

@@ -9,18 +9,23 @@ export interface HealthWarning {
   text: string
 }
 
+/** The status of a larger mesh is summarized. */
+export const LISTED_PEERS_MAX = 20
+
 const warn = (text: string): HealthWarning => ({ level: 'warn', text })
 const bad = (text: string): HealthWarning => ({ level: 'bad', text })
 
 /** Warnings about peers and the links between them. */
 export function peerWarnings({ status, peers }: MeshReport): HealthWarning[] {
   const found: HealthWarning[] = []
+  const alive = new Set(
+    status.members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])),
+  )
   for (const { name, peerId, vitals, behind } of peers) {
     if (behind !== undefined)
       found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
     if (vitals !== undefined) found.push(...ofPeer(name, vitals))
-    else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
-      found.push(warn(`${name} did not report its state`))
+    else if (alive.has(peerId)) found.push(warn(`${name} did not report its state`))
   }
   return [
     ...linkWarnings({ status, peers }),
@@ -71,7 +76,9 @@ function mixedVersions(
     if (vitals !== undefined) names.set(version, [...(names.get(version) ?? []), name])
   }
   if (names.size < 2) return []
-  const each = [...names].map(([version, of]) => `${of.toSorted(byName).join(', ')} with ${version}`)
+  const listed = (of: string[]): string =>
+    peers.length > LISTED_PEERS_MAX ? someNames(of) : of.toSorted(byName).join(', ')
+  const each = [...names].map(([version, of]) => `${listed(of)} with ${version}`)
   return [warn(`${meaning}: ${each.join('; ')}`)]
 }
 

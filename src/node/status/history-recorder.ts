@@ -1,6 +1,7 @@
 import { HISTORY } from '../config.ts'
 import { peerHistory, type MeshEvent, type PeerSample } from '../messages/history-messages.ts'
 import type { PeerStatus } from '../messages/log-messages.ts'
+import { SAMPLING } from './config.ts'
 import { processorMs } from './cpu-meter.ts'
 import { MeshEventHistory } from './mesh-event-history.machine.ts'
 import { replicaCounts, memberStatus, type StatusParts } from './peer-status.ts'
@@ -10,23 +11,30 @@ type RecorderParts = StatusParts & { runningTasks(): number }
 /** Records this peer's recent samples and the mesh events that it observes, in memory only. */
 export class HistoryRecorder implements Disposable {
   readonly #parts: RecorderParts
+  readonly #onSample: () => void
   readonly #events = new MeshEventHistory()
   readonly #samples: PeerSample[] = []
   #spent = { atMs: 0, processorMs: 0 }
   #usedBytes = 0
   #isMeasuring = false
+  #isIdle = false
+  /** Something has happened since the last tick. */
+  #wasWoken = false
   /** The applied index at the last observation; undefined before the first. */
   #observedIndex: number | undefined
   #timer: NodeJS.Timeout | undefined
   #debounce: NodeJS.Timeout | undefined
 
-  constructor(parts: RecorderParts) {
+  /** @param onSample Lets other meters share this timer. */
+  constructor(parts: RecorderParts, onSample: () => void) {
+    this.#onSample = onSample
     this.#parts = parts
   }
 
   start(): void {
     const { transport, meshLog, membership } = this.#parts
     transport.handle(peerHistory, ({ head: { lastMs = Infinity, withEvents } }) => {
+      this.#wake()
       if (withEvents) this.#observe()
       const nowMs = Date.now()
       return {
@@ -35,33 +43,71 @@ export class HistoryRecorder implements Disposable {
         events: withEvents ? this.#events.since(nowMs - lastMs) : [],
       }
     })
+    meshLog.onApplied(() => this.#wake())
     // An election can start and finish between two samples.
     meshLog.onLeader(() => this.#observeSoon())
     membership.onChange(() => this.#observeSoon())
     this.#cores()
     void this.#measureStore()
-    this.#timer = setInterval(() => {
-      this.#sample()
-      if (meshLog.log.status().appliedIndex !== this.#observedIndex) this.#observe()
-    }, HISTORY.sampleEveryMs).unref()
+    this.#schedule()
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
     clearTimeout(this.#debounce)
+    this.#isIdle = false
     this.#observedIndex = undefined
   }
 
-  #sample(): void {
-    this.#samples.push({
+  #schedule(): void {
+    clearTimeout(this.#timer)
+    const pauseMs = this.#isIdle ? SAMPLING.idleEveryMs : HISTORY.sampleEveryMs
+    this.#timer = setTimeout(() => this.#tick(), pauseMs).unref()
+  }
+
+  #tick(): void {
+    const { log, state } = this.#parts.meshLog
+    const { cpuCores, runningTasks } = this.#sample()
+    const hasChanged = log.status().appliedIndex !== this.#observedIndex
+    if (hasChanged) this.#observe()
+    this.#isIdle =
+      !hasChanged &&
+      !this.#wasWoken &&
+      runningTasks === 0 &&
+      cpuCores < SAMPLING.idleCores &&
+      !state.jobs.list().some(({ status }) => status === 'running')
+    this.#wasWoken = false
+    this.#schedule()
+  }
+
+  #wake(): void {
+    this.#wasWoken = true
+    if (!this.#isIdle) return
+    // Closes the idle period, so that the coming work is not averaged over it.
+    if (this.#parts.clock.nowMs() - this.#spent.atMs >= HISTORY.sampleEveryMs) this.#sample()
+    this.#isIdle = false
+    this.#schedule()
+  }
+
+  /** Fills an idle period with its mean, because readers take a gap between samples for downtime. */
+  #sample(): PeerSample {
+    const idleMs = this.#isIdle
+      ? Math.min(this.#parts.clock.nowMs() - this.#spent.atMs, SAMPLING.idleEveryMs)
+      : 0
+    const sample = {
       timeMs: Date.now(),
       cpuCores: this.#cores(),
       runningTasks: this.#parts.runningTasks(),
       rssBytes: process.memoryUsage.rss() + this.#parts.workerUsage().residentBytes,
       usedBytes: this.#usedBytes,
-    })
-    if (this.#samples.length > HISTORY.samplesMax) this.#samples.shift()
+    }
+    for (let back = Math.round(idleMs / HISTORY.sampleEveryMs) - 1; back > 0; back--)
+      this.#samples.push({ ...sample, timeMs: sample.timeMs - back * HISTORY.sampleEveryMs, runningTasks: 0 })
+    this.#samples.push(sample)
+    this.#samples.splice(0, this.#samples.length - HISTORY.samplesMax)
+    this.#onSample()
     void this.#measureStore()
+    return sample
   }
 
   /** CPU usage since the last call, rounded to hundredths of a core. */
@@ -84,6 +130,7 @@ export class HistoryRecorder implements Disposable {
   }
 
   #observeSoon(): void {
+    this.#wake()
     // A peer that has just started is still catching up, and its changes are not mesh events.
     if (this.#observedIndex === undefined) return
     this.#debounce ??= setTimeout(() => {

@@ -1,11 +1,13 @@
-import { asPeerId, hasLabels, type Resources, inParallel } from '../../base/index.ts'
+import { asPeerId, hasLabels, type Resources, inParallel, slowdown } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import { SAMPLING } from './config.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
 import { HistoryRecorder } from './history-recorder.ts'
 import { leaderSilence, type StatusParts, countOwnedSlots } from './peer-status.ts'
 import { degradedLinks, type LinkSource } from './degraded-links.ts'
 import {
+  isOverloaded,
   meshVitals,
   vitals,
   type PeerVitals,
@@ -33,19 +35,23 @@ export interface ReporterParts extends StatusParts {
 export class PeerReporter implements Disposable {
   readonly #parts: ReporterParts
   readonly #cpu: CpuMeter
+  readonly #mainThread: CpuMeter
   readonly #history: HistoryRecorder
+  #overloadedMs = -Infinity
 
   constructor(parts: ReporterParts) {
     this.#parts = parts
-    this.#history = new HistoryRecorder(parts)
+    this.#history = new HistoryRecorder(parts, () => this.#sample())
+    this.#mainThread = new CpuMeter(parts.clock, () => performance.eventLoopUtilization().active)
     this.#cpu = new CpuMeter(parts.clock, () => processorMs() + parts.workerUsage().processorMs)
   }
 
   start(): void {
     const { transport } = this.#parts
     transport.handle(vitals, () => this.#vitals())
-    transport.handle(meshVitals, async ({ head: { startAt }, signal }) => {
-      const live = this.#liveMembers()
+    transport.handle(meshVitals, async ({ head: { startAt, only }, signal }) => {
+      const wanted = only && new Set(only)
+      const live = this.#liveMembers().filter(({ peerId }) => wanted?.has(peerId) ?? true)
       const page = live.slice(startAt, startAt + REPORT.pagePeers)
       let links = 0
       const peers = (await this.#ask(page, signal)).filter(
@@ -53,13 +59,17 @@ export class PeerReporter implements Disposable {
       )
       return { peers, more: startAt + peers.length < live.length }
     })
-    this.#cpu.start()
     this.#history.start()
   }
 
   [Symbol.dispose](): void {
-    this.#cpu[Symbol.dispose]()
     this.#history[Symbol.dispose]()
+  }
+
+  #sample(): void {
+    this.#cpu.sample()
+    this.#mainThread.sample()
+    if (isOverloaded({ slowdown: slowdown() })) this.#overloadedMs = this.#parts.clock.nowMs()
   }
 
   /** Members to ask, in the order in which they joined. */
@@ -114,6 +124,7 @@ export class PeerReporter implements Disposable {
     const { damaged, damagedCount, scrub, ...store } = await this.#parts.blocks()
     // `damaged` is truncated, so only `damagedCount` is exact when there are many.
     const corrupt = damaged.filter(({ state }) => state === 'corrupt').length
+    this.#sample()
     const duckdb = duckdbVersion()
     return {
       version,
@@ -125,6 +136,9 @@ export class PeerReporter implements Disposable {
       runningTasks: this.#parts.runningTasks(),
       ...(hasLabels(resources) && { resources, resourcesInUse: this.#parts.resourcesInUse() }),
       cpuCores: this.#cpu.cores(),
+      mainThreadUtilization: Math.min(1, this.#mainThread.cores()),
+      slowdown: slowdown(),
+      wasOverloaded: clock.nowMs() - this.#overloadedMs < SAMPLING.overloadMemoryMs,
       rssBytes: process.memoryUsage.rss() + this.#parts.workerUsage().residentBytes,
       // The system counts in KiB.
       rssPeakBytes: process.resourceUsage().maxRSS * 1024,

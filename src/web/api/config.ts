@@ -3,6 +3,8 @@
 export const PAGE = {
   /** How often a peer polls the mesh state, once for all open pages. With none open it does not poll. */
   meshEveryMs: 2_000,
+  /** A large mesh is polled less often, at this interval for each member, unless its members or its leader change. */
+  meshEveryMsPerMember: 100,
   /** How often it polls the job list. */
   jobsEveryMs: 500,
   /** Above this many files, placement is polled only every `placementEveryMs`. */

@@ -42,15 +42,28 @@ export class MeshPoller {
     this.#subscribers++
     if (this.#polling === undefined) {
       const { signal } = (this.#polling = new AbortController())
-      void this.#repeat(PAGE.meshEveryMs, signal, () => this.#pollPeers(signal))
-      void this.#repeat(PAGE.meshEveryMs, signal, async () => {
-        this.#publish('news', await this.#mesh.history({ lastMs: PAGE.historyWindowMs, signal }))
+      this.#repeatPaced(signal, () => this.#pollPeers(signal))
+      this.#repeatPaced(signal, async sinceMs => {
+        this.#publish('news', await this.#mesh.history({ lastMs: PAGE.historyWindowMs + sinceMs, signal }))
       })
       void this.#repeat(PAGE.jobsEveryMs, signal, async () => {
         this.#publish('jobs', this.#outlines.add(await this.#mesh.jobs({ signal }), signal))
       })
     }
     return { [Symbol.dispose]: () => void this.#subscribers-- }
+  }
+
+  /** For polls that ask every peer. Their requests per second stay the same as the mesh grows. */
+  #repeatPaced(signal: AbortSignal, poll: (sinceMs: number) => Promise<void>): void {
+    let last = { atMs: performance.now(), outline: '' }
+    void this.#repeat(PAGE.meshEveryMs, signal, async () => {
+      const { leader, members } = await this.#mesh.status({ signal })
+      const outline = JSON.stringify([leader, members.map(({ state, liveness }) => [state, liveness])])
+      const atMs = performance.now()
+      if (outline === last.outline && atMs - last.atMs < members.length * PAGE.meshEveryMsPerMember) return
+      await poll(atMs - last.atMs)
+      last = { atMs, outline }
+    })
   }
 
   async #repeat(everyMs: number, signal: AbortSignal, poll: () => Promise<void>): Promise<void> {
@@ -82,13 +95,17 @@ export class MeshPoller {
 
 function otherServers({ peerId: self, members, peers }: MeshState): OtherServers['doors'] {
   const here = members.find(({ peerId }) => peerId === self)?.host
-  const neighbours = members.filter(
-    ({ host, addresses }) => host === here || addresses.every(address => address.startsWith('/ip4/127.')),
+  const neighbours = new Set(
+    members
+      .filter(
+        ({ host, addresses }) => host === here || addresses.every(address => address.startsWith('/ip4/127.')),
+      )
+      .map(({ peerId }) => peerId),
   )
   return peers.flatMap(({ peerId, name, vitals }) => {
     const url = vitals?.http
     if (peerId === self || url === undefined || !/^https?:\/\//.test(url)) return []
     const isLoopback = /\/\/(?:127\.|localhost:|\[::1\])/.test(url)
-    return isLoopback && !neighbours.some(member => member.peerId === peerId) ? { name } : { name, url }
+    return isLoopback && !neighbours.has(peerId) ? { name } : { name, url }
   })
 }

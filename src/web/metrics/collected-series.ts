@@ -34,6 +34,14 @@ const PEER = {
     'Time in which the thread that carries gossip and files was busy.',
     () => performance.eventLoopUtilization().active / 1000,
   ),
+  shoal_main_thread_utilization_ratio: one(
+    'Share of the last seconds in which that thread was busy, from 0 to 1.',
+    ({ vitals }) => vitals.mainThreadUtilization ?? 0,
+  ),
+  shoal_slowdown_ratio: one(
+    'Factor by which this peer stretches its timeouts; above 1 while it lacks processor time.',
+    ({ vitals }) => vitals.slowdown ?? 1,
+  ),
   shoal_connections: by(
     'role',
     'Open connections to other peers and to clients.',

@@ -51,7 +51,9 @@ export function countRequests(registry: Registry): RequestWatcher {
   }
   for (const kind of Object.values(KINDS))
     for (const direction of ['in', 'out']) served.inc({ kind, direction }, 0)
-  return type => {
+  return name => {
+    // Exactly-once puts and appends count as the plain ones.
+    const type = name.replace(/\.once$/, '')
     const kind = KINDS[type]
     const [, operation] = /^dht\.(?:file|namespace)\.(.+)/.exec(type) ?? []
     if (kind === undefined && operation === undefined) return undefined

@@ -618,3 +618,56 @@ describe('a mesh in which not everybody reaches everybody', () => {
     expect(reasons[4]).toBe('further relayed pairs: 325 (`shoal status --json` lists all)')
   })
 })
+
+describe('a mesh of 100 peers', () => {
+  const large = (
+    members: (number: number) => Partial<Member>,
+    load: (number: number) => Partial<PeerVitals>,
+  ): MeshReport => {
+    const all = Array.from({ length: 100 }, (_, at) => member(at + 1, members(at + 1)))
+    const peers = all.flatMap(({ peerId, name, liveness }, at) =>
+      liveness === 'alive' ? { peerId, name, vitals: vitals(load(at + 1)) } : [],
+    )
+    return { status: { ...STATUS, members: all }, peers }
+  }
+  const usual = (): object => ({})
+
+  test('has a short status that begins with what is wrong', () => {
+    expect(plain(describeReport(large(usual, usual)))).toMatch(/^no problems: 100 peers up\n/)
+    const report = large(
+      number => (number > 97 ? { state: 'down', liveness: 'dead' } : {}),
+      number => ({ space: number === 90 ? 'full' : 'low', slowdown: number === 50 ? 4 : 1 }),
+    )
+    const lines = plain(describeReport(report)).split('\n')
+    expect(lines.slice(0, 3)).toEqual([
+      '3 peers down: p98, p99, p100',
+      'p50 lacks processor time',
+      'p90: its disk is full: it is read-only',
+    ])
+    expect(lines).toContainEqual(expect.stringMatching(/^p99 .* down/))
+    expect(lines.length).toBeLessThan(36)
+    expect(statusJson(report).members).toHaveLength(100)
+  })
+
+  test('is not asked again as a whole when one peer lags', async () => {
+    const asked: string[][] = []
+    const { peers } = large(usual, usual)
+    const lagging = large(usual, number => ({ appliedIndex: number === 70 ? 1 : 9 }))
+    const marked = await markLagging(lagging, async only => {
+      asked.push(only)
+      return peers.filter(({ peerId }) => only.includes(peerId))
+    })
+    expect(asked).toEqual([['id-2', 'id-70']])
+    expect(marked).toEqual(peers)
+  })
+})
+
+test('overload is reported instead of a slow link, but hides no broken one', () => {
+  const links: DegradedLink[] = [
+    { peer: 'id-2', state: 'slow', rttMs: 900 },
+    { peer: 'id-10', state: 'broken' },
+  ]
+  const { notes, reasons } = checkOf(withPeer(vitals({ links, wasOverloaded: true })))
+  expect(notes).toEqual(['p1 lacked processor time recently, which slows transfers'])
+  expect(plain(reasons.join())).toContain('p1 has no connection to p10')
+})

@@ -5,8 +5,8 @@ import { classes, el, type Child } from '../parts/el.ts'
 import { squareAt, type CardSize, type PeerPosition, type RingLayout } from './ring-layout.ts'
 import { around, xy } from './shapes.ts'
 
-/** Above this many peers, only the leader and unhealthy peers are labelled. */
-const NAMES_MAX = 60
+/** With less arc than this for each peer, in pixels, only the leader and unhealthy peers are labelled. */
+const NAME_ARC_MIN = 11
 
 export interface RingPeer {
   name: string
@@ -52,19 +52,24 @@ export function peerCard(
 export function peerDot(
   { name, state, leads, amount }: RingPeer,
   { at, turn }: PeerPosition,
-  { radius, width, places }: RingLayout,
+  { middle, radius, width, places }: RingLayout,
   most: number,
 ): Child {
   const isLeft = turn > 0.5
-  const isNamed = places.size <= NAMES_MAX || leads || state !== 'up'
+  const arc = (2 * Math.PI * Math.hypot(at[0] - middle[0], at[1] - middle[1])) / places.size
+  const isNotable = leads || state !== 'up'
+  const isNamed = arc >= NAME_ARC_MIN || isNotable
   const transform = `translate(${xy(around(at, turn, 10))}) rotate(${turn * 360 + (isLeft ? 90 : -90)})`
   const mark = state === 'up' ? (leads ? '♛ ' : '') : state === 'silent' ? '? ' : '✕ '
   return el(
     'g.dot',
     { key: name, class: classes(state, leads && 'leads') },
     el('title', `${name}: ${state}`),
-    el('path', { d: `M${xy(at)}L${xy(around(at, turn, (-0.28 * radius * amount) / most))}` }),
-    el('circle', { cx: at[0], cy: at[1], r: leads ? 5 : 3.5 }),
+    el('path', {
+      style: { strokeWidth: Math.min(5, arc / 2.5) },
+      d: `M${xy(at)}L${xy(around(at, turn, (-0.28 * radius * amount) / most))}`,
+    }),
+    el('circle', { cx: at[0], cy: at[1], r: isNotable ? 5 : Math.min(3.5, arc / 3) }),
     isNamed &&
       el(
         'text',

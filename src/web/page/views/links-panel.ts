@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks'
 import type { MeshState } from '../../api/api-types.ts'
 import { LINK_STATES, linksOf, type Links, type LinkState, type PoorLink } from '../model/links.ts'
-import { plural, shortName } from '../model/format.ts'
+import { listed, plural, shortName } from '../model/format.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'
@@ -30,6 +30,7 @@ export function LinksPanel({ mesh, isPresent }: { mesh: MeshState; isPresent: bo
   const { names, poor } = links
   if (names.length < 2) return undefined
   const hasMatrix = names.length <= MATRIX_PEERS_MAX
+  const { overloaded } = mesh.connectivity
   const more = poor.length - LINKS_SHOWN
   return panel(
     {
@@ -44,6 +45,8 @@ export function LinksPanel({ mesh, isPresent }: { mesh: MeshState; isPresent: bo
       hasMatrix && matrix(links),
       poor.length > 0 && el('ul.poor-links', poor.slice(0, LINKS_SHOWN).map(line)),
     ),
+    overloaded !== undefined &&
+      el('p.quiet', `${listed(overloaded)} lacked processor time recently, which slows transfers.`),
     more > 0 && el('p.quiet', `and ${plural(more, 'other pair')}: “shoal status --json” lists them`),
   )
 }

@@ -43,7 +43,7 @@ export function MeshView({
   const warningLines = [
     warnings.slice(0, WARNINGS_SHOWN).map(({ level, text }) => el('li', { class: level }, text)),
     warnings.length > WARNINGS_SHOWN &&
-      el('li.warn', `and ${warnings.length - WARNINGS_SHOWN} more: “shoal status” lists them`),
+      el('li.warn', `and ${warnings.length - WARNINGS_SHOWN} more: “shoal status --check” lists them`),
   ]
   const { level, head } = hasWarnings
     ? ({ level: 'warn', head: 'The mesh works, but needs attention.' } as const)

@@ -10,9 +10,9 @@ import { slider } from '../parts/slider.ts'
 import { table, type Column } from '../parts/table.ts'
 
 /**
- * Above this many peers, only the leader, unhealthy peers and the busiest are listed. A search field finds the others.
+ * Above this many peers, the leader, unhealthy peers and the busiest come first. The others are shown on request.
  */
-const ROWS_MAX = 100
+const ROWS_MAX = 20
 /** Maximum distance between the playhead and the sample shown for it. */
 const NEAR_MS = 3_000
 const EXPLAIN =
@@ -42,6 +42,7 @@ export function PeersPanel(props: PeersProps): Child {
     startMs,
   } = props
   const [wanted, setWanted] = useState('')
+  const [showsAll, showAll] = useState(false)
   const strips = useMemo(() => sparklinesOf(history, startMs), [history])
   const all = rowsOf(props)
   const left = percent(Math.max(0, atMs - startMs) / (history.nowMs - startMs))
@@ -105,7 +106,8 @@ export function PeersPanel(props: PeersProps): Child {
         onInput: ({ currentTarget }) => setWanted(currentTarget.value),
       }),
   ]
-  const rows = all.length > ROWS_MAX ? foremost(all.filter(({ name }) => name.includes(wanted))) : all
+  const found = all.length > ROWS_MAX ? notableFirst(all.filter(({ name }) => name.includes(wanted))) : all
+  const rows = showsAll ? found : found.slice(0, ROWS_MAX)
   return panel(
     { title: 'Peers', kind: 'of-peers', explain: EXPLAIN, beside },
     table(rows, columns, {
@@ -113,25 +115,35 @@ export function PeersPanel(props: PeersProps): Child {
       keyOf: ({ peerId }) => peerId,
       foot,
     }),
+    found.length > ROWS_MAX &&
+      el(
+        'p.quiet',
+        `${rows.length} of ${found.length} peers `,
+        el('button.link', { onClick: () => showAll(!showsAll) }, showsAll ? 'show fewer' : 'show all'),
+      ),
   )
 }
 
 function rowsOf({ mesh, history, moment, player: { atMs, isAtEnd } }: PeersProps): Row[] {
+  const reported = new Map(mesh.peers.map(({ peerId, vitals }) => [peerId, vitals]))
+  const sampled = new Map(history.peers.map(({ peerId, samples }) => [peerId, samples]))
+  const draining = new Set(mesh.members.filter(member => member.draining).map(({ peerId }) => peerId))
   return moment.peers.map(peer => {
-    const isIt = ({ peerId }: { peerId: string }): boolean => peerId === peer.peerId && peer.state === 'up'
-    const vitals = isAtEnd ? mesh.peers.find(isIt)?.vitals : undefined
+    if (peer.state !== 'up') return { ...peer, vitals: undefined, load: undefined, isDraining: false }
+    const vitals = isAtEnd ? reported.get(peer.peerId) : undefined
     const load = isAtEnd
       ? vitals && { ...vitals, usedBytes: vitals.store.usedBytes }
-      : history.peers.find(isIt)?.samples.find(({ timeMs }) => timeMs >= atMs && timeMs < atMs + NEAR_MS)
-    return { ...peer, vitals, load, isDraining: isAtEnd && mesh.members.find(isIt)?.draining === true }
+      : sampled.get(peer.peerId)?.find(({ timeMs }) => timeMs >= atMs && timeMs < atMs + NEAR_MS)
+    return { ...peer, vitals, load, isDraining: isAtEnd && draining.has(peer.peerId) }
   })
 }
 
-function foremost(rows: readonly Row[]): Row[] {
-  const weight = ({ state, leads, load }: Row): number =>
-    state !== 'up' || leads ? Number.MAX_SAFE_INTEGER : (load?.cpuCores ?? 0)
-  const shown = new Set(rows.toSorted((a, b) => weight(b) - weight(a)).slice(0, ROWS_MAX))
-  return rows.filter(row => shown.has(row))
+function notableFirst(rows: readonly Row[]): Row[] {
+  const rank = ({ state, leads, isDraining }: Row): number =>
+    leads ? 0 : state !== 'up' || isDraining ? 1 : 2
+  // Whole cores, so that idle peers do not change places at each update.
+  const cores = ({ load }: Row): number => Math.round(load?.cpuCores ?? 0)
+  return rows.toSorted((a, b) => rank(a) - rank(b) || cores(b) - cores(a))
 }
 
 function nameCell({ name, state, leads, isDraining }: Row): Child {

@@ -3,7 +3,7 @@ import { CpuMeter } from '../../../../src/node/status/cpu-meter.ts'
 
 test('busy cores are those of the last whole window and what came after it, not of all time', () => {
   let [nowMs, spentMs] = [0, 0]
-  using meter = new CpuMeter({ nowMs: () => nowMs }, () => spentMs)
+  const meter = new CpuMeter({ nowMs: () => nowMs }, () => spentMs)
   expect(meter.cores()).toBe(0)
   const run = (ms: number, cores: number): void => {
     nowMs += ms

@@ -1,0 +1,8 @@
+export const SAMPLING = {
+  /** How often an idle peer samples its load. A log entry, a membership change or a reader of its history ends the pause. */
+  idleEveryMs: 20_000,
+  /** A peer that uses fewer cores than this is idle, unless a job runs or the log grows. */
+  idleCores: 0.05,
+  /** How long after an overload a peer's links are not called slow: as long as a measured rate is kept. */
+  overloadMemoryMs: 600_000,
+} as const
