@@ -4,6 +4,7 @@ import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs, humanTime } from '../terminal/units.ts'
 import { timeline } from './job-timeline.ts'
+import { mainThreadLines } from './main-thread-lines.ts'
 import { skewLine } from './skew-line.ts'
 import { STATUS_COLORS } from './status-colors.ts'
 
@@ -29,6 +30,8 @@ export function describeJob(view: JobView & { advice?: string }, options: Report
   if (view.failures.length > 0) parts.push(failureList(view, nameOf))
   const skewed = view.stages.flatMap(stage => stage.skew.map(skew => `  ${skewLine(stage.id, skew)}`))
   if (skewed.length > 0) parts.push(titled('skew', skewed))
+  const limits = mainThreadLines(view, nameOf)
+  if (limits.length > 0) parts.push(titled('limited by the main thread', limits))
   if (view.notes.length > 0)
     parts.push(
       titled(

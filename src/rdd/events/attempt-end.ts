@@ -40,6 +40,8 @@ export function attemptEnd(
     startedMs: toTenth(startOf(metrics, times)),
   }
   if (metrics.largestKey !== undefined) figures.largestKey = metrics.largestKey
+  if (metrics.mainThreadLoad !== undefined)
+    figures.mainThreadLoad = Math.round(metrics.mainThreadLoad * 100) / 100
   if (metrics.worker !== undefined) figures.worker = metrics.worker
   if (metrics.readFrom !== undefined) figures.readFrom = metrics.readFrom
   else if (metrics.bytesRead > 0) figures.readFrom = 'disk'

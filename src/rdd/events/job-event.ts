@@ -40,6 +40,8 @@ const taskFigures = z.object({
   durationMs: amount,
   /** CPU time of the worker's thread. */
   cpuMs: amount,
+  /** The share of a core that the executor's main thread used meanwhile, from 0 to 1. It is 0 for very short attempts. */
+  mainThreadLoad: amount.exactOptional(),
   /** Bytes from files. */
   inBytes: amount,
   /** Rows from files, shuffles and memory. */

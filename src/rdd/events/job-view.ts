@@ -67,6 +67,8 @@ export interface PeerView {
   lost: number
   /** Total duration of its finished attempts. */
   taskMs: number
+  /** The part of it in which they did not compute, while the peer's main thread was saturated. */
+  mainThreadWaitMs: number
   inBytes: number
   inRecords: number
   spilledBytes: number
@@ -101,6 +103,8 @@ export type SpanListener = (span: Span, ended?: JobEventOf<'task-ended'>) => voi
 const SLOWEST_MAX = 10
 const FAILURES_MAX = 20
 const NOTES_MAX = 50
+/** From this share of a core on, requests mostly queue for the main thread. */
+const SATURATED_LOAD = 0.75
 
 /**
  * Folds the ordered events of one job into a `JobView`. The web UI runs it in the browser, so this file imports no
@@ -353,6 +357,8 @@ export class JobViewer {
     this.#countDone(id, partition)
     counts.done += 1
     counts.taskMs += figures.durationMs
+    if ((figures.mainThreadLoad ?? 0) >= SATURATED_LOAD)
+      counts.mainThreadWaitMs += Math.max(0, figures.durationMs - figures.cpuMs)
     counts.inBytes += figures.inBytes + figures.shuffleReadBytes
     counts.inRecords += figures.inRecords
     counts.spilledBytes += figures.spilledBytes
@@ -482,6 +488,7 @@ function emptyPeer(peer: string): PeerView {
     failed: 0,
     lost: 0,
     taskMs: 0,
+    mainThreadWaitMs: 0,
     inBytes: 0,
     inRecords: 0,
     spilledBytes: 0,

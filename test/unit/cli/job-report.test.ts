@@ -246,3 +246,15 @@ test('a skewed job gets one line when it is over, and a loop of them does not fi
   run('c/1', [9])
   expect(lines[1]).toContain('20 jobs before it were skewed as well. More: shoal job c/1')
 })
+
+test('the main thread is named only where it was saturated while tasks waited', () => {
+  const events = numbered([
+    ends(0, 0, 'A', 4_000, { durationMs: 4_000, cpuMs: 1_000, mainThreadLoad: 0.95 }),
+    ends(0, 1, 'B', 4_000, { durationMs: 4_000, cpuMs: 3_900, mainThreadLoad: 0.95 }),
+    ends(0, 2, 'C', 4_000, { durationMs: 4_000, cpuMs: 1_000, mainThreadLoad: 0.2 }),
+  ])
+  const text = (of: JobEvent[]): string =>
+    plain(describeJob(viewJob('abc/7', of), { nameOf, nowMs: 0, width: 100, timeline: false, silent: [] }))
+  expect(text(events)).toMatch(/limited by the main thread\n {2}on p1, tasks waited for 75 %.*\n.*--peers/)
+  expect(text(events.slice(1))).not.toContain('main thread')
+})

@@ -80,6 +80,8 @@ export const metrics = z.object({
   recordsWritten: z.number().exactOptional(),
   /** CPU time of the worker's thread. */
   cpuMs: z.number().exactOptional(),
+  /** The share of a core that the executor's main thread used while it had the attempt. */
+  mainThreadLoad: z.number().min(0).max(1).exactOptional(),
   /** Lines of console output that were forwarded, and those over the rate limit. */
   outputLines: count.exactOptional(),
   outputSuppressed: count.exactOptional(),
