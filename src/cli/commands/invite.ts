@@ -22,8 +22,15 @@ export function inviteCommand(): Command {
 
 export function joinCommand(): Command {
   const peerOptions = [
+    new Option(
+      '--peers <n>',
+      'number of peers, for a large machine; they divide --workers and --memory, and their ports count up (default: the previous number, or 1)',
+    ).argParser(wholeNumber('--peers', 1, 64)),
     new Option('--name <name>', 'peer name (default: the hostname)'),
-    new Option('--data <dir>', 'data directory (default: ~/.shoal/peers/NAME)'),
+    new Option(
+      '--data <dir>',
+      'data directory, or the parent of those of several peers (default: ~/.shoal/peers/NAME)',
+    ),
     new Option(
       '--listen <address>',
       'listen address (default: 0.0.0.0:4001, or a free port if that is taken)',
@@ -60,12 +67,16 @@ export function joinCommand(): Command {
     .option('--dir <dir>', 'directory that contains .shoal (default: SHOAL_HOME, or the home directory)')
   for (const option of peerOptions) command.addOption(option)
   const own = new Set([...names, 'client', 'dir'])
-  return shared(command, 'shoal join CODE', 'shoal join CODE --client', 'shoal join').action(
-    async (words: string[], all: JoinOptions, self: Command) => {
-      const options: JoinOptions = Object.fromEntries(Object.entries(all).filter(([name]) => own.has(name)))
-      const { joinMesh } = await import('../mesh/mesh-join.ts')
-      // A code that was line-wrapped arrives as several words.
-      await joinMesh(words.length === 0 ? undefined : words.join(''), options, settingsOf(self))
-    },
-  )
+  return shared(
+    command,
+    'shoal join CODE',
+    'shoal join CODE --peers 4',
+    'shoal join CODE --client',
+    'shoal join',
+  ).action(async (words: string[], all: JoinOptions, self: Command) => {
+    const options: JoinOptions = Object.fromEntries(Object.entries(all).filter(([name]) => own.has(name)))
+    const { joinMesh } = await import('../mesh/mesh-join.ts')
+    // A code that was line-wrapped arrives as several words.
+    await joinMesh(words.length === 0 ? undefined : words.join(''), options, settingsOf(self))
+  })
 }

@@ -108,8 +108,9 @@ export function startCommand(): Command {
     .description('Restart one local peer. It uses the options of its last start.')
     .argument('<peer>', 'peer name')
     .option('--dir <dir>', DIR)
+    .option('--foreground', 'run it in this process and log to standard error, as for a service manager')
   return shared(command, 'shoal start p2').action(
-    async (peer: string, options: { dir?: string }, self: Command) => {
+    async (peer: string, options: { dir?: string; foreground?: boolean }, self: Command) => {
       const { startOne } = await import('../peer/one-peer.ts')
       await startOne(peer, options, settingsOf(self))
     },

@@ -3,6 +3,7 @@ import { withDeadline } from '../../base/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import {
   attachControl,
+  LISTED_PEERS_MAX,
   MESH_DIRECTORY,
   MeshDirectory,
   type JoinedMesh,
@@ -12,10 +13,12 @@ import { acceptInvitation, isLoopback } from '../../node/invitations.ts'
 import {
   checkPeerOptions,
   isMember,
-  startJoinedPeer,
+  startJoinedPeers,
   untilMember,
+  type JoinedPeer,
   type JoinedPeerOptions,
 } from '../peer/joined-peer.ts'
+import { advisedPeers } from '../peer/machine-shares.ts'
 import type { Settings } from '../settings.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import { StatusLine } from '../terminal/status-line.ts'
@@ -34,7 +37,7 @@ const STATUS_TIMEOUT_MS = 10_000
 const ADDRESSES_MAX = 16
 
 /**
- * `shoal join`. Every step is idempotent, so the same command also resumes after a failure and restarts the peer after
+ * `shoal join`. Every step is idempotent, so the same command also resumes after a failure and restarts the peers after
  * a reboot.
  */
 export async function joinMesh(
@@ -50,7 +53,11 @@ export async function joinMesh(
     line.show('contacting the mesh …')
     const before =
       code === undefined ? await joinedBefore(directory) : await acceptInvitation(directory, code, { signal })
-    const staysClient = code === undefined && before.client === true && (await directory.names()).length === 0
+    const staysClient =
+      code === undefined &&
+      options.peers === undefined &&
+      before.client === true &&
+      (await directory.names()).length === 0
     const client = options.client ?? staysClient
     await directory.writeJoined({ ...before, client })
     const mayBeAlone = !client && (await isMember(directory))
@@ -62,16 +69,20 @@ export async function joinMesh(
     const addresses = status === undefined ? before.addresses : addressesOf(status, before)
     await directory.writeJoined({ ...before, client, addresses })
 
-    line.show('starting the peer …')
-    const peer = client ? undefined : await startJoinedPeer(directory, { options, addresses, status, signal })
-    if (peer !== undefined && settings.wait && (status?.leader !== undefined || !mayBeAlone)) {
+    line.show('starting …')
+    const peers = client ? [] : await startJoinedPeers(directory, { options, addresses, status, signal })
+    const waits = settings.wait && (status?.leader !== undefined || !mayBeAlone)
+    for (const peer of peers) {
       line.show(`waiting for ${peer.name} to be a member …`)
-      status = await untilMember(directory, peer, signal)
-    } else if (peer !== undefined) status = undefined
+      status = waits ? await untilMember(directory, peer, signal) : undefined
+    }
     line[Symbol.dispose]()
 
-    if (settings.json) printJson({ directory: directory.path, client, ...peer })
-    else report(directory, peer, status)
+    if (settings.json)
+      printJson({ directory: directory.path, client, ...peers[0], ...(peers.length > 1 && { peers }) })
+    else report(directory, peers, status)
+    if (peers.length === 1 && !mayBeAlone && options.peers === undefined)
+      adviseMorePeers(status?.workers ?? 0)
     if (MeshDirectory.find()?.path !== directory.path)
       note(`Commands in this folder do not use that mesh: run them in ${join(directory.path, '..')}.`)
   })
@@ -129,21 +140,45 @@ function addressesOf({ members }: PeerStatus, { addresses }: JoinedMesh): string
   return [...new Set([...worked, ...ranked.map(({ address }) => address)])].slice(0, ADDRESSES_MAX)
 }
 
+function adviseMorePeers(workers: number): void {
+  const peers = advisedPeers(workers)
+  if (peers === 1) return
+  note(
+    `\nOne peer cannot move data fast enough for ${workers} workers. To divide this machine, run \`shoal down\` and ` +
+      `\`shoal join --peers ${peers}\`. That needs ${peers} consecutive ports.`,
+  )
+}
+
 function report(
   directory: MeshDirectory,
-  peer: { name: string; started: boolean } | undefined,
+  peers: readonly JoinedPeer[],
   status: PeerStatus | undefined,
 ): void {
-  if (peer === undefined) print(`This machine is a client of the mesh. Its key is in ${directory.path}.\n`)
+  const names = peers.map(({ name }) => name)
+  const who = names.join(', ')
+  const form = (one: string, several: string): string => (peers.length === 1 ? one : several)
+  if (peers.length === 0) print(`This machine is a client of the mesh. Its key is in ${directory.path}.\n`)
   else if (status === undefined)
-    print(`${peer.name} runs. \`shoal status\` shows when it has found a leader.`)
-  else print(`${peer.name} ${peer.started ? 'has joined the mesh' : 'is in the mesh, and ran already'}.\n`)
-  if (status !== undefined) print(memberTable(status))
+    print(
+      `${who} ${form('runs', 'run')}. \`shoal status\` shows when ${form('it has', 'they have')} found a leader.`,
+    )
+  else if (peers.some(({ started }) => started)) print(`${who} ${form('has', 'have')} joined the mesh.\n`)
+  else print(`${who} ${form('is', 'are')} in the mesh, and ran already.\n`)
+  if (status !== undefined) {
+    const isSmall = status.members.length <= LISTED_PEERS_MAX
+    const members = status.members.filter(
+      ({ name, role }) => isSmall || role === 'leader' || names.includes(name),
+    )
+    print(memberTable({ ...status, members }))
+    if (!isSmall) print(colors.dim(`… and ${status.members.length - members.length} more`))
+  }
   const { cyan } = colors
   print(
     `${changeFolder(directory)}\n${cyan('shoal status')}   see the mesh\n${cyan('shoal repl')}     compute on it`,
   )
-  if (peer === undefined) return
-  print(`${cyan('shoal down')}     stop the peer; its data stays in ${directory.dataDirectory(peer.name)}`)
-  print(`${cyan('shoal join')}     start it again, as after a reboot`)
+  if (peers.length === 0) return
+  print(
+    `${cyan('shoal down')}     stop the ${form('peer; its', 'peers; their')} data stays in ${directory.dataDirectory(form(who, ''))}`,
+  )
+  print(`${cyan('shoal join')}     start ${form('it', 'them')} again, as after a reboot`)
 }

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
-import { mkdir, realpath, symlink } from 'node:fs/promises'
+import { lstat, mkdir, realpath, symlink } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { sleep } from '../../base/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { adaptiveClock } from '../../base/overload.ts'
 import {
   attachControl,
-  defaultWorkers,
   thisMachine,
   type LocalPeer,
   type MeshDirectory,
@@ -14,16 +14,25 @@ import {
 } from '../../node/control.ts'
 import { isLoopback, readMeshKeyFile, replaceSecretFile } from '../../node/invitations.ts'
 import { note } from '../terminal/terminal.ts'
-import { listenAddress, PEER_PORT } from './listen-address.ts'
+import { counted } from '../terminal/units.ts'
+import { PEER_PORT } from './listen-address.ts'
 import { runningPeers, startPeer, stopPeers, type StartOptions } from './local-peers.ts'
-import { checkPeerName, nameFromHost } from './peer-name.ts'
-import { readStartRecord } from './start-record.ts'
+import { machineShares } from './machine-shares.ts'
+import { checkPeerName, freeName, nameFromHost } from './peer-name.ts'
+import { readStartRecord, writeStartRecord, type StartRecord } from './start-record.ts'
 
 export interface JoinedPeerOptions extends Partial<
   Pick<StartOptions, 'name' | 'announce' | 'host' | 'zone' | 'workers' | 'memory' | 'resources' | 'http'>
 > {
   data?: string
   listen?: string
+  /** How many peers share this machine. @default those that it has, or 1 */
+  peers?: number
+}
+
+export interface JoinedPeer extends LocalPeer {
+  /** False if it ran already. */
+  started: boolean
 }
 
 interface JoinedPeerParts {
@@ -35,27 +44,62 @@ interface JoinedPeerParts {
   signal: AbortSignal
 }
 
+interface PeerPlan {
+  name: string
+  record: StartRecord
+  /** Where it listens if its default port is taken. */
+  spare: string | undefined
+}
+
 /** How long a running peer may take to become a member. */
 const MEMBER_TIMEOUT_MS = 60_000
 const POLL_MS = 100
 
 /** Validates the options before the single-use invitation is redeemed. @throws CONFIG_INVALID */
-export async function checkPeerOptions(
-  directory: MeshDirectory,
-  { name, data, listen }: JoinedPeerOptions,
-): Promise<void> {
+export async function checkPeerOptions(directory: MeshDirectory, options: JoinedPeerOptions): Promise<void> {
+  const own = (await directory.joined()) === undefined ? [] : await directory.names()
+  const { name, data, peers = Math.max(1, own.length), ...given } = options
+  const [first] = own
   if (name !== undefined) checkPeerName(name)
-  if (listen !== undefined) listenAddress(listen)
-  const [own] = (await directory.joined()) === undefined ? [] : await directory.names()
-  if (own !== undefined && name !== undefined && name !== own)
-    throw invalid('--name', `the peer of this machine is called ${own} already`)
-  if (data === undefined) return
-  const real = (path: string): Promise<string> => realpath(path).catch(() => resolve(path))
-  if (own !== undefined) {
-    const present = await real(directory.dataDirectory(own))
-    if (present !== (await real(data))) throw invalid('--data', `${own} has its data in ${present} already`)
-  } else if (existsSync(join(data, 'identity.key')))
+  if (peers > Math.max(1, own.length)) checkPeerName(`${first ?? name ?? 'peer'}-${peers}`)
+  if (first !== undefined && name !== undefined && name !== first)
+    throw invalid('--name', `the peer of this machine is called ${first} already`)
+  if (peers < own.length)
+    throw invalid(
+      '--peers',
+      `this machine has ${counted(own.length, 'peer')}. To remove one, run \`shoal drain NAME\`, then delete ${directory.dataDirectory('NAME')}`,
+    )
+  const last = await Promise.all(own.map(each => readStartRecord(directory, each)))
+  machineShares(
+    thisMachine(),
+    given,
+    Array.from({ length: peers }, (_, index) => last[index]),
+  )
+  if (peers === own.length) return await checkSameData(directory, own, data)
+  checkUnused(data)
+  if (first === undefined) return
+  if ((await runningPeers(directory)).length > 0)
+    throw invalid('--peers', 'running peers cannot give up cores and memory: run `shoal down` first')
+  if (data === undefined && (await lstat(directory.dataDirectory(first))).isSymbolicLink())
+    throw invalid('--data', `${first} was given a data directory, so the new peers need one too`)
+}
+
+function checkUnused(data: string | undefined): void {
+  if (data !== undefined && existsSync(join(data, 'identity.key')))
     throw invalid('--data', `${data} is the data directory of another peer`)
+}
+
+async function checkSameData(
+  directory: MeshDirectory,
+  own: readonly string[],
+  data: string | undefined,
+): Promise<void> {
+  const name = own.at(-1)
+  if (data === undefined || name === undefined) return
+  const real = (path: string): Promise<string> => realpath(path).catch(() => resolve(path))
+  const present = await real(directory.dataDirectory(name))
+  if (present !== (await real(data)) && present !== (await real(join(data, name))))
+    throw invalid('--data', `${name} has its data in ${present} already`)
 }
 
 /** True if this machine's peer has joined its mesh before. */
@@ -63,14 +107,50 @@ export async function isMember(directory: MeshDirectory): Promise<boolean> {
   return (await directory.names()).some(name => existsSync(join(directory.dataDirectory(name), 'mesh.json')))
 }
 
-/** Starts the peer of a machine that has joined, unless it runs. Options that are not given are those of its last start. */
-export async function startJoinedPeer(
+/**
+ * Starts the peers of a machine that has joined, one at a time, unless they run. Options that are not given are those of
+ * their last start. @throws the first failure, after the other peers have started
+ */
+export async function startJoinedPeers(
   directory: MeshDirectory,
   parts: JoinedPeerParts,
-): Promise<LocalPeer & { started: boolean }> {
+): Promise<JoinedPeer[]> {
+  const { name: _name, data: _data, peers: _peers, ...given } = parts.options
+  const names = await makeDataDirectories(directory, parts)
+  const last = await Promise.all(names.map(name => readStartRecord(directory, name)))
+  const shares = machineShares(thisMachine(), given, last)
+  const serving = new Set((await directory.peers()).map(({ name }) => name))
+  const plans = names.map((name, index): PeerPlan => {
+    const [usual, spare] = defaultListen(parts.addresses[0] ?? '', index)
+    const record = { listen: usual, ...shares[index]! }
+    return { name, record, spare: given.listen === undefined && record.listen === usual ? spare : undefined }
+  })
+  // All shares are stored first, so that an interrupted join continues with the same division.
+  for (const { name, record } of plans)
+    if (!serving.has(name)) await writeStartRecord(directory, name, record)
+  const peers: JoinedPeer[] = []
+  const failures: unknown[] = []
+  for (const plan of plans) {
+    try {
+      peers.push(await startJoinedPeer(directory, plan, parts))
+    } catch (error) {
+      if (parts.signal.aborted) throw error
+      failures.push(error)
+    }
+  }
+  if (failures.length > 0) throw failures[0]
+  for (const { name, started } of peers)
+    if (!started && Object.keys(given).length > 0)
+      note(`${name} runs already, so the options change nothing: run \`shoal down\` first`)
+  return peers
+}
+
+async function startJoinedPeer(
+  directory: MeshDirectory,
+  { name, record, spare }: PeerPlan,
+  parts: JoinedPeerParts,
+): Promise<JoinedPeer> {
   const { addresses, signal } = parts
-  const { name: _name, data: _data, listen, ...given } = parts.options
-  const name = (await directory.names())[0] ?? (await makeDataDirectory(directory, parts))
   const key = Buffer.from(await directory.meshKey()).toString('hex')
   const keyFile = join(directory.dataDirectory(name), 'mesh.key')
   // After a rotation that left this peer out. Only a key that the mesh has just accepted replaces the peer's own.
@@ -79,46 +159,53 @@ export async function startJoinedPeer(
     existsSync(keyFile) &&
     Buffer.from(await readMeshKeyFile(keyFile)).toString('hex') !== key
   const serving = (await directory.peers()).find(peer => peer.name === name)
-  if (serving !== undefined && !hasOldKey) {
-    if (listen !== undefined || Object.keys(given).length > 0)
-      note(`${name} runs already, so the options change nothing: run \`shoal down\` first`)
-    return { ...serving, started: false }
-  }
+  if (serving !== undefined && !hasOldKey) return { ...serving, started: false }
   // An interrupted join may have left a process that does not serve yet.
   const running = (await runningPeers(directory)).filter(peer => peer.name === name)
   await stopPeers(directory, running, { wait: true })
   if (hasOldKey) await replaceSecretFile(keyFile, key)
 
-  const last = await readStartRecord(directory, name)
-  const workers = defaultWorkers(thisMachine(), { memoryBytes: given.memory })
-  const start = (at: string): Promise<LocalPeer> =>
-    startPeer(directory, { workers, ...last, ...given, listen: at, name, join: addresses, signal })
-  if (listen !== undefined) return { ...(await start(listenAddress(listen))), started: true }
-  const [usual, spare] = defaultListen(addresses[0] ?? '')
-  const at = last?.listen ?? usual
-  const peer = await start(at).catch((error: unknown) => {
-    if (at !== usual || !hasCode(error, 'PORT_TAKEN')) throw error
-    return start(spare)
+  const options = { ...record, name, join: addresses, signal }
+  const peer = await startPeer(directory, options).catch((error: unknown) => {
+    if (spare === undefined || !hasCode(error, 'PORT_TAKEN')) throw error
+    return startPeer(directory, { ...options, listen: spare })
   })
   return { ...peer, started: true }
 }
 
 /** On all interfaces, so that a laptop can move; on loopback for a mesh on this machine. The second is for a taken port. */
-function defaultListen(reached: string): [string, string] {
+function defaultListen(reached: string, index: number): [string, string] {
   if (isLoopback(reached)) return ['127.0.0.1:0', '127.0.0.1:0']
   const host = reached.startsWith('/ip6/') ? '[::]' : '0.0.0.0'
-  return [`${host}:${PEER_PORT}`, `${host}:0`]
+  return [`${host}:${PEER_PORT + index}`, `${host}:0`]
 }
 
-/** `--data` becomes a symbolic link, so that all commands for local peers find the directory. @returns the peer's name */
-async function makeDataDirectory(
+/** Names the peers that this machine still lacks, and gives each a directory. @returns the names of all its peers */
+async function makeDataDirectories(
   directory: MeshDirectory,
   { options, status }: JoinedPeerParts,
-): Promise<string> {
-  const names = status?.members.map(member => member.name) ?? []
-  const { name = nameFromHost(hostname(), names), data } = options
-  if (names.includes(name))
-    throw invalid('--name', `the mesh has a peer called ${name}: run the command again with another name`)
+): Promise<string[]> {
+  const { data, peers = 1 } = options
+  const own = await directory.names()
+  const taken = status?.members.map(member => member.name) ?? []
+  const base = own[0] ?? options.name ?? nameFromHost(hostname(), taken)
+  if (own.length === 0 && taken.includes(base))
+    throw invalid('--name', `the mesh has a peer called ${base}: run the command again with another name`)
+  while (own.length < peers) {
+    const name = freeName(base, [...taken, ...own])
+    await makeDataDirectory(directory, name, data !== undefined && peers > 1 ? join(data, name) : data)
+    own.push(name)
+  }
+  return own
+}
+
+/** `--data` becomes a symbolic link, so that all commands for local peers find the directory. */
+async function makeDataDirectory(
+  directory: MeshDirectory,
+  name: string,
+  data: string | undefined,
+): Promise<void> {
+  checkUnused(data)
   const path = directory.dataDirectory(name)
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 })
@@ -129,7 +216,6 @@ async function makeDataDirectory(
     const text = `cannot create the data directory: ${reason}. Run the command again with another --data`
     throw new ShoalError('DATA_DIR_INVALID', { directory: data ?? path, reason }, text)
   }
-  return name
 }
 
 /** Waits until the peer has the log, and is up in it. @throws TIMEOUT, UNREACHABLE when it exits */
@@ -139,7 +225,8 @@ export async function untilMember(
   signal: AbortSignal,
 ): Promise<PeerStatus> {
   const log = `see \`shoal logs ${name}\``
-  const untilMs = performance.now() + MEMBER_TIMEOUT_MS
+  const clock = adaptiveClock()
+  const untilMs = clock.nowMs() + MEMBER_TIMEOUT_MS
   try {
     await using mesh = await attachControl({
       peers: addresses,
@@ -148,7 +235,7 @@ export async function untilMember(
       timeoutMs: MEMBER_TIMEOUT_MS,
       signal,
     })
-    while (performance.now() < untilMs) {
+    while (clock.nowMs() < untilMs) {
       const status = await mesh.status({ signal })
       const { state } = status.members.find(({ peerId }) => peerId === status.peerId) ?? {}
       // The client has moved on to another peer.
@@ -159,7 +246,7 @@ export async function untilMember(
   } catch (error) {
     if (!hasCode(error, 'UNREACHABLE') && !hasCode(error, 'CONNECTION_LOST')) throw error
   }
-  if (performance.now() < untilMs)
+  if (clock.nowMs() < untilMs)
     throw new ShoalError('UNREACHABLE', { peer: name }, `peer ${name} has exited; ${log}`)
   throw new ShoalError(
     'TIMEOUT',

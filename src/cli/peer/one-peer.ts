@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import {
   attachControl,
@@ -48,8 +48,13 @@ export async function stopOne(
 /**
  * `shoal start`: restarts one local peer with its previous options. A drained peer rejoins, even after `--for-good`.
  */
-export async function startOne(name: string, { dir }: { dir?: string }, settings: Settings): Promise<void> {
+export async function startOne(
+  name: string,
+  { dir, foreground }: { dir?: string; foreground?: boolean },
+  settings: Settings,
+): Promise<void> {
   const directory = await meshDirectoryOf(name, dir)
+  if (foreground === true) return await runInForeground(directory, name, settings)
   const names = await directory.names()
   if ((await runningPeers(directory)).some(peer => peer.name === name)) {
     if (settings.json) printJson({ started: [] })
@@ -70,6 +75,21 @@ export async function startOne(name: string, { dir }: { dir?: string }, settings
     if (settings.json) printJson({ started: [name], pid, addresses })
     else print(`${name} serves at ${addresses[0] ?? ''} (process ${pid})`)
   })
+}
+
+/** It does not cancel a drain, because a service manager runs this at every boot. */
+async function runInForeground(directory: MeshDirectory, name: string, settings: Settings): Promise<void> {
+  const record = await readStartRecord(directory, name)
+  if (record === undefined) {
+    const reason = `the options of ${name} are not stored: start it once with \`shoal join\` or \`shoal up\``
+    throw new ShoalError('CONFIG_INVALID', { option: '--foreground', reason }, reason)
+  }
+  const { listen, ...options } = record
+  const { runPeer } = await import('./peer-process.ts')
+  // The same defaults as for a peer in the background.
+  process.chdir(dirname(directory.path))
+  const place = listen === undefined ? { host: name } : { listen: [listen] }
+  await runPeer({ ...place, ...options, name, data: directory.dataDirectory(name) }, settings)
 }
 
 /** Cancels the drain of a peer that has left. */

@@ -17,6 +17,11 @@ export function checkPeerName(name: string): void {
 /** The host name without its domain, with a number where another peer has that name. */
 export function nameFromHost(host: string, taken: readonly string[]): string {
   const [base = 'peer'] = /[A-Za-z0-9][\w-]{0,55}/.exec(host) ?? []
+  return freeName(base, taken)
+}
+
+/** `base`, or the first of `base-2`, `base-3`, … that is not taken. */
+export function freeName(base: string, taken: readonly string[]): string {
   let name = base
   for (let number = 2; taken.includes(name); number++) name = `${base}-${number}`
   return name

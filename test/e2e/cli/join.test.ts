@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { MeshDirectory } from '../../../src/node/control.ts'
-import { shoal, type CommandResult } from '../../support/cli/cli-process.ts'
+import { shoal, startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/test-mode.ts'
+import { waitFor } from '../../support/wait-for.ts'
 
 /** Each machine is a home directory, and a working directory outside of it. All peers listen on loopback. */
 
@@ -53,7 +54,7 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  for (const machine of ['b', 'c', 'old', 'own', 'a'])
+  for (const machine of ['big', 'b', 'c', 'old', 'own', 'a'])
     if (existsSync(homeOf(machine))) await on(machine, 'down')
   await root[Symbol.asyncDispose]()
 })
@@ -124,4 +125,45 @@ test.runIf(isFull)('mistakes are named, and do not spend the code', async () => 
   const [, , late = ''] = (await succeeds('own', 'invite', '--address', peer!.addresses[0]!)).split(' ')
   await succeeds('own', 'down')
   expect(await fails('late', 'join', late)).toMatch(/cannot reach the inviting peer.*nothing listens there/)
+})
+
+test.runIf(isFull)('one code adds several peers of one host, which the usual commands manage', async () => {
+  const data = join(root.path, 'big-disk')
+  const line = [
+    ...(await invitation()),
+    '--name',
+    'big',
+    '--host',
+    'large',
+    '--data',
+    data,
+    '--no-http',
+    '--workers',
+    '3',
+  ]
+  expect(await fails('big', ...line, '--peers', '4')).toContain('4 peers need a worker each')
+  expect(await succeeds('big', ...line, '--peers', '2')).toContain('big, big-2 have joined the mesh')
+  expect(readdirSync(data)).toEqual(['big', 'big-2'])
+  expect(await fails('big', 'join', '--peers', '1')).toContain('this machine has 2 peers')
+  expect(await fails('big', 'join', '--peers', '3')).toContain('run `shoal down` first')
+  expect(await succeeds('big', 'logs', 'big-2')).not.toBe('')
+
+  await succeeds('big', 'stop', 'big-2')
+  expect(JSON.parse(await succeeds('big', ...line, '--json'))).toMatchObject({
+    peers: [{ started: false }, { started: true }],
+  })
+  await succeeds('big', 'stop', 'big-2')
+  // As examples/service/shoal@.service runs it.
+  const service = startShoal(['start', 'big-2', '--foreground', '--dir', homeOf('big')], { cwd: root.path })
+  await waitFor('the service to serve', () => service.output().includes('serves at'))
+  for (const [name, workers] of [
+    ['big', 2],
+    ['big-2', 1],
+  ] as const)
+    expect(JSON.parse(await succeeds('big', 'status', '--json', '--peer', name))).toMatchObject({
+      workers,
+      members: expect.arrayContaining([expect.objectContaining({ name, host: 'large' })]),
+    })
+  expect(await succeeds('big', 'down')).toContain('2 peers stopped')
+  expect(await service.ended).toMatchObject({ code: 0 })
 })

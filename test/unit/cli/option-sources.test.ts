@@ -82,12 +82,15 @@ test('the settings of the service are such that a peer takes them, also those th
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0
 
-test.runIf(hasSystemd)('systemd finds nothing wrong with the unit', async () => {
-  await using folder = await tempFolder('unit')
-  const unit = join(folder.path, 'shoal.service')
-  const text = readFileSync(join(ROOT, 'examples/service/shoal.service'), 'utf8')
-  // It wants the program to be there.
-  await writeFile(unit, text.replace('/usr/local/bin/shoal', process.execPath))
-  const { stderr, status } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' })
-  expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
-})
+test.runIf(hasSystemd).each(['shoal.service', 'shoal@.service'])(
+  'systemd finds nothing wrong with %s',
+  async name => {
+    await using folder = await tempFolder('unit')
+    const unit = join(folder.path, name)
+    const text = readFileSync(join(ROOT, 'examples/service', name), 'utf8')
+    // It wants the program to be there.
+    await writeFile(unit, text.replace('/usr/local/bin/shoal', process.execPath))
+    const { stderr, status } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' })
+    expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
+  },
+)
