@@ -1,4 +1,12 @@
-import { detection, falseAlarms, healing, idleLoad } from '../../test/sim/membership/member-measures.ts'
+import {
+  churnLoad,
+  detection,
+  falseAlarms,
+  healing,
+  idleLoad,
+  powerCut,
+  type Busiest,
+} from '../../test/sim/membership/member-measures.ts'
 import { ms, quantile, type Figures } from './figures.ts'
 
 const SEED = 2026
@@ -24,6 +32,19 @@ export async function membership(figures: Figures): Promise<void> {
         score: Math.max(messages / few.messages, bytes / few.bytes),
         target: { atMost: 1.5 },
       }),
+    })
+  }
+  const cost = ({ messages, handshakes }: Busiest): string => `${messages} messages, ${handshakes} handshakes`
+  for (const [peers, { busiest }] of idle) {
+    const { death, join } = churnLoad({ peers, seed: SEED })
+    const restart = powerCut({ peers, seed: SEED })
+    figures.add({
+      name: `membership, ${peers} peers: the busiest`,
+      value: `idle minute ${cost(busiest)}; 30 s after a death ${cost(death)}; after a join ${cost(join)}`,
+    })
+    figures.add({
+      name: `membership, ${peers} peers: all restart`,
+      value: `agreed after ${ms(restart.agreedMs)}; the busiest ${cost(restart)}`,
     })
   }
   for (const peers of SIZES) {

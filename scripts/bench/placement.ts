@@ -3,15 +3,16 @@ import { planSteps, type Plan, type RingPeer } from '../../src/dht/index.ts'
 import type { Figures } from './figures.ts'
 
 const COPIES = 3
-/** Peers, slots, peers on one host. Beyond 500 peers a mesh has 16,384 slots. */
+/** Peers, slots, peers on one host. Every mesh has 4,096 slots; the last row shows what more would gain. */
 const MESHES = [
   [5, 4_096, 1],
   [20, 4_096, 1],
   [20, 4_096, 4],
   [100, 4_096, 1],
   [100, 4_096, 4],
+  [1_000, 4_096, 1],
+  [1_000, 4_096, 4],
   [1_000, 16_384, 1],
-  [1_000, 16_384, 4],
 ] as const
 
 type Table = readonly (readonly PeerId[])[]

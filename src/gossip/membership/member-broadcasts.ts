@@ -57,6 +57,11 @@ export class MemberBroadcasts {
     this.#unpublished.delete(peer)
   }
 
+  /** When there will be something to publish. */
+  get dueAtMs(): number {
+    return this.#unpublished.size > 0 ? this.#publishAtMs : Infinity
+  }
+
   /** The batches to publish now; empty until the interval has passed. */
   due(nowMs: number): MemberUpdate[][] {
     return nowMs < this.#publishAtMs ? [] : this.publishNow(nowMs)

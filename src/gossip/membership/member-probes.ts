@@ -78,17 +78,17 @@ export class MemberProbes {
     if (displaced !== undefined) this.#round.push(displaced)
   }
 
-  /** The next live member of the round; `live` supplies a new round. */
-  next(live: () => readonly PeerId[], isLive: (peer: PeerId) => boolean): PeerId | undefined {
+  /** The next neighbour of the round; `neighbours` supplies a new round. */
+  next(neighbours: () => readonly PeerId[], isNeighbour: (peer: PeerId) => boolean): PeerId | undefined {
     for (;;) {
       if (this.#round.length === 0) {
-        this.#round = shuffled(this.#random, live())
+        this.#round = shuffled(this.#random, neighbours())
         for (const peer of this.#round) this.#inRound.add(peer)
       }
       const peer = this.#round.pop()
       if (peer === undefined) return undefined
       this.#inRound.delete(peer)
-      if (isLive(peer)) return peer
+      if (isNeighbour(peer)) return peer
     }
   }
 
@@ -115,11 +115,17 @@ export class MemberProbes {
   }
 
   /** The sequence of the ping to send to the target, or undefined when too many are in progress. */
-  relay(target: PeerId, asker: PeerId, askerSequence: number, nowMs: number): number | undefined {
+  relay(
+    target: PeerId,
+    asker: PeerId,
+    askerSequence: number,
+    nowMs: number,
+    factor: number,
+  ): number | undefined {
     if (this.#relays.size >= this.#options.relaysMax) return undefined
     const { probeTimeoutMs, indirectTimeoutMs } = this.#options
-    const nackAtMs = nowMs + probeTimeoutMs
-    const endsAtMs = nowMs + indirectTimeoutMs
+    const nackAtMs = nowMs + probeTimeoutMs * factor
+    const endsAtMs = nowMs + indirectTimeoutMs * factor
     this.#relays.set(++this.#sequence, { target, asker, askerSequence, nackAtMs, endsAtMs })
     return this.#sequence
   }
@@ -164,8 +170,9 @@ export class MemberProbes {
   }
 
   /** Restarts the probes' timeouts after a stall of this process, since their acks may be unread. */
-  restart(nowMs: number, factor: number): void {
+  restart(nowMs: number, factorOf: (target: PeerId) => number): void {
     for (const probe of this.#probes.values()) {
+      const factor = factorOf(probe.target)
       probe.helpAtMs = nowMs + this.#options.probeTimeoutMs * factor
       probe.failsAtMs = probe.helpAtMs + this.#options.indirectTimeoutMs * factor
     }

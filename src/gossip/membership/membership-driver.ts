@@ -4,6 +4,7 @@ import {
   ShoalError,
   shortPeer,
   silentLogger,
+  slowdown,
   systemClock,
   systemRandom,
   unpack,
@@ -24,6 +25,7 @@ import {
   membershipMessageType,
 } from '../messages.ts'
 import type { MemberInfo } from '../messages.ts'
+import { SMALL_MESH_MAX } from './neighbours.ts'
 
 export interface MembershipDriverInit {
   transport: Transport
@@ -44,13 +46,16 @@ export type MemberListener = (change: MemberChange, member: Member) => void
  * order.
  */
 export class MembershipDriver implements AsyncDisposable {
+  /** Up to this many members, all are neighbours of each other. */
+  static readonly SMALL_MESH_MAX = SMALL_MESH_MAX
   readonly #transport: Transport
   readonly #machine: Membership
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #listeners = new Set<MemberListener>()
-  readonly #timer: NodeJS.Timeout
   readonly #self: PeerId
+  #timer: NodeJS.Timeout | undefined
+  #timerAtMs = Infinity
   #stopped = false
 
   /** Throws CONFIG_INVALID if other peers would reject `init.info`. */
@@ -76,7 +81,7 @@ export class MembershipDriver implements AsyncDisposable {
     transport.onConnection((peer, state) => {
       this.#step({ type: state === 'open' ? 'connection-opened' : 'connection-closed', peer })
     })
-    this.#timer = setInterval(() => this.#step({ type: 'tick' }), options.tickMs)
+    this.#schedule()
   }
 
   /** All known members, including this peer. */
@@ -86,6 +91,11 @@ export class MembershipDriver implements AsyncDisposable {
 
   member(peer: PeerId): Member | undefined {
     return this.#machine.member(peer)
+  }
+
+  /** The live members that this peer probes, and so stays connected to. */
+  neighbours(): PeerId[] {
+    return this.#machine.neighbours()
   }
 
   /** Peers whose own probe of this one failed. */
@@ -158,7 +168,7 @@ export class MembershipDriver implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     this.#stopped = true
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
     return Promise.resolve()
   }
 
@@ -177,7 +187,23 @@ export class MembershipDriver implements AsyncDisposable {
 
   #step(event: MembershipEvent): void {
     if (this.#stopped) return
-    for (const effect of this.#machine.step(event, this.#clock.nowMs())) this.#perform(effect)
+    const effects = this.#machine.step(event, this.#clock.nowMs())
+    this.#schedule()
+    for (const effect of effects) this.#perform(effect)
+  }
+
+  #schedule(): void {
+    const { tickAtMs } = this.#machine
+    if (tickAtMs === this.#timerAtMs) return
+    clearTimeout(this.#timer)
+    this.#timerAtMs = tickAtMs
+    if (tickAtMs === Infinity) return
+    const tick = (): void => {
+      this.#timerAtMs = Infinity
+      this.#step({ type: 'tick', slowdown: slowdown() })
+    }
+    // Timers may fire a millisecond early, which would cost a second tick.
+    this.#timer = setTimeout(tick, Math.max(0, Math.ceil(tickAtMs - this.#clock.nowMs())) + 1)
   }
 
   #perform(effect: MembershipEffect): void {

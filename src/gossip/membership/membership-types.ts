@@ -3,8 +3,8 @@ import type { Member } from './member-table.ts'
 import type { MemberInfo, MembershipMessage, MemberUpdate } from '../messages.ts'
 
 export type MembershipEvent =
-  /** Sent every `tickMs`; a late one reveals that the process stalled. */
-  | { type: 'tick' }
+  /** Due at `tickAtMs`; a late one reveals a stall. `slowdown` exceeds 1 while processor time is lacking. */
+  | { type: 'tick'; slowdown?: number }
   | { type: 'message-received'; from: PeerId; message: MembershipMessage }
   /** From the topic `members`. */
   | { type: 'updates-published'; updates: readonly MemberUpdate[] }

@@ -1,4 +1,4 @@
-import { invariant, shuffled } from '../../base/index.ts'
+import { invariant, pick, shuffled } from '../../base/index.ts'
 import type { PeerId, Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 import { AntiEntropy } from './anti-entropy.ts'
@@ -10,7 +10,9 @@ import { MemberQuarantine } from './member-quarantine.ts'
 import { compareVersions, memberOf, MemberTable, recordOf, updateOf } from './member-table.ts'
 import type { Member, MemberEntry, Version } from './member-table.ts'
 import type { MemberChange, MembershipEffect, MembershipEvent, MembershipInit } from './membership-types.ts'
+import { DIGEST_MAX } from '../messages.ts'
 import type { MemberInfo, MembershipMessage, MemberState, MemberUpdate } from '../messages.ts'
+import { Neighbours } from './neighbours.ts'
 import { enoughAccusers, suspicionTimeoutMs } from './suspicion.ts'
 
 /**
@@ -36,7 +38,7 @@ type Via = 'rumour' | 'exchange' | 'bulk'
  * Membership and failure detection: SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018),
  * modelled on memberlist. The machine reads no clock and sends nothing.
  *
- * Each interval, a peer probes one member. If both the direct ping and the helpers' indirect pings fail, the peer
+ * Each interval, a peer probes one of its `Neighbours`. If the direct ping and the helpers' pings all fail, the peer
  * accuses the member, which becomes a suspect. A suspect refutes by raising its incarnation, or is declared dead after
  * a timeout. Updates are piggybacked on pings and acks, and their originator also publishes them. `AntiEntropy`
  * recovers missed updates and rejoins the sides of a healed partition. `LocalHealth` lengthens the timeouts of a peer
@@ -52,12 +54,19 @@ export class Membership {
   readonly #random: Random
   readonly #self: MemberEntry
   readonly #table = new MemberTable()
+  readonly #neighbours: Neighbours
   readonly #probes: MemberProbes
   readonly #broadcasts: MemberBroadcasts
   readonly #health: LocalHealth
   readonly #quarantine: MemberQuarantine
   readonly #antiEntropy: AntiEntropy
+  /** Members whose connection closed, and that have been silent since. Lack of processor time does not explain that. */
+  readonly #disconnected = new Set<PeerId>()
+  #slowdown = 1
+  /** Probe intervals in a large mesh until this peer announces itself. */
+  #intervalsToAnnounce = 2
   #lastTickMs: number
+  #tickAtMs: number
   #probeAtMs: number
   #sweepAtMs: number
   /** Failed probes are ignored until then: after a stall or an address change, acks may be unread or lost. */
@@ -81,46 +90,55 @@ export class Membership {
       checkAtMs: Infinity,
     }
     this.#table.add(this.#self)
+    this.#neighbours = new Neighbours(this.#table, self)
     this.#probes = new MemberProbes(options, random)
     this.#broadcasts = new MemberBroadcasts(options, nowMs)
     this.#health = new LocalHealth(options.healthFactorMax)
     this.#quarantine = new MemberQuarantine(options)
     this.#nowMs = nowMs
     this.#lastTickMs = nowMs
+    this.#tickAtMs = nowMs + options.tickMs
     // Jitter keeps peers that started together from probing in lockstep.
     this.#probeAtMs = nowMs + options.probeIntervalMs * random.next()
     this.#antiEntropy = new AntiEntropy({
       options,
       random,
       table: this.#table,
+      neighbours: this.#neighbours,
+      slowdown: () => this.#slowdown,
       self: this.#self,
       nowMs,
       send: (to, message) => this.#send(to, message),
     })
     this.#sweepAtMs = nowMs
     this.#graceUntilMs = nowMs
-    this.#announceSelf()
+    this.#broadcasts.relay(updateOf(this.#self))
   }
 
   step(event: MembershipEvent, nowMs: number): MembershipEffect[] {
     this.#nowMs = nowMs
     this.#effects = []
+    const wasAlone = this.#table.size === 1
     switch (event.type) {
       case 'tick':
+        this.#slowdown = event.slowdown ?? 1
         this.#onTick()
         break
       case 'message-received':
+        this.#disconnected.delete(event.from)
         if (event.from !== this.#self.peerId) this.#onMessage(event.from, event.message)
         break
       case 'updates-published':
         for (const update of event.updates) this.#merge(update, 'rumour')
         break
       case 'connection-opened':
-        // A live member's table probably matches, so a hash is enough. Any other peer gets a full sync.
-        if (this.#table.isLive(event.peer)) this.#antiEntropy.compare(event.peer)
-        else this.#antiEntropy.sync(event.peer)
+        this.#disconnected.delete(event.peer)
+        // A neighbour's table probably matches, so a hash is enough. An unknown or dead peer gets a full sync.
+        if (this.#neighbours.has(event.peer)) this.#antiEntropy.compare(event.peer)
+        else if (!this.#table.isLive(event.peer)) this.#antiEntropy.sync(event.peer)
         break
       case 'connection-closed':
+        if (this.#table.isLive(event.peer)) this.#disconnected.add(event.peer)
         this.#probe(event.peer)
         break
       case 'join-requested':
@@ -139,7 +157,21 @@ export class Membership {
         this.#probe(event.peer)
         break
     }
+    if (wasAlone && this.#table.size > 1 && this.#neighbours.areAll && this.#self.state === 'alive')
+      this.#announceSelf()
+    // An overdue tick keeps its time, because its lateness measures the stall.
+    if (event.type === 'tick' || nowMs < this.#tickAtMs) this.#tickAtMs = this.#nextTickMs()
     return this.#effects
+  }
+
+  /** When the next `tick` is due; infinite once this peer has left. Any step may change it. Earlier ticks do no harm. */
+  get tickAtMs(): number {
+    return this.#tickAtMs
+  }
+
+  /** The live members that this peer probes. */
+  neighbours(): PeerId[] {
+    return this.#neighbours.list()
   }
 
   /** All known members, including this peer. */
@@ -208,8 +240,13 @@ export class Membership {
   }
 
   /** The multiplier of this peer's timeouts. */
-  protected timeFactor(): number {
-    return this.#health.factor
+  protected timeFactor(about?: PeerId): number {
+    return Math.max(this.#health.factor, this.slowdownFor(about))
+  }
+
+  /** The factor by which lack of processor time may delay a member's replies. */
+  protected slowdownFor(peer: PeerId | undefined): number {
+    return peer !== undefined && this.#disconnected.has(peer) ? 1 : this.#slowdown
   }
 
   /** Whether to probe a suspect before declaring it dead, in case its refutation was lost. */
@@ -245,13 +282,25 @@ export class Membership {
     return this.#quarantine.release(nowMs)
   }
 
+  /** While a timeout runs, ticks are frequent, so that they reveal even a short stall. Otherwise the peer sleeps. */
+  #nextTickMs(): number {
+    if (this.#self.state === 'left') return Infinity
+    const soonestMs = Math.max(this.#nowMs, this.#lastTickMs + this.#options.tickMs)
+    const timeouts = this.#probes.inFlight + this.#probes.relays + this.#table.entriesIn('suspect').size
+    if (timeouts > 0) return soonestMs
+    return Math.max(soonestMs, Math.min(this.#probeAtMs, this.#broadcasts.dueAtMs, this.#antiEntropy.dueAtMs))
+  }
+
   #onTick(): void {
     const now = this.#nowMs
     const options = this.#options
-    const lateMs = now - this.#lastTickMs - options.tickMs
+    const lateMs = now - this.#tickAtMs
+    const passedMs = now - this.#lastTickMs
     this.#lastTickMs = now
     if (this.#self.state === 'left') return
-    if (this.stalledMs(lateMs) > options.stallMs) this.#onStall(lateMs)
+    const hasStalled = this.stalledMs(lateMs) > options.stallMs
+    if (hasStalled) this.#onStall()
+    this.#delaySuspicions(passedMs, hasStalled ? lateMs : 0)
     const { needHelp, failed, nacks } = this.#probes.due(now)
     for (const probe of needHelp) this.#askHelpers(probe)
     for (const probe of failed) this.#probeFailed(probe)
@@ -261,10 +310,12 @@ export class Membership {
     if (now >= this.#probeAtMs) {
       this.#probeAtMs = now + options.probeIntervalMs * this.timeFactor()
       const target = this.#probes.next(
-        () => this.#table.live(this.#self.peerId),
-        peer => this.#table.isLive(peer),
+        () => this.#neighbours.list(),
+        peer => this.#neighbours.has(peer),
       )
       if (target !== undefined) this.#probe(target)
+      // Most members will never connect to this peer, so its announcement waits until gossip has connections.
+      if (!this.#neighbours.areAll && --this.#intervalsToAnnounce === 0) this.#announceSelf()
     }
     const dead = this.#antiEntropy.ticked(now, (count, live) => this.maySeekDead(count, live))
     if (dead !== undefined) this.#seekDead(dead)
@@ -272,14 +323,19 @@ export class Membership {
   }
 
   /** Local stalls are the main source of false positives, so their duration does not count against other members. */
-  #onStall(lateMs: number): void {
+  #onStall(): void {
     this.#health.worsen()
-    const factor = this.timeFactor()
-    this.#probes.restart(this.#nowMs, factor)
-    this.#extendGrace(this.#options.probeTimeoutMs * factor)
+    this.#probes.restart(this.#nowMs, target => this.timeFactor(target))
+    this.#extendGrace(this.#options.probeTimeoutMs * this.#health.factor)
+  }
+
+  /** A suspect's time stands still during a stall, and passes more slowly while processor time is lacking. */
+  #delaySuspicions(passedMs: number, stalledMs: number): void {
     for (const entry of this.#table.entriesIn('suspect')) {
-      entry.checkAtMs += lateMs
-      entry.sinceMs = Math.min(this.#nowMs, entry.sinceMs + lateMs)
+      const countedMs = (passedMs - stalledMs) / this.slowdownFor(entry.peerId)
+      const delayMs = Math.min(passedMs - countedMs, this.#nowMs - entry.sinceMs)
+      entry.checkAtMs += delayMs
+      entry.sinceMs = Math.min(this.#nowMs, entry.sinceMs + delayMs)
     }
   }
 
@@ -292,18 +348,21 @@ export class Membership {
     if (entry === undefined || entry === this.#self || entry.state === 'left' || this.#self.state === 'left')
       return
     if (this.#probes.inFlight > this.#options.probesMax || this.#probes.isProbing(target)) return
-    const { sequence } = this.#probes.start(target, entry.incarnation, this.#nowMs, this.timeFactor())
+    const { sequence } = this.#probes.start(target, entry.incarnation, this.#nowMs, this.timeFactor(target))
     this.#send(target, { type: 'ping', sequence, updates: this.#piggyback(target) })
   }
 
   #askHelpers(probe: Probe): void {
     const { sequence, target } = probe
-    const unfit = (peer: PeerId): boolean => peer === target || peer === this.#self.peerId
-    const alive = this.#table.inState('alive').filter(peer => !unfit(peer))
-    // A suspect may be dead itself, but is better than no helper.
-    const others = alive.length > 0 ? alive : this.#table.inState('suspect').filter(peer => !unfit(peer))
-    probe.helpers = shuffled(this.#random, others).slice(0, this.#options.helpers)
+    probe.helpers = shuffled(this.#random, this.#helpersFor(target)).slice(0, this.#options.helpers)
     for (const helper of probe.helpers) this.#send(helper, { type: 'ping-req', sequence, target })
+  }
+
+  #helpersFor(target: PeerId | undefined): PeerId[] {
+    const others = this.#neighbours.list().filter(peer => peer !== target)
+    const alive = others.filter(peer => this.#table.get(peer)?.state === 'alive')
+    // A suspect may be dead itself, but is better than no helper.
+    return alive.length > 0 ? alive : others
   }
 
   #probeFailed(probe: Probe): void {
@@ -322,11 +381,13 @@ export class Membership {
   #checkSuspects(): void {
     if (this.#table.entriesIn('suspect').size === 0 || !this.mayAccuse()) return
     const members = this.#table.liveCount
+    const distant: PeerId[] = []
     for (const entry of this.#table.entriesIn('suspect')) {
       const limitMs = suspicionTimeoutMs(members, Math.max(0, entry.accusers.length - 1), this.#options)
       if (this.#nowMs >= entry.checkAtMs) {
         entry.checkAtMs = this.#checkTime()
-        if (this.mustCheck()) this.#probe(entry.peerId)
+        if (!this.#observes(entry)) distant.push(entry.peerId)
+        else if (this.mustCheck()) this.#probe(entry.peerId)
       }
       if (this.#nowMs - entry.sinceMs < limitMs) continue
       this.#enter(entry, 'dead')
@@ -334,6 +395,17 @@ export class Membership {
       if (entry.accusers.includes(this.#self.peerId)) this.#announce(entry)
       else this.#broadcasts.relay(updateOf(entry))
     }
+    // A neighbour has the refutations that this peer missed, and asking it takes no new connection.
+    const asked = distant.length > 0 ? pick(this.#random, this.#helpersFor(undefined)) : undefined
+    if (asked !== undefined)
+      this.#send(asked, { type: 'news', updates: [], wanted: distant.slice(0, DIGEST_MAX), more: false })
+  }
+
+  /** Whether to probe a suspect now. Its neighbours may have failed with it, so random peers replace missing accusers. */
+  #observes({ peerId, accusers }: MemberEntry): boolean {
+    if (this.#neighbours.has(peerId) || accusers.includes(this.#self.peerId)) return true
+    const missing = this.#options.confirmations + 1 - accusers.length
+    return this.#random.next() * this.#table.entriesIn('alive').size < 2 * missing
   }
 
   /** Forgets members that have been away for long, and ends quarantines. */
@@ -355,7 +427,7 @@ export class Membership {
    * would otherwise never have enough accusers for the leader to propose `peer-down`.
    */
   #seekDead(peer: PeerId): void {
-    const { accusers } = this.#table.get(peer)!
+    const accusers = this.#table.get(peer)?.accusers ?? []
     if (accusers.length <= this.#options.confirmations && !accusers.includes(this.#self.peerId))
       this.#probe(peer)
   }
@@ -385,7 +457,13 @@ export class Membership {
           this.#send(from, { type: 'ack', sequence: message.sequence, updates: this.#piggyback(from) })
           break
         }
-        const sequence = this.#probes.relay(message.target, from, message.sequence, this.#nowMs)
+        const sequence = this.#probes.relay(
+          message.target,
+          from,
+          message.sequence,
+          this.#nowMs,
+          this.slowdownFor(message.target),
+        )
         if (sequence === undefined) break
         this.#send(message.target, { type: 'ping', sequence, updates: this.#piggyback(message.target) })
         break
@@ -434,7 +512,12 @@ export class Membership {
       this.#applyVersion(entry, reported, update.info)
       if (update.stopped === true) entry.stopped = true
     } else if (compareVersions(reported, entry) < 0) return
-    if (this.#addAccusers(entry, update.accusers) || isNewer) this.#broadcasts.relay(updateOf(entry))
+    if (!this.#addAccusers(entry, update.accusers) && !isNewer) return
+    const wasMissed = isNewer && via !== 'rumour' && !this.#neighbours.areAll
+    if (wasMissed) this.#antiEntropy.compareSoon(this.#nowMs)
+    // The suspect may have missed it too, as across a partition, and this peer will not probe it.
+    if (wasMissed && entry.state === 'suspect') this.#announce(entry)
+    else this.#broadcasts.relay(updateOf(entry))
   }
 
   #applyVersion(entry: MemberEntry, reported: Version, info?: MemberInfo): void {
@@ -442,6 +525,7 @@ export class Membership {
     if (isNewIncarnation) {
       this.#table.raise(entry, reported.incarnation)
       entry.accusers = []
+      this.#disconnected.delete(entry.peerId)
     }
     if (info !== undefined) this.#updateInfo(entry, info)
     if (reported.state !== entry.state) this.#enter(entry, reported.state)
@@ -452,12 +536,10 @@ export class Membership {
     if (reported.state === 'suspect') this.#confirm(entry)
   }
 
-  /**
-   * A few random peers probe each new suspect at once, so that a dead one soon has accusers and a live one soon
-   * refutes.
-   */
+  /** A new suspect's neighbours probe it at once, so that a dead one soon has accusers and a live one soon refutes. */
   #confirm(suspect: MemberEntry): void {
-    if (this.#random.next() * this.#table.liveCountExcept(this.#self.peerId) < this.#options.confirmers)
+    if (!this.#neighbours.has(suspect.peerId)) return
+    if (this.#random.next() * this.#neighbours.list().length < this.#options.confirmers)
       this.#probe(suspect.peerId)
   }
 
@@ -492,7 +574,7 @@ export class Membership {
     this.#addAccusers(entry, update.accusers)
     this.#effects.push({ type: 'learn-addresses', peer: peerId, addresses: info.addresses })
     if (!isGone) {
-      this.#probes.enlist(peerId)
+      this.#enlist(peerId)
       this.#changed('joined', entry)
     }
     if (state !== 'alive') this.#changed(state, entry)
@@ -538,10 +620,17 @@ export class Membership {
     if (state === 'alive' || state === 'left') entry.accusers = []
     if (state === 'left') this.#probes.forget(peerId)
     if (state === 'dead') this.#detectIsolation()
-    if (returns && (before === 'dead' || before === 'left')) this.#probes.enlist(peerId)
+    if (returns && (before === 'dead' || before === 'left')) this.#enlist(peerId)
+    if (!returns) this.#neighbours.remove(peerId)
     this.#changed(state, entry)
     if (!returns || before !== 'dead' || stopped || !this.countsAsFlap(sinceMs)) return
     if (this.#quarantine.recordFlap(peerId, this.#nowMs)) this.#changed('quarantined', entry)
+  }
+
+  #enlist(peer: PeerId): void {
+    this.#neighbours.add(peer)
+    if (this.#neighbours.has(peer)) this.#probes.enlist(peer)
+    if (!this.#neighbours.areAll) this.#antiEntropy.compareSoon(this.#nowMs)
   }
 
   #detectIsolation(): void {
@@ -576,7 +665,7 @@ export class Membership {
   /** Announces this peer's departure. It takes no further part. */
   #depart(how: Pick<MemberUpdate, 'state' | 'stopped'>): void {
     if (this.#self.state === 'left') return
-    const others = shuffled(this.#random, this.#table.live(this.#self.peerId))
+    const others = shuffled(this.#random, this.#neighbours.list())
     this.#table.enter(this.#self, 'left', this.#nowMs)
     this.#broadcasts.announce({ ...updateOf(this.#self), ...how })
     this.#publish(this.#broadcasts.publishNow(this.#nowMs))
@@ -590,6 +679,7 @@ export class Membership {
     const entry = this.#table.get(peer)
     if (entry === undefined) return
     this.#table.delete(entry)
+    this.#disconnected.delete(peer)
     this.#broadcasts.forget(peer)
     this.#quarantine.forget(peer)
     this.#probes.forget(peer)
@@ -647,6 +737,7 @@ export class Membership {
     invariant(this.#table.hash() >= 0, 'the hash of the table fits the wire')
     this.#broadcasts.assertInvariants(this.#table.size)
     this.#quarantine.assertInvariants()
+    this.#neighbours.assertInvariants()
     for (const { peerId, state, accusers, sinceMs } of this.#table.values()) {
       const accusable = state === 'suspect' || state === 'dead'
       invariant(accusable || accusers.length === 0, `${peerId} is ${state} and accused`)

@@ -42,6 +42,8 @@ interface Seat {
   life: number
   held: MembershipEvent[]
   side: number
+  /** When its timer fires. */
+  timerAtMs: number
 }
 
 /** One hop between two peers of a local network. */
@@ -70,6 +72,15 @@ export class MemberCrowd {
   /** Copies put on the wire, also of published batches, and their bytes above TLS. */
   messages = 0
   bytes = 0
+  /** Messages that each peer sent or received. A published batch counts once at each. */
+  readonly handled: number[]
+  /** For each peer, those that it has exchanged direct messages with. Each pair costs a handshake. */
+  readonly contacts: Set<number>[]
+  ticks = 0
+  /** What the peers measure of their machine, and the longest that a message then waits for a processor. */
+  overload = { slowdown: 1, delayMs: 0 }
+  /** Published batches are lost, as before gossipsub has connections. */
+  muted = true
   /** Bytes are counted: it costs as much as all the rest. */
   metering = false
   /** Which states the changes are kept of. */
@@ -80,18 +91,26 @@ export class MemberCrowd {
   /** What each observer (row) believes of each peer: place in MEMBER_STATES, or UNKNOWN. */
   readonly #beliefs: Uint8Array
   #split = false
-  /** Until all have said that they are there, which all know: a million messages in a large mesh. */
-  #muted = true
 
   constructor(options: CrowdOptions) {
     const { peers, seed } = options
     this.#options = options
     this.random = seededRandom(seed)
+    this.handled = Array.from({ length: peers }, () => 0)
+    this.contacts = Array.from({ length: peers }, () => new Set())
     this.#beliefs = new Uint8Array(peers * peers).fill(UNKNOWN)
     this.#seats = Array.from({ length: peers }, (_, place) => {
       const peer = asPeerId(`12D3KooW${String(place).padStart(44, 'x')}`)
       this.#places.set(peer, place)
-      return { peer, machine: this.#machineOf(place, peer, 1), state: 'running', life: 0, held: [], side: 0 }
+      return {
+        peer,
+        machine: this.#machineOf(place, peer, 1),
+        state: 'running',
+        life: 0,
+        held: [],
+        side: 0,
+        timerAtMs: Infinity,
+      }
     })
     const updates = this.#seats.map(({ peer }, place): MemberUpdate => {
       return { peerId: peer, incarnation: 1, state: 'alive', accusers: [], info: infoOf(place) }
@@ -102,10 +121,10 @@ export class MemberCrowd {
         from: this.peer((place + 1) % peers),
         message: newsOf(updates),
       })
-      this.#tick(place)
     }
-    this.run(2 * membershipDefaults.publishIntervalMs)
-    this.#muted = false
+    // All announce themselves, which all know: a million messages in a large mesh.
+    this.run(3 * membershipDefaults.probeIntervalMs)
+    this.muted = false
   }
 
   get size(): number {
@@ -130,7 +149,9 @@ export class MemberCrowd {
 
   step(place: number, event: MembershipEvent): void {
     const { machine } = this.#seats[place]!
-    for (const effect of machine.step(event, this.time.nowMs)) {
+    const effects = machine.step(event, this.time.nowMs)
+    this.#schedule(place)
+    for (const effect of effects) {
       if (effect.type === 'send') this.#send(place, effect.to, effect.message)
       else if (effect.type === 'publish') this.#publish(place, effect.updates)
       else if (effect.type === 'member-changed') {
@@ -180,19 +201,21 @@ export class MemberCrowd {
     const seat = this.#seats[place]!
     seat.state = 'crashed'
     seat.life++
+    seat.timerAtMs = Infinity
+    for (const other of this.contacts[place]!) this.contacts[other]!.delete(place)
+    this.contacts[place]!.clear()
     seat.held = []
   }
 
-  /** In a new life, which knows one other peer. */
-  restart(place: number): void {
+  /** In a new life, which knows one other peer unless `seeds` names more. */
+  restart(place: number, seeds?: readonly PeerId[]): void {
     const seat = this.#seats[place]!
     const known = this.#seats.findIndex(({ state }, other) => state === 'running' && other !== place)
     const before = seat.machine.member(seat.peer)!.incarnation
     seat.state = 'running'
     seat.machine = this.#machineOf(place, seat.peer, before + 1)
     this.#beliefs.fill(UNKNOWN, place * this.size, (place + 1) * this.size)
-    this.step(place, { type: 'join-requested', peers: [this.peer(known)] })
-    this.#tick(place)
+    this.step(place, { type: 'join-requested', peers: seeds ?? [this.peer(known)] })
   }
 
   /** Stands still for so long; what comes meanwhile waits. */
@@ -206,7 +229,7 @@ export class MemberCrowd {
       seat.state = 'running'
       const { held } = seat
       seat.held = []
-      this.step(place, { type: 'tick' })
+      if (seat.timerAtMs <= this.time.nowMs) this.#tick(place)
       for (const event of held) this.step(place, event)
     })
   }
@@ -231,20 +254,26 @@ export class MemberCrowd {
     return new Machine(init, { ...membershipDefaults, ...this.#options.options }, this.random)
   }
 
-  #tick(place: number): void {
+  /** Wakes the machine when it asks to be, as its driver does. */
+  #schedule(place: number): void {
     const seat = this.#seats[place]!
-    const { life } = seat
-    const tickMs = this.#options.options?.tickMs ?? membershipDefaults.tickMs
-    const tick = (): void => {
-      if (seat.life !== life) return
-      if (seat.state === 'running') this.step(place, { type: 'tick' })
-      this.time.after(tickMs, tick)
-    }
-    this.time.after(this.random.next() * tickMs, tick)
+    const { tickAtMs } = seat.machine
+    if (tickAtMs === seat.timerAtMs) return
+    seat.timerAtMs = tickAtMs
+    if (tickAtMs === Infinity) return
+    this.time.after(Math.max(0, tickAtMs - this.time.nowMs) + 1, () => {
+      if (seat.timerAtMs === tickAtMs && seat.state === 'running') this.#tick(place)
+    })
+  }
+
+  #tick(place: number): void {
+    this.ticks++
+    this.step(place, { type: 'tick', slowdown: this.overload.slowdown })
   }
 
   #send(from: number, to: PeerId, message: MembershipMessage): void {
     this.messages++
+    this.handled[from]!++
     if (this.metering) this.bytes += FRAME_BYTES + pack(message).length
     const place = this.#places.get(to)
     if (place === undefined || this.random.next() < this.loss) return
@@ -252,7 +281,7 @@ export class MemberCrowd {
   }
 
   #publish(from: number, updates: MemberUpdate[]): void {
-    if (this.#muted) return
+    if (this.muted) return
     const bytes = this.metering ? GOSSIP_BYTES + pack({ updates }).length : 0
     for (let place = 0; place < this.size; place++) {
       if (place === from) continue
@@ -270,11 +299,25 @@ export class MemberCrowd {
   #arrive(from: number, to: number, hops: number, event: MembershipEvent): void {
     const seat = this.#seats[to]!
     const { life } = seat
-    this.time.after(hops * (HOP_MIN_MS + this.random.next() * (HOP_MAX_MS - HOP_MIN_MS)), () => {
+    const spreadMs = HOP_MAX_MS - HOP_MIN_MS + this.overload.delayMs
+    this.time.after(hops * (HOP_MIN_MS + this.random.next() * spreadMs), () => {
       if (seat.life !== life || (this.#split && seat.side !== this.#seats[from]!.side)) return
-      if (seat.state === 'running') this.step(to, event)
-      else if (seat.state === 'paused' && seat.held.length < HELD_MAX) seat.held.push(event)
+      if (seat.state === 'crashed') return
+      this.handled[to]!++
+      if (event.type === 'message-received' && !this.contacts[to]!.has(from)) {
+        this.contacts[to]!.add(from)
+        this.contacts[from]!.add(to)
+        this.#deliver(to, { type: 'connection-opened', peer: this.peer(from) })
+        this.#deliver(from, { type: 'connection-opened', peer: seat.peer })
+      }
+      this.#deliver(to, event)
     })
+  }
+
+  #deliver(to: number, event: MembershipEvent): void {
+    const seat = this.#seats[to]!
+    if (seat.state === 'running') this.step(to, event)
+    else if (seat.state === 'paused' && seat.held.length < HELD_MAX) seat.held.push(event)
   }
 }
 

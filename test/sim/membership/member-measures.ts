@@ -1,13 +1,24 @@
-import { below, shuffled } from '../../../src/base/index.ts'
+import { below, shuffled, type PeerId } from '../../../src/base/index.ts'
 import { MemberCrowd } from './member-crowd.ts'
 import type { CrowdOptions } from './member-crowd.ts'
 
 /** What crowds of membership machines do, in simulated time; the same figures for the same seed. */
 
+/** The largest figures of any peer. */
+export interface Busiest {
+  /** Sent and received. */
+  messages: number
+  /** Connections that it gained. */
+  handshakes: number
+}
+
 export interface IdleLoad {
   /** Sent by the mean peer in a second. */
   messages: number
   bytes: number
+  /** Wake-ups of the mean peer in a second. */
+  ticks: number
+  busiest: Busiest
 }
 
 export interface Detection {
@@ -35,11 +46,62 @@ const DETECT_LIMIT_MS = 120_000
 export function idleLoad(options: CrowdOptions, forMs: number): IdleLoad {
   const crowd = new MemberCrowd(options)
   crowd.run(SETTLE_MS)
-  const before = crowd.messages
+  const { messages, ticks } = crowd
   crowd.metering = true
-  crowd.run(forMs)
+  const busiest = busiestDuring(crowd, () => crowd.run(forMs))
   const peerSeconds = (crowd.size * forMs) / 1000
-  return { messages: (crowd.messages - before) / peerSeconds, bytes: crowd.bytes / peerSeconds }
+  return {
+    messages: (crowd.messages - messages) / peerSeconds,
+    bytes: crowd.bytes / peerSeconds,
+    ticks: (crowd.ticks - ticks) / peerSeconds,
+    busiest,
+  }
+}
+
+function busiestDuring(crowd: MemberCrowd, action: () => void): Busiest {
+  const contacts = crowd.contacts.map(({ size }) => size)
+  crowd.handled.fill(0)
+  action()
+  return {
+    messages: Math.max(...crowd.handled),
+    handshakes: Math.max(...crowd.contacts.map(({ size }, place) => size - contacts[place]!)),
+  }
+}
+
+/** What the 30 s after a peer's power loss cost, and the 30 s after it joins again with the addresses of all. */
+export function churnLoad(options: CrowdOptions): { death: Busiest; join: Busiest } {
+  const crowd = new MemberCrowd(options)
+  const settle = (): void => {
+    crowd.run(30_000)
+    if (!crowd.agreed()) throw new Error('the peers disagree after 30 s')
+  }
+  crowd.run(SETTLE_MS)
+  crowd.crash(0)
+  const death = busiestDuring(crowd, settle)
+  crowd.restart(0, everyPeer(crowd))
+  return { death, join: busiestDuring(crowd, settle) }
+}
+
+/** All peers restart within 5 s, and nothing that they publish arrives. */
+export function powerCut(options: CrowdOptions): Busiest & { agreedMs: number } {
+  const crowd = new MemberCrowd(options)
+  const seeds = everyPeer(crowd)
+  crowd.muted = true
+  for (const place of seeds.keys()) {
+    crowd.crash(place)
+    crowd.time.after(5_000 * crowd.random.next(), () => crowd.restart(place, seeds))
+  }
+  const startMs = crowd.time.nowMs
+  const busiest = busiestDuring(crowd, () => {
+    crowd.run(5_000)
+    if (crowd.until(() => crowd.agreed(), DETECT_LIMIT_MS) === undefined)
+      throw new Error('the peers stay apart')
+  })
+  return { ...busiest, agreedMs: crowd.time.nowMs - startMs }
+}
+
+function everyPeer(crowd: MemberCrowd): PeerId[] {
+  return Array.from({ length: crowd.size }, (_, place) => crowd.peer(place))
 }
 
 /** Peers lose power one after the other, so that no closed connection tells of it. */

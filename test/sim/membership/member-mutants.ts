@@ -97,17 +97,21 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     name: 'a peer that itself stands still again and again',
     play(machine) {
       const crowd = crowdOf({ peers: 5, seed: 14 }, machine)
+      // A stall while the peer sleeps goes unnoticed, and delays nothing.
+      let waryRounds = 0
       for (let round = 0; round < 40; round++) {
         crowd.changes.length = 0
         crowd.pause(1, 1_900)
-        crowd.run(1_900 + 400)
+        crowd.run(1_900)
+        if (crowd.machine(1).healthFactor > 1) waryRounds++
+        crowd.run(400)
         const accused = crowd.changes.filter(
           ({ observer, of, change }) => observer === 1 && of !== 1 && change === 'suspect',
         )
         check(accused.length === 0, 'a peer that stood still accuses another')
         crowd.run(700)
       }
-      check(crowd.machine(1).healthFactor > 1, 'a peer that stands still trusts itself')
+      check(waryRounds > 30, 'a peer that stands still trusts itself')
     },
     catches: {
       'accuses others of its own stall': class extends Membership {

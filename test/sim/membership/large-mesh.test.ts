@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { runs } from '../../support/test-mode.ts'
+import { MemberCrowd } from './member-crowd.ts'
+import { churnLoad, healing, idleLoad, powerCut } from './member-measures.ts'
+
+const LARGE = { peers: runs(40, 100), seed: 77 }
+
+function settled(): MemberCrowd {
+  const crowd = new MemberCrowd(LARGE)
+  crowd.run(10_000)
+  return crowd
+}
+
+test('an idle peer wakes once a second, and makes no new connections', () => {
+  const { ticks, busiest } = idleLoad(LARGE, 60_000)
+  expect(ticks).toBeLessThan(1.1)
+  expect(busiest.handshakes).toBe(0)
+})
+
+test('a death and a join cost a few handshakes', () => {
+  const { death, join } = churnLoad(LARGE)
+  expect(death.handshakes).toBeLessThanOrEqual(3)
+  // Six neighbours, two seeds, and the few that were seeking the dead member just then.
+  expect(join.handshakes).toBeLessThanOrEqual(11)
+})
+
+test('members that die with all their neighbours are noticed, and the survivors observe each other', () => {
+  const crowd = settled()
+  const neighbours = crowd.machine(0).neighbours()
+  const places = Array.from({ length: crowd.size }, (_, place) => place)
+  for (const place of places)
+    if (place % 2 === 0 || neighbours.includes(crowd.peer(place))) crowd.crash(place)
+  expect(crowd.until(() => crowd.agreed(), 60_000)).toBeDefined()
+  crowd.assertInvariants()
+  const survivors = places.filter(place => crowd.stateOf(place) === 'running')
+  for (const place of survivors) {
+    const observers = survivors.filter(other => crowd.machine(other).neighbours().includes(crowd.peer(place)))
+    expect(new Set(observers.map(other => crowd.peer(other)))).toEqual(
+      new Set(crowd.machine(place).neighbours()),
+    )
+  }
+})
+
+test('a long partition heals', () => {
+  const { buried, healedMs } = healing(LARGE, 0.5, 90_000)
+  expect(buried).toBe(LARGE.peers)
+  expect(healedMs).toBeLessThan(10_000)
+})
+
+test('peers that all restart find each other without connecting to all', () => {
+  const { agreedMs, handshakes } = powerCut(LARGE)
+  expect(agreedMs).toBeLessThan(30_000)
+  expect(handshakes).toBeLessThan(25)
+})
+
+test('lack of processor time kills nobody, and does not hide a process that has ended', () => {
+  const crowd = settled()
+  crowd.overload = { slowdown: 8, delayMs: 2_000 }
+  crowd.pause(1, 25_000)
+  crowd.run(60_000)
+  expect(crowd.changes.filter(({ change }) => change === 'dead')).toEqual([])
+  crowd.overload.delayMs = 0
+  crowd.run(60_000)
+  const connected = [...crowd.contacts[0]!]
+  crowd.crash(0)
+  for (const place of connected) crowd.step(place, { type: 'connection-closed', peer: crowd.peer(0) })
+  expect(crowd.until(() => crowd.agreed(), 12_000)).toBeDefined()
+})
