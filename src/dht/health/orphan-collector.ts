@@ -39,7 +39,7 @@ export class OrphanCollector implements AsyncDisposable {
 
   start(): void {
     this.#timer ??= setInterval(() => {
-      this.sweep({ signal: this.#stop.signal }).catch((error: unknown) => {
+      this.#sweepIfNeeded().catch((error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error)
         // Expected while there is no leader, when nothing may be deleted.
         if (hasCode(error, 'NO_QUORUM') || this.#stop.signal.aborted) return
@@ -62,6 +62,21 @@ export class OrphanCollector implements AsyncDisposable {
     this.#timer = undefined
     this.#stop.abort()
     await this.#running?.catch(() => undefined)
+  }
+
+  /** A sweep asks the leader for a fresh view. An idle peer spares it that while its own view shows nothing to do. */
+  async #sweepIfNeeded(): Promise<void> {
+    const { signal } = this.#stop
+    const isPending = this.#since.size > 0 || (await this.#hasCandidate())
+    if (isPending && !signal.aborted) await this.sweep({ signal })
+  }
+
+  async #hasCandidate(): Promise<boolean> {
+    for (const [index, blockId] of this.#ports.store.list().entries()) {
+      if (index % SLICE === SLICE - 1) await nextTurn()
+      if (this.#unexplained.has(blockId) || this.#isRemoved(blockId) || this.#isSurplus(blockId)) return true
+    }
+    return false
   }
 
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { sleep, withDeadline, type AbortOptions } from '../../base/index.ts'
+import { Backoff, withDeadline, type AbortOptions } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
@@ -9,8 +9,8 @@ import type { AuditResult } from '../messages/block-messages.ts'
 
 /** Slots compared per turn of the event loop: typically a fraction of a millisecond. */
 const SLICE_SLOTS = 64
-/** Retry delay for the first audit. */
-const FIRST_RETRY_MS = 500
+/** Retry delays for the first audit. */
+const FIRST_RETRY = { minMs: 500, maxMs: 2_000 }
 
 /**
  * Compares, slot by slot, the blocks that the log says this peer holds with those on its disk. It compares two digests
@@ -48,6 +48,7 @@ export class SlotAudit implements AsyncDisposable {
 
   async #first(): Promise<void> {
     const { signal } = this.#stop
+    const backoff = new Backoff(FIRST_RETRY)
     while (!signal.aborted) {
       try {
         using deadline = withDeadline('a first view of the files', BARRIER_TIMEOUT_MS, signal)
@@ -56,7 +57,7 @@ export class SlotAudit implements AsyncDisposable {
         return
       } catch {
         // There is no leader yet, or this peer is not a member.
-        await sleep(FIRST_RETRY_MS, { signal }).catch(() => {})
+        await backoff.wait({ signal }).catch(() => {})
       }
     }
   }

@@ -1,4 +1,4 @@
-import { asFileId, toWire, withDeadline, type BlockId, type PeerId } from '../../base/index.ts'
+import { asFileId, timerMs, toWire, withDeadline, type BlockId, type PeerId } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
 import type { CopyOptions, CopyRequest, CopyResult } from '../transfer/block-service.ts'
 import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
@@ -15,7 +15,7 @@ export interface RepairDriverPorts extends FileServicePorts {
 }
 
 export interface RepairDriverOptions extends Partial<RepairOptions> {
-  /** Interval of the planner's ticks, which drive retries, grace periods and scanning. @default 250 */
+  /** Interval of the planner's ticks while retries, grace periods or scans are pending. @default 250 */
   tickMs?: number
   /** Interval for dropping expired leases, while there are open writes. @default 30_000 */
   leaseSweepMs?: number
@@ -44,7 +44,9 @@ export class RepairDriver implements Disposable {
     | {
         machine: Repair
         stop: AbortController
-        timer: NodeJS.Timeout
+        timer?: NodeJS.Timeout
+        /** The timer is set for the next rescan, or not at all. */
+        asleep: boolean
         leaseTimer: NodeJS.Timeout
         /** The next slice of work is already scheduled. */
         continuing: boolean
@@ -69,19 +71,17 @@ export class RepairDriver implements Disposable {
     this.stop()
     const views = { slots: this.#ports.slots(), blocks: this.#ports.namespace() }
     const machine = new Repair(this.#options, views, term)
-    const timer = setInterval(() => this.#step({ type: 'tick' }), this.#tickMs)
-    timer.unref()
     const stop = new AbortController()
     const leaseTimer = setInterval(() => this.#expireLeases(stop.signal), this.#leaseSweepMs)
     leaseTimer.unref()
-    this.#run = { machine, stop, timer, leaseTimer, continuing: false }
+    this.#run = { machine, stop, asleep: true, leaseTimer, continuing: false }
     this.#step({ type: 'members-changed', members })
   }
 
   /** Call on losing leadership. Peers finish the copies in flight, but their results are ignored. */
   stop(): void {
     if (this.#run === undefined) return
-    clearInterval(this.#run.timer)
+    clearTimeout(this.#run.timer)
     clearInterval(this.#run.leaseTimer)
     this.#run.stop.abort()
     this.#run = undefined
@@ -116,7 +116,18 @@ export class RepairDriver implements Disposable {
   #step(event: RepairEvent): void {
     const run = this.#run
     if (run === undefined) return
-    for (const effect of run.machine.step(event, this.#ports.clock.nowMs())) {
+    const nowMs = this.#ports.clock.nowMs()
+    const effects = run.machine.step(event, nowMs)
+    if (run.asleep || event.type === 'tick') {
+      const idleMs = event.type === 'tick' ? run.machine.idleForMs(nowMs) : 0
+      clearTimeout(run.timer)
+      run.asleep = idleMs > this.#tickMs
+      run.timer = setTimeout(
+        () => this.#step({ type: 'tick' }),
+        timerMs(Math.max(idleMs, this.#tickMs)),
+      ).unref()
+    }
+    for (const effect of effects) {
       this.#perform(effect, run.stop.signal).then(
         outcome => {
           // Ignore outcomes from an earlier term.

@@ -2,6 +2,8 @@ import type { PeerId } from '../../base/index.ts'
 import type { RepairMember } from './repair-types.ts'
 import { Rendezvous } from '../slots/ring.ts'
 
+const PLACED_BY = ['state', 'weight', 'host', 'zone', 'quarantined'] as const
+
 /** Repair's view of the members: which are alive, may own slots, and may receive replicas. */
 export class RepairMembers {
   readonly #members = new Map<PeerId, RepairMember>()
@@ -23,6 +25,15 @@ export class RepairMembers {
       }
     }
     this.#owningCount = members.filter(member => member.state === 'alive' && member.weight > 0).length
+  }
+
+  /** Whether `members` differs from the known ones by nothing but further members. */
+  onlyGrowsTo(members: readonly RepairMember[]): boolean {
+    const unchanged = members.filter(member => {
+      const known = this.#members.get(member.peerId)
+      return known !== undefined && PLACED_BY.every(field => known[field] === member[field])
+    })
+    return unchanged.length === this.#members.size
   }
 
   get size(): number {

@@ -14,6 +14,10 @@ import type { SlotRow } from '../slots/slot-table.machine.ts'
 
 export type { RepairEffect, RepairEvent, RepairMember, RepairViews } from './repair-types.ts'
 
+/** Beyond this many members, joins are planned for together, at most once in `JOIN_BATCH_MS`. */
+const PROMPT_MEMBERS_MAX = 10
+const JOIN_BATCH_MS = 5_000
+
 interface TableProposal {
   id: number
   sinceMs: number
@@ -51,6 +55,9 @@ export class Repair {
   /** Members that may own slots, as of the last plan: alive, or dead for less than the grace. */
   #eligible: readonly RingPeer[] = []
   #planStale = true
+  #plannedMs = -Infinity
+  /** No plan begins before this time, unless a member changes other than by joining. */
+  #planAtMs = -Infinity
   readonly #queue = new RepairQueue()
   readonly #moves: RepairMoves
   #table: TableProposal | undefined
@@ -124,6 +131,19 @@ export class Repair {
     return this.#goals.planning || this.#queue.isIncomplete
   }
 
+  /** For how long ticks would find nothing to do: until the next rescan, unless work, a retry or a grace is pending. */
+  idleForMs(nowMs: number): number {
+    const isWaiting =
+      this.isBusy ||
+      this.#planStale ||
+      nowMs < this.#retryAtMs ||
+      (this.#table ?? this.#report) !== undefined ||
+      this.#queue.size + this.#goals.size > 0 ||
+      this.#copies.running().length + this.#checks.running().length > 0 ||
+      this.#eligible.some(({ peerId }) => !this.#members.isAlive(peerId))
+    return isWaiting ? 0 : (this.#rescannedMs ?? nowMs) + this.#options.rescanMs - nowMs
+  }
+
   // ---- Safety rules, which mutation tests override.
 
   /** Whether to promote the pending owners. `verified`: all are alive and hold every available block of the slot. */
@@ -172,6 +192,9 @@ export class Repair {
   // ---- Events
 
   #onMembers(members: readonly RepairMember[], nowMs: number): void {
+    if (members.length <= PROMPT_MEMBERS_MAX || !this.#members.onlyGrowsTo(members))
+      this.#planAtMs = -Infinity
+    else if (!this.#planStale) this.#planAtMs = this.#plannedMs + JOIN_BATCH_MS
     this.#members.update(members, nowMs)
     for (const { blockId, to } of this.#copies.running())
       if (!this.#members.isAlive(to)) this.#onCopyFailed(blockId, to, nowMs)
@@ -247,12 +270,13 @@ export class Repair {
       .filter(member => this.keepsSlots(member, this.#members.deadForMs(member.peerId, nowMs)))
     if (eligible.length !== this.#eligible.length && !this.#goals.planning) this.#planStale = true
     const { slots, blocks } = this.#views
-    if (this.#planStale && this.#table === undefined && this.#members.size > 0) {
+    if (this.#planStale && nowMs >= this.#planAtMs && this.#table === undefined && this.#members.size > 0) {
       const { replication } = this.#options
       const returned = this.#members.takeReturned()
       this.#goals.begin({ eligible: this.placed(eligible), replication, returned })
       this.#eligible = eligible
       this.#planStale = false
+      this.#plannedMs = nowMs
     }
     if (this.#goals.proceed() === undefined) return
     this.#queue.add(slots.moving())

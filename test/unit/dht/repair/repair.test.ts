@@ -20,6 +20,29 @@ describe('repair', () => {
     expect(mesh.copies).toBe(0)
   })
 
+  it('needs no ticks while all is well, but does during a grace', () => {
+    const mesh = settledMesh()
+    expect(mesh.repair.idleForMs(mesh.nowMs)).toBeGreaterThan(0)
+    mesh.setState(asPeerId('peer0'), 'dead')
+    mesh.settle(500)
+    expect(mesh.repair.idleForMs(mesh.nowMs)).toBe(0)
+  })
+
+  it('plans for the joins of a large mesh together, and for a departure at once', () => {
+    const mesh = new RepairMesh()
+    for (let count = 12; count <= 20; count++) {
+      mesh.setMembers(members(count))
+      mesh.settle(300)
+    }
+    expect(mesh.commands).toHaveLength(1)
+    mesh.settle(3_000)
+    expect(mesh.commands).toHaveLength(2)
+    mesh.setMembers(members(21))
+    mesh.setState(asPeerId('peer0'), 'left')
+    mesh.settle(300)
+    expect(mesh.commands).toHaveLength(3)
+  })
+
   it('waits out the grace before it replaces a dead peer, and does nothing when it comes back in time', () => {
     const mesh = settledMesh()
     mesh.setState(asPeerId('peer0'), 'dead')
