@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
 import { sleep } from '../../base/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -54,10 +55,12 @@ export interface UpOptions extends PeerFlags {
 }
 
 const PEERS_DEFAULT = 3
-/** Time allowed after the last peer starts, for an election and for adding the voters one at a time. */
+/** Time allowed without a further member, for an election and for adding the voters one at a time. */
 const READY_TIMEOUT_MS = 60_000
 /** How long to wait for the web UI's URL before omitting it. */
 const PAGE_WAIT_MS = 1_000
+/** Peers that start at a time. More would only take processor time from those that already serve. */
+const STARTS_MAX = availableParallelism() + 1
 const POLL_MS = 50
 /** Interval for checking that all peers still run. */
 const WATCH_MS = 300
@@ -75,10 +78,13 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   if (options.listen !== undefined) listenAddress(options.listen)
   if (names.length > present.length) await refuseJoined(directory)
   const isMember = (name: string): boolean => existsSync(join(directory.dataDirectory(name), 'mesh.json'))
+  const voters = await directory.likelyVoters(present.filter(isMember))
+  const rank = (name: string): number => Number(isMember(name)) + Number(voters.includes(name))
   const missing = names
     .filter(name => !running.some(peer => peer.name === name))
     // Peers that belong to the mesh start first. Another one could only found a new mesh.
-    .sort((a, b) => Number(isMember(b)) - Number(isMember(a)))
+    // Voters lead the way, so that the others find a leader and need not retry.
+    .sort((a, b) => rank(b) - rank(a))
   await makeKey(directory, present)
   const machine = thisMachine()
   const workersOf = (name: string): number =>
@@ -191,7 +197,7 @@ interface StartParts extends PeerFlags {
 }
 
 /**
- * Starts peers one after the other until one serves, as it may have to found the mesh, and then all others at once.
+ * Starts peers one after the other until one serves, as it may have to found the mesh, and then a few at a time.
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
 async function start(directory: MeshDirectory, parts: StartParts): Promise<FailedPeer[]> {
@@ -200,8 +206,8 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
   const failures: FailedPeer[] = []
-  const one = async (name: string): Promise<void> => {
-    const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
+  const seeds = async (): Promise<string[]> => (await directory.peers()).flatMap(({ addresses }) => addresses)
+  const one = async (name: string, join: readonly string[]): Promise<void> => {
     try {
       const httpOption = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
       await startPeer(directory, {
@@ -226,10 +232,19 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
     // A peer without data would found a second mesh beside the one that cannot be started.
     if (serving > 0 || (failures.length > 0 && !isMember(name))) break
     others.delete(name)
-    await one(name)
+    await one(name, await seeds())
   }
   if (serving === 0 && failures[0] !== undefined) throw failures[0].error
-  const started = await Promise.allSettled([...others].map(one))
+  const join = await seeds()
+  const waiting = others.values()
+  const started = await Promise.allSettled(
+    Array.from({ length: STARTS_MAX }, async () => {
+      for (const name of waiting) {
+        signal.throwIfAborted()
+        await one(name, join)
+      }
+    }),
+  )
   for (const result of started) if (result.status === 'rejected') throw result.reason
   return failures
 }
@@ -262,7 +277,7 @@ async function waitUntilReady(
 ): Promise<PeerStatus> {
   const peers = (await directory.peers()).flatMap(({ addresses }) => addresses)
   const slowdown = oversubscription(names.length)
-  const timeoutMs = slowdown * READY_TIMEOUT_MS
+  const timeoutMs = Math.min(slowdown, 2) * READY_TIMEOUT_MS
   await using mesh = await attachControl({
     peers,
     meshKey: await directory.meshKey(),
@@ -271,11 +286,17 @@ async function waitUntilReady(
     timeoutMs,
     signal,
   })
-  const untilMs = performance.now() + timeoutMs
+  let untilMs = 0
+  let fewestAway = Infinity
   for (;;) {
     const status = await mesh.status({ signal })
-    const lacking = unmetCondition(status, names, await directory.peers())
+    const away = missingMembers(status, names, await directory.peers())
+    const lacking = unmetCondition(status, away)
     if (lacking === undefined) return status
+    if (away.length < fewestAway) {
+      fewestAway = away.length
+      untilMs = performance.now() + timeoutMs
+    }
     line.show(`waiting for ${lacking} …`)
     if (performance.now() > untilMs) {
       throw new ShoalError(
@@ -289,13 +310,11 @@ async function waitUntilReady(
   }
 }
 
-function unmetCondition(
-  status: PeerStatus,
+function missingMembers(
+  { members }: PeerStatus,
   names: readonly string[],
   serving: readonly LocalPeer[],
-): string | undefined {
-  const { members, leader, voters, votersTarget } = status
-  if (leader === undefined) return 'a leader to be elected'
+): string[] {
   // A peer that came back has a new address. Until the log has it, others may not reach the peer.
   const addresses = new Set(serving.flatMap(peer => peer.addresses))
   const up = members.filter(
@@ -304,7 +323,14 @@ function unmetCondition(
       member.liveness === 'alive' &&
       member.addresses.some(address => addresses.has(address)),
   )
-  const away = names.filter(name => !up.some(member => member.name === name))
+  return names.filter(name => !up.some(member => member.name === name))
+}
+
+function unmetCondition(
+  { leader, voters, votersTarget }: PeerStatus,
+  away: readonly string[],
+): string | undefined {
+  if (leader === undefined) return 'a leader to be elected'
   if (away.length > 0) return `${away.join(', ')} to be a member`
   if (voters.length < votersTarget) return `voters (${voters.length} of ${votersTarget})`
   return undefined

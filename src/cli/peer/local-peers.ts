@@ -20,6 +20,8 @@ import {
 
 const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
 const POLL_MS = 25
+/** The next peer's start waits for this one's to be noticed. */
+const POLL_MAX_MS = 100
 /** How long a peer may take until it serves. It loads the program, opens its disk and joins. */
 const START_TIMEOUT_MS = 30_000
 /** How long a peer may take to stop after SIGTERM. It gives itself 8 s. */
@@ -154,8 +156,8 @@ async function untilRegistered(
   const timeoutMs = slowdown * START_TIMEOUT_MS
   const untilMs = performance.now() + timeoutMs
   for (;;) {
-    const found = (await directory.peers()).find(peer => peer.name === name && peer.pid === pid)
-    if (found !== undefined) return found
+    const found = await directory.peer(name)
+    if (found !== undefined && found.pid === pid) return found
     if (performance.now() > untilMs) {
       throw new ShoalError(
         'TIMEOUT',
@@ -163,7 +165,7 @@ async function untilRegistered(
         `peer ${name} does not serve after ${timeoutMs / 1000} s; see its log, ${directory.logFile(name)}`,
       )
     }
-    await sleep(slowdown * POLL_MS, { signal })
+    await sleep(Math.min(slowdown * POLL_MS, POLL_MAX_MS), { signal })
   }
 }
 
@@ -213,10 +215,13 @@ export async function stopPeers(
 ): Promise<string[]> {
   if (options.kill !== true) for (const { pid } of peers) kill(pid, 'SIGTERM')
   if (!options.wait && options.kill !== true) return []
-  const untilMs = performance.now() + (options.kill === true ? 0 : STOP_TIMEOUT_MS)
+  let untilMs = performance.now() + (options.kill === true ? 0 : STOP_TIMEOUT_MS)
   const killed: string[] = []
   for (let left = [...peers]; left.length > 0;) {
+    const before = left.length
     left = left.filter(isRunning)
+    // Many peers that stop together share the processors, so the time counts from the last one that did.
+    if (left.length < before && options.kill !== true) untilMs = performance.now() + STOP_TIMEOUT_MS
     options.onStopped?.(left.length)
     if (left.length === 0) break
     if (performance.now() > untilMs && killed.length === 0) {

@@ -3,10 +3,11 @@ import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, silentLogger } from '../../base/index.ts'
 import { MESH_KEY_FILE, readMeshKey } from '../../net/client.ts'
 import { isErrno, replaceSecretFile } from '../../net/security/secret-file.ts'
 import { lockHolder } from './process-lock.ts'
+import { KnownAddresses } from './known-addresses.ts'
 
 /** Name of the folder of a local mesh, in the folder in which the mesh was started. */
 export const MESH_DIRECTORY = '.shoal'
@@ -21,6 +22,9 @@ const peerRecord = z.object({
   http: z.string().exactOptional(),
 })
 export type LocalPeer = z.infer<typeof peerRecord>
+
+/** The voters of a large mesh. */
+const VOTERS_MAX = 5
 
 const JOINED_FILE = 'joined.json'
 
@@ -132,13 +136,34 @@ export class MeshDirectory {
     const names = await readdir(folder).catch(() => [] as string[])
     const found: LocalPeer[] = []
     for (const name of names.filter(file => file.endsWith('.json')).sort()) {
-      const text = await readFile(join(folder, name), 'utf8').catch(() => '')
-      const parsed = peerRecord.safeParse(parseJson(text))
-      if (!parsed.success) continue
-      // Another process may have the pid by now, so the lock is checked, too.
-      if ((await lockHolder(parsed.data.directory))?.pid === parsed.data.pid) found.push(parsed.data)
+      const peer = await this.peer(name.slice(0, -'.json'.length))
+      if (peer !== undefined) found.push(peer)
     }
     return found
+  }
+
+  /** The peer of this name, if it serves. */
+  async peer(name: string): Promise<LocalPeer | undefined> {
+    const text = await readFile(join(this.path, 'run', `${name}.json`), 'utf8').catch(() => '')
+    const { data } = peerRecord.safeParse(parseJson(text))
+    // Another process may have the pid by now, so the lock is checked, too.
+    return data !== undefined && (await lockHolder(data.directory))?.pid === data.pid ? data : undefined
+  }
+
+  /**
+   * Those of these peers that most of them last knew as voters. It is only a hint, and opens no log: the addresses that
+   * a peer saves end with those of the voters, and its own.
+   */
+  async likelyVoters(names: readonly string[]): Promise<string[]> {
+    const lists: string[][] = []
+    for (const name of names) {
+      const addresses = await new KnownAddresses(this.dataDirectory(name), silentLogger).read()
+      lists.push(addresses.slice(-VOTERS_MAX - 1).map(address => address.slice(address.lastIndexOf('/'))))
+    }
+    return names.filter((_, at) => {
+      const own = lists[at]?.at(-1)
+      return own !== undefined && 2 * lists.filter(list => list.includes(own)).length > lists.length
+    })
   }
 }
 

@@ -1,4 +1,4 @@
-import { toWire, type Logger, type PeerId } from '../../base/index.ts'
+import { adaptiveClock, toWire, type Logger, type PeerId } from '../../base/index.ts'
 import { isDecommissioned } from '../../gossip/index.ts'
 import type { Member, MemberCommand, MemberRecord, MemberResult } from '../../gossip/index.ts'
 import { MEMBER_RECONCILER } from '../config.ts'
@@ -15,8 +15,17 @@ export interface MemberReconcilerPorts {
   /** Adds a member that gossip does not know. */
   introduce(record: MemberRecord): void
   propose(command: MemberCommand): Promise<MemberResult>
+  /** Calls the listener whenever a member changes in gossip or in the log. */
+  onChange(listener: () => void): void
   log: Logger
 }
+
+/** While gossip and the log agree, only members that left long ago need attention. */
+const SETTLED_INTERVAL_MS = 60_000
+/** With more members unknown to gossip, the whole mesh is restarting. */
+const UNKNOWN_MAX = 4
+/** Such a restart counts as over when no further member has returned for this long. */
+const RETURN_GAP_MS = 10_000
 
 /**
  * Runs on the leader, and turns gossip's observations into log entries, which alone decide membership. A member is
@@ -25,28 +34,56 @@ export interface MemberReconcilerPorts {
 export class MemberReconciler {
   readonly #ports: MemberReconcilerPorts
   readonly #inFlight = new Set<PeerId>()
+  readonly #clock = adaptiveClock()
   #timer: NodeJS.Timeout | undefined
+  #isAsleep = false
+  /** How many members are up in the log and unknown to gossip, and since when that number has not changed. */
+  #unknown = { count: 0, sinceMs: 0 }
 
   constructor(ports: MemberReconcilerPorts) {
     this.#ports = ports
+    ports.onChange(() => {
+      if (this.#isAsleep) this.#schedule(false)
+    })
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#reconcile(), MEMBER_RECONCILER.intervalMs)
-    this.#timer.unref()
+    this.#unknown.count = 0
     this.#reconcile()
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
+    this.#isAsleep = false
+  }
+
+  #schedule(isSettled: boolean): void {
+    clearTimeout(this.#timer)
+    this.#isAsleep = isSettled
+    const delayMs = isSettled ? SETTLED_INTERVAL_MS : MEMBER_RECONCILER.intervalMs
+    this.#timer = setTimeout(() => this.#reconcile(), delayMs).unref()
   }
 
   #reconcile(): void {
-    for (const record of this.#ports.records()) {
+    const records = this.#ports.records()
+    for (const record of records) {
       if (this.#inFlight.has(record.peerId)) continue
       const command = this.#commandFor(record)
       if (command !== undefined) void this.#propose(command)
     }
+    const doubtful = records.filter(
+      ({ peerId, state }) => state === 'up' && this.#ports.member(peerId)?.state !== 'alive',
+    )
+    this.#introduce(doubtful.filter(({ peerId }) => this.#ports.member(peerId) === undefined))
+    this.#schedule(doubtful.length + this.#inFlight.size === 0)
+  }
+
+  /** Starts failure detection for these members, unless they are just waiting for their turn to start. */
+  #introduce(unknown: readonly MemberRecord[]): void {
+    const nowMs = this.#clock.nowMs()
+    if (unknown.length !== this.#unknown.count) this.#unknown = { count: unknown.length, sinceMs: nowMs }
+    if (unknown.length > UNKNOWN_MAX && nowMs - this.#unknown.sinceMs < RETURN_GAP_MS) return
+    for (const record of unknown) this.#ports.introduce(record)
   }
 
   #commandFor(record: MemberRecord): MemberCommand | undefined {
@@ -68,7 +105,6 @@ export class MemberReconciler {
         this.#ports.probe(peerId)
         return undefined
       case undefined:
-        if (state === 'up') this.#ports.introduce(record)
         if (state !== 'left' || Date.now() - record.sinceMs < MEMBER_RECONCILER.leftListedMs) return undefined
         return { type: 'peer-remove', peerId }
     }

@@ -13,6 +13,8 @@ export interface AddressTrackerPorts {
   /** A member in the log. */
   record(peer: PeerId): MemberRecord | undefined
   propose(command: MemberCommand, signal: AbortSignal): Promise<unknown>
+  /** True if this peer's addresses do not depend on its interfaces, which then need no polling. */
+  isFixed?: boolean
   log: Logger
 }
 
@@ -36,7 +38,8 @@ export class AddressTracker implements Disposable {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#check(), PEER.addressCheckMs).unref()
+    if (this.#stopped.signal.aborted) return
+    this.#timer ??= setInterval(() => this.#check(), PEER.addressCheckMs).unref()
   }
 
   /** Call once the mesh has admitted this process. From then on it may update its record in the log. */
@@ -47,7 +50,8 @@ export class AddressTracker implements Disposable {
   /** Call when a member has changed in gossip or in the log. */
   refresh(peer: PeerId): void {
     const { transport, membership } = this.#ports
-    if (peer === transport.self) return
+    // An older proposal may have overwritten this peer's record.
+    if (peer === transport.self) return this.#isAdmitted ? this.start() : undefined
     const seen = membership.member(peer)
     const logged = this.#ports.record(peer)?.addresses ?? []
     // Gossip is ahead of the log for a live member. For any other, either may be newer.
@@ -89,7 +93,12 @@ export class AddressTracker implements Disposable {
     const record = this.#ports.record(this.#ports.transport.self)
     const addresses = this.#announced()
     // Joining again would bring back a member that has left.
-    if (record === undefined || record.state === 'left' || areSame(record.addresses, addresses)) return
+    if (record === undefined || record.state === 'left' || areSame(record.addresses, addresses)) {
+      if (this.#ports.isFixed !== true) return
+      clearInterval(this.#timer)
+      this.#timer = undefined
+      return
+    }
     const { peerId, name, labels, directoryId } = record
     this.#isProposing = true
     try {

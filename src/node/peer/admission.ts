@@ -1,7 +1,7 @@
-import { fromWire, sleep, systemRandom, toWire, type Logger, type ShoalError } from '../../base/index.ts'
+import { fromWire, toWire, type Logger, type ShoalError } from '../../base/index.ts'
 import type { MemberCommand } from '../../gossip/index.ts'
-import { MEMBER_RECONCILER } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
+import { joinBackoff } from './dial-seeds.ts'
 
 type Candidate = Omit<Extract<MemberCommand, { type: 'peer-join' }>, 'type'>
 
@@ -15,7 +15,7 @@ export async function requestAdmission(
   candidate: Candidate,
   { signal, log }: { signal: AbortSignal; log: Logger },
 ): Promise<ShoalError | undefined> {
-  let pauseMs: number = MEMBER_RECONCILER.joinRetryMinMs
+  const backoff = joinBackoff()
   while (!signal.aborted) {
     try {
       const result = await meshLog.proposeMember({ type: 'peer-join', ...candidate }, { signal })
@@ -23,9 +23,7 @@ export async function requestAdmission(
     } catch (error) {
       if (signal.aborted) return undefined
       log.debug({ error: toWire(error) }, 'not admitted yet')
-      // Jitter avoids a thundering herd when a whole mesh starts at once.
-      await sleep(pauseMs * (0.5 + systemRandom.next()), { signal }).catch(() => {})
-      pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
+      await backoff.wait({ signal }).catch(() => {})
     }
   }
   return undefined

@@ -5,14 +5,13 @@ import {
   asMeshId,
   hasCode,
   ShoalError,
-  sleep,
   toWire,
   type Logger,
   type MeshId,
   type PeerId,
   type Transport,
 } from '../../base/index.ts'
-import { MEMBER_RECONCILER, PEER } from '../config.ts'
+import { PEER } from '../config.ts'
 import type { DataDirectory } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
@@ -21,6 +20,7 @@ import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../../net/cl
 import { loadIdentity, PeerTransport } from '../../net/index.ts'
 import { isErrno } from '../../net/security/secret-file.ts'
 import type { PeerOptions } from '../peer-options.ts'
+import { joinBackoff } from './dial-seeds.ts'
 
 export interface Bootstrapped {
   transport: PeerTransport
@@ -154,7 +154,7 @@ async function contactMesh(
   log: Logger,
   signal: AbortSignal | undefined,
 ): Promise<{ peer: PeerId; meshId: MeshId }> {
-  let pauseMs: number = MEMBER_RECONCILER.joinRetryMinMs
+  const backoff = joinBackoff()
   for (;;) {
     for (const seed of seeds) {
       signal?.throwIfAborted()
@@ -174,8 +174,7 @@ async function contactMesh(
         log.warn({ seed, error: toWire(error).message }, 'cannot reach the peer to join; trying again')
       }
     }
-    await sleep(pauseMs, { signal })
-    pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
+    await backoff.wait({ signal })
   }
 }
 

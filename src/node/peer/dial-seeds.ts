@@ -1,4 +1,4 @@
-import { hasCode, sleep, toWire, type Logger } from '../../base/index.ts'
+import { hasCode, sleep, toWire, type Logger, Backoff, slowdown, type PeerId } from '../../base/index.ts'
 import { MEMBER_RECONCILER } from '../config.ts'
 import type { PeerTransport } from '../../net/index.ts'
 
@@ -12,29 +12,43 @@ export interface DialSeedsParts {
   log: Logger
 }
 
+/** How long a seed may take before the next one is dialled beside it. */
+const NEXT_SEED_MS = 250
+/** Each seed knows the members, so more answers would only cost handshakes. */
+const ANSWERS_ENOUGH = 3
+
 /**
- * Dials the seeds until each has answered, or this peer has found its mesh. A returning peer knows the members, but all
- * their addresses may have changed. Any seed that answers supplies the current ones.
+ * Dials the seeds, with staggered starts, until a few have answered or this peer has found its mesh. A returning peer
+ * knows the members, but all their addresses may have changed. Any seed that answers supplies the current ones.
  */
 export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsParts): Promise<void> {
   const { isFound, signal, log } = parts
-  let silent = [...addresses]
-  let pauseMs: number = MEMBER_RECONCILER.joinRetryMinMs
-  while (silent.length > 0 && !isFound() && !signal.aborted) {
-    const answered = await Promise.all(
-      silent.map(async address => {
-        try {
-          await transport.dialAddress(address, { signal })
-          return true
-        } catch (error) {
-          if (!signal.aborted)
-            log.warn({ address, error: toWire(error).message }, 'could not connect to a seed')
-          return hasCode(error, 'CONFIG_INVALID') || hasCode(error, 'MESH_MISMATCH')
-        }
-      }),
-    )
-    silent = silent.filter((_, i) => !answered[i])
-    await sleep(pauseMs, { signal }).catch(() => {})
-    pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
+  const answered = new Set<PeerId>()
+  const isDone = (): boolean => answered.size >= ANSWERS_ENOUGH || isFound() || signal.aborted
+  const dial = async (address: string): Promise<void> => {
+    const backoff = joinBackoff()
+    while (!isDone()) {
+      try {
+        answered.add(await transport.dialAddress(address, { signal }))
+        return
+      } catch (error) {
+        if (!signal.aborted)
+          log.warn({ address, error: toWire(error).message }, 'could not connect to a seed')
+        if (hasCode(error, 'CONFIG_INVALID') || hasCode(error, 'MESH_MISMATCH')) return
+      }
+      await backoff.wait({ signal }).catch(() => {})
+    }
   }
+  const dials: Promise<void>[] = []
+  for (const address of addresses) {
+    if (dials.length >= ANSWERS_ENOUGH) await sleep(NEXT_SEED_MS * slowdown(), { signal }).catch(() => {})
+    if (isDone()) break
+    dials.push(dial(address))
+  }
+  await Promise.all(dials)
+}
+
+/** Spaces a peer's attempts to reach its mesh and to be admitted. */
+export function joinBackoff(): Backoff {
+  return new Backoff({ minMs: MEMBER_RECONCILER.joinRetryMinMs, maxMs: MEMBER_RECONCILER.joinRetryMaxMs })
 }

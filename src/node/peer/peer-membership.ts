@@ -1,5 +1,13 @@
 import { hostname } from 'node:os'
-import { hasLabels, type ShoalError, sleep, toWire, withDeadline, type Logger } from '../../base/index.ts'
+import {
+  hasLabels,
+  type ShoalError,
+  sleep,
+  toWire,
+  withDeadline,
+  type Logger,
+  type PeerId,
+} from '../../base/index.ts'
 import { MembershipDriver } from '../../gossip/index.ts'
 import { AddressTracker } from './address-tracker.ts'
 import { requestAdmission } from './admission.ts'
@@ -9,10 +17,13 @@ import { dialSeeds } from './dial-seeds.ts'
 import type { KnownAddresses } from '../disk/known-addresses.ts'
 import { MembersView } from '../status/members-view.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
-import { advertisable } from '../../net/client.ts'
+import { advertisable, asMultiaddr, isLoopback } from '../../net/client.ts'
 import { LanDiscovery, type PeerTransport } from '../../net/index.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import type { PeerCore } from './peer-core.ts'
+
+/** In a large mesh, the changes of this long are saved together. */
+const SAVE_DELAY_MS = 5_000
 
 /** A peer's membership of the mesh: it finds the others, joins, tracks who is a member and where, and leaves. */
 export class PeerMembership {
@@ -29,6 +40,7 @@ export class PeerMembership {
   /** The addresses that the previous process saved. */
   #knownBefore: readonly string[] = []
   #discovery: LanDiscovery | undefined
+  #saveTimer: NodeJS.Timeout | undefined
   #admitted = false
 
   constructor({ options, base, meshLog, known, log }: PeerCore, closing: AbortSignal) {
@@ -54,6 +66,7 @@ export class PeerMembership {
       membership: this.gossip,
       record: peer => meshLog.state.members.member(peer),
       propose: (command, signal) => meshLog.proposeMember(command, { signal }),
+      isFixed: (options.listen ?? PEER.listen).map(asMultiaddr).every(isLoopback),
       log,
     })
   }
@@ -70,20 +83,15 @@ export class PeerMembership {
   /** Keeps the transport and Raft up to date with the members. Calls `listener` now and after each change. */
   watch(listener: () => void): void {
     const { state } = this.#meshLog
-    const onChange = (): void => {
-      this.#refresh()
+    const onChange = (peer?: PeerId): void => {
+      this.#refresh(peer)
       listener()
     }
-    this.#meshLog.onApplied(({ part }) => {
-      if (part === 'gossip') onChange()
+    this.#meshLog.onApplied(({ part, command }) => {
+      if (part === 'gossip') onChange(command.peerId)
     })
     this.#meshLog.onRestored(onChange)
-    this.#transport.setWantedPeers(() =>
-      state.members
-        .members()
-        .filter(member => member.state !== 'left')
-        .map(member => member.peerId),
-    )
+    this.#transport.setWantedPeers(() => (this.#isLarge() ? this.gossip.neighbours() : this.#present()))
     // A peer that joins is alive in gossip before the log has it, and may need a relay to ask the leader.
     this.#transport.setMembers(
       peer =>
@@ -92,9 +100,9 @@ export class PeerMembership {
     )
     this.gossip.onChange((change, { peerId, stopped }) => {
       this.#addresses.refresh(peerId)
-      if (change === 'updated' || change === 'alive') this.#saveAddresses()
+      if (change === 'updated' || change === 'alive') this.#saveSoon()
       if (change === 'dead' && stopped !== true) this.#transport.disconnect(peerId)
-      if (change === 'quarantined' || change === 'released') onChange()
+      if (change === 'quarantined' || change === 'released') onChange(peerId)
     })
     onChange()
   }
@@ -135,6 +143,8 @@ export class PeerMembership {
 
   stopAnnouncing(): void {
     this.#addresses[Symbol.dispose]()
+    // The voters may have changed since the last member did.
+    if (this.#saveTimer !== undefined || this.#isLarge()) this.#saveAddresses()
   }
 
   /** Requests admission until the mesh accepts this peer or refuses it, or the peer closes. */
@@ -183,16 +193,40 @@ export class PeerMembership {
     return { host: this.#options.host ?? hostname(), zone: this.#options.zone ?? '' }
   }
 
-  #refresh(): void {
-    for (const { peerId } of this.#meshLog.state.members.members()) this.#addresses.refresh(peerId)
-    this.#saveAddresses()
+  /** The members in the log that have not left. */
+  #present(): PeerId[] {
+    return this.#meshLog.state.members
+      .members()
+      .flatMap(({ peerId, state }) => (state === 'left' ? [] : [peerId]))
+  }
+
+  #isLarge(): boolean {
+    return this.#present().length > MembershipDriver.SMALL_MESH_MAX
+  }
+
+  /** @param changed the only member that has changed, if that is known */
+  #refresh(changed: PeerId | undefined): void {
+    if (changed !== undefined) this.#addresses.refresh(changed)
+    else for (const { peerId } of this.#meshLog.state.members.members()) this.#addresses.refresh(peerId)
+    this.#saveSoon()
     this.#meshLog.log.setPeers(this.view.learners())
   }
 
+  #saveSoon(): void {
+    if (this.#closing.aborted || this.#saveTimer !== undefined) return
+    if (this.#isLarge()) this.#saveTimer = setTimeout(() => this.#saveAddresses(), SAVE_DELAY_MS).unref()
+    else this.#saveAddresses()
+  }
+
+  /** The voters come last before this peer: they survive truncation, and `MeshDirectory.likelyVoters` finds them. */
   #saveAddresses(): void {
+    clearTimeout(this.#saveTimer)
+    this.#saveTimer = undefined
+    const { voters } = this.#meshLog.log.status()
     const others = this.#meshLog.state.members
       .members()
       .filter(({ peerId }) => peerId !== this.#transport.self)
+      .sort((a, b) => Number(voters.includes(a.peerId)) - Number(voters.includes(b.peerId)))
     const present = others.flatMap(({ peerId, state }) =>
       state === 'left' ? [] : [this.#transport.addressesOf(peerId)],
     )

@@ -5,6 +5,9 @@ import { readMeshRecord } from '../disk/data-directory.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import type { PeerOptions } from '../peer-options.ts'
 
+/** Seeds that a new peer asks for their release. */
+const SEEDS_MAX = 3
+
 /**
  * Refuses an upgrade that skips a release. It connects to the other peers as a client and only reads the data directory, so
  * the old release can start on it again. Later starts skip the check: one outdated peer must not keep the others down.
@@ -25,5 +28,7 @@ export async function checkUpgrade(options: PeerOptions, log: Logger): Promise<v
       if (hasCode(error, 'TOO_OLD')) throw error
     }
   }
-  await Promise.all(Array.from(new Set([...join, ...(await known.read())]), probe))
+  // A new peer has no data to protect, and `shoal up` names all running peers as its seeds.
+  const seeds = record === undefined ? join.slice(0, SEEDS_MAX) : join
+  await Promise.all(Array.from(new Set([...seeds, ...(await known.read())]), probe))
 }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
 import type { MemberCommand, MemberRecord } from '../../../../src/gossip/index.ts'
 import { MEMBER_RECONCILER } from '../../../../src/node/config.ts'
@@ -31,6 +31,7 @@ test('a peer that left is removed from the log when it was listed long enough; o
     mayProposeDown: () => false,
     probe: () => {},
     introduce: () => {},
+    onChange: () => {},
     propose: command => {
       proposed.push(command)
       return Promise.resolve({ ok: true, changed: true })
@@ -40,4 +41,40 @@ test('a peer that left is removed from the log when it was listed long enough; o
   reconciler.start()
   reconciler.stop()
   expect(proposed).toEqual([{ type: 'peer-remove', peerId: 'gone' }])
+})
+
+test('members are not sought while others keep returning, and a settled mesh is not polled', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const all = Array.from({ length: 20 }, (_, at) => record(`p${at}`, 'up', 0))
+  const known = new Set<string>()
+  const records = vi.fn<() => MemberRecord[]>(() => all)
+  const listeners: (() => void)[] = []
+  const reconciler = new MemberReconciler({
+    self: asPeerId('p0'),
+    records,
+    member: peer =>
+      known.has(peer) ? { ...record(peer, 'up', 0), state: 'alive', incarnation: 1 } : undefined,
+    mayProposeDown: () => false,
+    probe: () => {},
+    introduce: ({ peerId }) => known.add(peerId),
+    onChange: listener => listeners.push(listener),
+    propose: () => Promise.resolve({ ok: true, changed: true }),
+    log: silentLogger,
+  })
+  reconciler.start()
+  for (const { peerId } of all.slice(0, 10)) {
+    known.add(peerId)
+    vi.advanceTimersByTime(6_000)
+  }
+  expect(known.size).toBe(10)
+  vi.advanceTimersByTime(6_000)
+  expect(known.size).toBe(20)
+  records.mockClear()
+  vi.advanceTimersByTime(30_000)
+  expect(records).not.toHaveBeenCalled()
+  for (const listener of listeners) listener()
+  vi.advanceTimersByTime(MEMBER_RECONCILER.intervalMs)
+  expect(records).toHaveBeenCalledOnce()
+  reconciler.stop()
 })
