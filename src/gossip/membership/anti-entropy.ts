@@ -118,8 +118,8 @@ export class AntiEntropy {
    */
   sync(peer: PeerId): void {
     if (this.#self.state === 'left' || peer === this.#self.peerId) return
-    const { slice, digest } = this.#table.digest(this.#random)
-    this.#send(peer, { type: 'sync', ...slice, digest })
+    for (const { slice, digest } of this.#table.digests())
+      this.#send(peer, { type: 'sync', ...slice, digest })
   }
 
   /** Syncs with a sender that is unknown or considered dead, so that it can refute. */

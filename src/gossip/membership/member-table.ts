@@ -1,5 +1,4 @@
-import { below } from '../../base/index.ts'
-import type { PeerId, Random } from '../../base/index.ts'
+import type { PeerId } from '../../base/index.ts'
 import { DIGEST_MAX, GONE_MS_MAX, MEMBER_STATES, UPDATES_BYTES, UPDATES_MAX } from '../messages.ts'
 import type { DigestEntry, MemberInfo, MemberState, MemberUpdate } from '../messages.ts'
 import { estimatedBytes } from './piggyback-queue.ts'
@@ -156,12 +155,17 @@ export class MemberTable {
     return (this.#hash = sum)
   }
 
-  /** The versions of all members, or of a random slice of them when they are more than one message may hold. */
-  digest(random: Random): { slice: Slice; digest: DigestEntry[] } {
+  /** The versions of all members, in slices that each fit one message. */
+  digests(): { slice: Slice; digest: DigestEntry[] }[] {
     const peers = [...this.#entries.keys()].sort()
-    if (peers.length <= DIGEST_MAX) return this.#digestOf(peers, '', '')
-    const start = below(random, peers.length)
-    return this.digestAfter(start === 0 ? '' : peers[start - 1]!)
+    return Array.from({ length: Math.ceil(peers.length / DIGEST_MAX) }, (_, at) => {
+      const [start, end] = [at * DIGEST_MAX, (at + 1) * DIGEST_MAX]
+      return this.#digestOf(
+        peers.slice(start, end),
+        peers[start - 1] ?? '',
+        end < peers.length ? peers[end - 1]! : '',
+      )
+    })
   }
 
   /** The versions of the members that come next after this id. */

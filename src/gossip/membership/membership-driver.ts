@@ -25,7 +25,6 @@ import {
   membershipMessageType,
 } from '../messages.ts'
 import type { MemberInfo } from '../messages.ts'
-import { SMALL_MESH_MAX } from './neighbours.ts'
 
 export interface MembershipDriverInit {
   transport: Transport
@@ -46,8 +45,6 @@ export type MemberListener = (change: MemberChange, member: Member) => void
  * order.
  */
 export class MembershipDriver implements AsyncDisposable {
-  /** Up to this many members, all are neighbours of each other. */
-  static readonly SMALL_MESH_MAX = SMALL_MESH_MAX
   readonly #transport: Transport
   readonly #machine: Membership
   readonly #clock: Clock
@@ -91,11 +88,6 @@ export class MembershipDriver implements AsyncDisposable {
 
   member(peer: PeerId): Member | undefined {
     return this.#machine.member(peer)
-  }
-
-  /** The live members that this peer probes, and so stays connected to. */
-  neighbours(): PeerId[] {
-    return this.#machine.neighbours()
   }
 
   /** Peers whose own probe of this one failed. */

@@ -6,6 +6,15 @@ import type { MemberTable } from './member-table.ts'
 export const SMALL_MESH_MAX = 10
 /** Three rings give a member six observers, so two may fail with it and its suspicion is still the shortest. */
 const RINGS = 3
+/** Each further ring sorts the ids by a suffix that is this much longer. Ids are keys, so the orders are independent. */
+const ROTATION_CHARS = 8
+
+interface Place {
+  peer: PeerId
+  key: string
+  /** It sorts before this peer. */
+  wraps: boolean
+}
 
 /**
  * The members that this peer probes, asks for help and compares tables with: its predecessor and successor on each of
@@ -15,14 +24,14 @@ const RINGS = 3
 export class Neighbours {
   readonly #table: MemberTable
   readonly #self: PeerId
-  readonly #ownHash: number
+  readonly #ownKeys: readonly string[]
   /** The nearest member in each direction of each ring. */
-  #nearest: { peer: PeerId; distance: number }[] = []
+  #nearest: Place[] = []
 
   constructor(table: MemberTable, self: PeerId) {
     this.#table = table
     this.#self = self
-    this.#ownHash = hashOf(self)
+    this.#ownKeys = Array.from({ length: RINGS }, (_, ring) => keyOf(self, ring))
   }
 
   /** Whether the mesh is so small that every live member is a neighbour. */
@@ -40,15 +49,12 @@ export class Neighbours {
 
   /** Call when another member has become live. */
   add(peer: PeerId): void {
-    const hash = hashOf(peer)
-    for (let ring = 0; ring < RINGS; ring++) {
-      // Ids break ties, so that members with equal hashes still form one ring.
-      const ahead = (positionOf(hash, ring) - positionOf(this.#ownHash, ring)) >>> 0
-      const distance = ahead === 0 && peer < this.#self ? 2 ** 32 : ahead
+    for (const [ring, own] of this.#ownKeys.entries()) {
+      const key = keyOf(peer, ring)
+      const place = { peer, key, wraps: key < own }
       const [next, previous] = [this.#nearest[2 * ring], this.#nearest[2 * ring + 1]]
-      if (next === undefined || isBefore(peer, distance, next)) this.#nearest[2 * ring] = { peer, distance }
-      if (previous === undefined || !isBefore(peer, distance, previous))
-        this.#nearest[2 * ring + 1] = { peer, distance }
+      if (next === undefined || isBefore(place, next)) this.#nearest[2 * ring] = place
+      if (previous === undefined || isBefore(previous, place)) this.#nearest[2 * ring + 1] = place
     }
   }
 
@@ -70,21 +76,12 @@ export class Neighbours {
   }
 }
 
-function isBefore(peer: PeerId, distance: number, other: { peer: PeerId; distance: number }): boolean {
-  return distance === other.distance ? peer < other.peer : distance < other.distance
+/** Clockwise from this peer. */
+function isBefore(a: Place, b: Place): boolean {
+  return a.wraps === b.wraps ? a.key < b.key : b.wraps
 }
 
-/** FNV-1a. All peers must compute the same rings, so this and `positionOf` are part of the protocol. */
-function hashOf(peer: PeerId): number {
-  let hash = 0x811c9dc5
-  for (let at = 0; at < peer.length; at++) hash = Math.imul(hash ^ peer.charCodeAt(at), 0x01000193)
-  return hash
-}
-
-/** MurmurHash3's finalizer makes the orders of the rings independent. */
-function positionOf(hash: number, ring: number): number {
-  let mixed = hash ^ Math.imul(ring, 0x9e3779b9)
-  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b)
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35)
-  return mixed ^ (mixed >>> 16)
+/** All peers must order the rings alike, and as the transport does, whose connections the probes then share. */
+function keyOf(peer: PeerId, ring: number): string {
+  return ring === 0 ? peer : peer.slice(-ring * ROTATION_CHARS) + peer
 }

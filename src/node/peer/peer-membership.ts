@@ -22,7 +22,8 @@ import { LanDiscovery, type PeerTransport } from '../../net/index.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import type { PeerCore } from './peer-core.ts'
 
-/** In a large mesh, the changes of this long are saved together. */
+/** Beyond this many members, the changes of `SAVE_DELAY_MS` are saved together. */
+const PROMPT_MEMBERS_MAX = 10
 const SAVE_DELAY_MS = 5_000
 
 /** A peer's membership of the mesh: it finds the others, joins, tracks who is a member and where, and leaves. */
@@ -91,7 +92,7 @@ export class PeerMembership {
       if (part === 'gossip') onChange(command.peerId)
     })
     this.#meshLog.onRestored(onChange)
-    this.#transport.setWantedPeers(() => (this.#isLarge() ? this.gossip.neighbours() : this.#present()))
+    this.#transport.setWantedPeers(() => this.#present())
     // A peer that joins is alive in gossip before the log has it, and may need a relay to ask the leader.
     this.#transport.setMembers(
       peer =>
@@ -201,7 +202,7 @@ export class PeerMembership {
   }
 
   #isLarge(): boolean {
-    return this.#present().length > MembershipDriver.SMALL_MESH_MAX
+    return this.#present().length > PROMPT_MEMBERS_MAX
   }
 
   /** @param changed the only member that has changed, if that is known */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { runs } from '../../support/test-mode.ts'
 import { MemberCrowd } from './member-crowd.ts'
 import { churnLoad, healing, idleLoad, powerCut } from './member-measures.ts'
+import { asPeerId } from '../../../src/base/index.ts'
 
 const LARGE = { peers: runs(40, 100), seed: 77 }
 
@@ -65,4 +66,21 @@ test('lack of processor time kills nobody, and does not hide a process that has 
   crowd.crash(0)
   for (const place of connected) crowd.step(place, { type: 'connection-closed', peer: crowd.peer(0) })
   expect(crowd.until(() => crowd.agreed(), 12_000)).toBeDefined()
+})
+
+test('one sync compares a table that takes several messages', () => {
+  const crowd = new MemberCrowd({ peers: 2, seed: 77 })
+  const member = crowd.machine(0).member(crowd.peer(0))!
+  const updates = Array.from({ length: 998 }, (_, at) => ({
+    ...member,
+    peerId: asPeerId(`p${at}`),
+    accusers: [],
+    info: member,
+  }))
+  crowd.machine(0).step({ type: 'updates-published', updates }, crowd.time.nowMs)
+  const effects = crowd.machine(0).step({ type: 'join-requested', peers: [crowd.peer(1)] }, crowd.time.nowMs)
+  const sizes = effects.map(
+    effect => effect.type === 'send' && effect.message.type === 'sync' && effect.message.digest.length,
+  )
+  expect(sizes).toEqual([400, 400, 200])
 })

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { asPeerId, pack, seededRandom } from '../../../src/base/index.ts'
 import type { PeerId, Random } from '../../../src/base/index.ts'
 import { membershipDefaults } from '../../../src/gossip/config.ts'
@@ -100,7 +101,7 @@ export class MemberCrowd {
     this.contacts = Array.from({ length: peers }, () => new Set())
     this.#beliefs = new Uint8Array(peers * peers).fill(UNKNOWN)
     this.#seats = Array.from({ length: peers }, (_, place) => {
-      const peer = asPeerId(`12D3KooW${String(place).padStart(44, 'x')}`)
+      const peer = asPeerId(`12D3KooW${hash('sha256', `${seed} ${place}`).slice(0, 44)}`)
       this.#places.set(peer, place)
       return {
         peer,
