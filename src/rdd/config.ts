@@ -47,7 +47,7 @@ export const SCHEDULER = {
   endedMax: 1_000,
   /** Reports buffered for a peer whose inventory is pending. Later ones are dropped, and their tasks run again. */
   earlyReportsMax: 10_000,
-  /** The most tasks assigned per worker. Queueing hides the round trip to the leader for tiny tasks. */
+  /** The most tasks that one program is assigned per worker, on average. Queueing hides the round trip to the leader for tiny tasks. */
   queueDepthMax: 64,
   /** The same limit while tasks are not known to be tiny, since others wait behind them. */
   unknownDepthMax: 16,
@@ -59,6 +59,14 @@ export const SCHEDULER = {
   cachedQueueMs: 100,
   /** In a stage of many tasks, executors prefetch buckets if the mean input of a task is at most this. */
   smallInputBytes: 256 * 1024,
+  /** A stage's input is scattered if it has at least this many holders. Its tasks then go to executors in batches. */
+  scatteredHoldersMin: 6,
+  /** The most that a task with scattered input reads from one holder, on average. */
+  scatteredBytesMax: 32 * 1024,
+  /** For each holder, such a task stays this long at its executor before it is stolen. */
+  refetchHolderMs: 10,
+  /** The upper bound of that time. */
+  refetchMaxMs: 1_000,
   /** Shorter round trips occur within one busy host, and are ignored. */
   roundTripMinMs: 5,
   /** Tasks shorter than this many round trips are queued ahead at executors, which prefetch their buckets. */

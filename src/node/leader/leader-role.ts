@@ -62,6 +62,12 @@ export class LeaderRole {
       probe: peer => membership.probe(peer),
       introduce: record => membership.introduce(record.peerId, record),
       propose: command => meshLog.proposeMember(command),
+      onChange: listener => {
+        membership.onChange(listener)
+        meshLog.onApplied(({ part }) => {
+          if (part === 'gossip') listener()
+        })
+      },
       log: parts.log.child({ part: 'members' }),
     })
     this.#versions = new VersionMonitor({
@@ -73,7 +79,9 @@ export class LeaderRole {
     })
     // A peer that has just lost the lead may answer too: the log has the last word on the version.
     parts.transport.handle(meshVersion, () => this.#versions.raise())
+    membership.onChange(() => parts.jobs.leading?.wake())
     meshLog.onApplied(({ part }) => {
+      parts.jobs.leading?.wake()
       // The mesh version may have risen, and an outdated executor must get no more tasks.
       if (part === 'mesh') void parts.jobs.leading?.executors.refresh()
     })

@@ -221,3 +221,8 @@ export interface SpillFile {
   /** Removes it, unless it was sealed. */
   close(): void
 }
+
+/** Job ids are `<session>/<number>`, and keys of shuffles `<session>/<fingerprint>`. */
+export function sessionOf(id: string): string {
+  return id.slice(0, id.lastIndexOf('/'))
+}

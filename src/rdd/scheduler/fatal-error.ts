@@ -33,13 +33,18 @@ export interface TaskFailure {
 /**
  * The retry policy. Records the failure on the task, and returns the error that fails the job, or undefined to retry.
  */
-export function fatalError(task: Task, failure: TaskFailure, executors: number): WireError | undefined {
+export function fatalError(
+  task: Task,
+  failure: TaskFailure,
+  { size: executors, slowdown }: { size: number; slowdown: number },
+): WireError | undefined {
   const { id, peer, outcome } = failure
   const { error } = outcome
   if (outcome.type === 'worker-died') return afterWorkerDeath(task, id, peer, error)
   // A map output that could not be read is lost, which is not the reader's fault.
   if (outcome.fetch !== undefined || TRANSIENT_ERRORS.has(error.code)) {
-    task.fetchFailures += 1
+    // Overload causes such failures too, so they count less then.
+    task.fetchFailures += 1 / slowdown
     return task.fetchFailures > SCHEDULER.fetchFailuresMax ? error : undefined
   }
   // A peer without the planner's DuckDB leaves fragments of SQL to the others.

@@ -3,6 +3,7 @@ import { SCHEDULER } from '../config.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
+import { sessionOf } from '../plan/task.ts'
 
 /** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
 export class JobTerminator {
@@ -74,7 +75,6 @@ export class JobTerminator {
 
   endSession(session: string): void {
     const { sessions, jobs, outputs, executors, emit } = this.#state
-    sessions.end(session)
     for (const job of jobs.values()) {
       if (job.spec.session !== session) continue
       const reason = `its requester was not heard of for ${SCHEDULER.leaseMs} ms`
@@ -83,13 +83,23 @@ export class JobTerminator {
     }
     for (const [jobId, ended] of this.#ended) if (ended.session === session) this.#ended.delete(jobId)
     outputs.dropSession(session)
-    emit({ type: 'forget-session', session, peers: executors.peers })
+    emit({ type: 'forget-session', session, peers: this.#present(sessions.end(session) ?? executors.peers) })
+  }
+
+  /** The executors that may know the job. */
+  peersOf({ peers, spec }: JobState): string[] {
+    return this.#present(new Set([...peers, ...this.#state.sessions.inheritedAt(spec.session)]))
+  }
+
+  /** An absent executor names what it holds when it returns. */
+  #present(peers: Iterable<string>): string[] {
+    return [...peers].filter(peer => this.#state.executors.has(peer))
   }
 
   /** The first end wins. Beyond `endedMax` the oldest tombstone is evicted. */
   #addTombstone(jobId: string, error: WireError | undefined): void {
     if (this.#ended.has(jobId)) return
-    const session = this.#state.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
+    const session = this.#state.jobs.get(jobId)?.spec.session ?? sessionOf(jobId)
     this.#ended.set(jobId, { session, error })
     const [oldest] = this.#ended.keys()
     if (this.#ended.size > SCHEDULER.endedMax && oldest !== undefined) this.#ended.delete(oldest)
@@ -102,12 +112,15 @@ export class JobTerminator {
   }
 
   #forget(jobId: string): void {
-    const { jobs, executors, emit } = this.#state
+    const { jobs, sessions, emit } = this.#state
     const job = jobs.get(jobId)
     if (job === undefined) return
     this.#cancelAll(job)
     jobs.delete(jobId)
-    emit({ type: 'forget-job', jobId, peers: executors.peers })
+    const { session, fillsCache, hasBroadcasts = false } = job.spec
+    // Replicas of cached partitions, and broadcasts, also reach peers that run no task.
+    sessions.addHolders(session, fillsCache || hasBroadcasts ? 'all' : job.peers)
+    emit({ type: 'forget-job', jobId, peers: this.peersOf(job) })
   }
 
   #cancelAll(job: JobState): void {

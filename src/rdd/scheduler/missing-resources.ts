@@ -40,7 +40,7 @@ export class MissingResources {
       return
     }
     job.lackingSinceMs ??= nowMs
-    const hasWaited = nowMs - job.lackingSinceMs >= SCHEDULER.resourceWaitMs
+    const hasWaited = nowMs - job.lackingSinceMs >= SCHEDULER.resourceWaitMs * executors.slowdown
     if (hasWaited || (job.isHeld && this.awaited.length === 0))
       this.#terminator.fail(job, this.#error(stage.id, stage.resources, hasWaited))
   }

@@ -70,10 +70,15 @@ export class Orphans {
   }
 
   /** Removes and returns the orphans whose jobs were not resubmitted in time. */
-  takeExpired(nowMs: number): { jobId: string; peer: string }[] {
-    const isOver = ({ untilMs }: { untilMs: number }): boolean => untilMs <= nowMs
+  takeExpired(nowMs: number, slowdown: number): { jobId: string; peer: string }[] {
+    const isOver = ({ untilMs }: { untilMs: number }): boolean =>
+      untilMs + (slowdown - 1) * SCHEDULER.orphanMs <= nowMs
     take(this.#early, isOver)
     return [...take(this.#running, isOver), ...take(this.#sealed, isOver)]
+  }
+
+  get size(): number {
+    return this.#running.size + this.#sealed.size + this.#early.size
   }
 
   assertEmpty(): void {

@@ -28,6 +28,7 @@ export interface JobSpec {
   holders: Record<number, Record<number, Record<string, string[]>>>
   /** The job caches partitions for later jobs, so it never runs leader-local. */
   fillsCache: boolean
+  hasBroadcasts?: boolean
   /** Ids of the stages whose tasks get no speculative attempts. */
   runsOnce: number[]
   /** Result partitions that the requester has already. */
@@ -88,8 +89,10 @@ export type SchedulerEvent =
   | { type: 'job-aborted'; jobId: string; error: WireError }
   /** The requester's open jobs at the time of sending, and how many it had started in total. */
   | { type: 'lease-renewed'; session: string; jobs: string[]; begun: number }
-  /** An executor holds outputs of an unknown session, which gets a full lease. */
-  | { type: 'session-found'; session: string }
+  /** An executor holds data of the session, which gets a full lease if it has none. `isInherited`: by its inventory. */
+  | { type: 'session-found'; session: string; peer: string; isInherited?: boolean }
+  /** The leader lacks processor time by this factor, which is 1 normally. */
+  | { type: 'slowdown-observed'; slowdown: number }
   | { type: 'tick' }
   /** The timer of a `wake` effect fired. */
   | { type: 'woken' }

@@ -17,7 +17,7 @@ import { SessionLeases } from './state/session-leases.ts'
 import { speculate } from './speculate.ts'
 import type { Attempt, Task } from './state/task-state.ts'
 import { WorkStealer } from './work-stealer.ts'
-import { attemptKey, type TaskId } from '../plan/task.ts'
+import { attemptKey, type TaskId, sessionOf } from '../plan/task.ts'
 
 /**
  * The leader's job scheduler (Spark's DAGScheduler and TaskScheduler in one). It is pure: events in, effects out.
@@ -119,7 +119,8 @@ export class Scheduler {
         break
       }
       case 'round-trip-observed':
-        executors.roundTripMs = event.roundTripMs < SCHEDULER.roundTripMinMs ? 0 : event.roundTripMs
+        executors.roundTripMs =
+          event.roundTripMs < SCHEDULER.roundTripMinMs * executors.slowdown ? 0 : event.roundTripMs
         break
       case 'result-accepted':
         this.#onAccepted(event.jobId, event.partitions)
@@ -144,7 +145,10 @@ export class Scheduler {
         this.#terminator.renewed(event)
         break
       case 'session-found':
-        sessions.ensure(event.session, nowMs)
+        sessions.ensure(event.session, event.peer, nowMs, event.isInherited)
+        break
+      case 'slowdown-observed':
+        executors.slowdown = event.slowdown
         break
       case 'tick':
         this.#onTick(nowMs)
@@ -185,6 +189,21 @@ export class Scheduler {
 
   hasJob(jobId: string): boolean {
     return this.#state.jobs.has(jobId)
+  }
+
+  hasEnded(jobId: string): boolean {
+    return this.#terminator.has(jobId)
+  }
+
+  /** The executors that may know the job. */
+  peersOf(jobId: string): string[] {
+    const job = this.#state.jobs.get(jobId)
+    return job === undefined ? [] : this.#terminator.peersOf(job)
+  }
+
+  /** Whether a `tick` has nothing to do. Every job has a session. */
+  get isIdle(): boolean {
+    return this.#state.sessions.size === 0 && this.#orphans.size === 0
   }
 
   isLeaderLocal(jobId: string): boolean {
@@ -292,7 +311,7 @@ export class Scheduler {
     // A map output is worth keeping even when its job is over: it belongs to the session.
     if (outcome.type === 'map-output') {
       const { shuffle, checksum, sizeBytes } = outcome
-      sessions.ensure(shuffle.slice(0, shuffle.lastIndexOf('/')), nowMs)
+      sessions.ensure(sessionOf(shuffle), peer, nowMs)
       if (this.#changed.isStale(jobId, id)) this.#onStaleOutput(shuffle, id.partition, peer)
       else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes })
     }
@@ -365,7 +384,7 @@ export class Scheduler {
       const shuffle = job.spec.shuffles[node]
       if (shuffle !== undefined) outputs.drop(shuffle.key, map, peer)
     }
-    const fatal = fatalError(task, failure, executors.size)
+    const fatal = fatalError(task, failure, executors)
     if (fatal !== undefined) this.#terminator.fail(job, fatal)
   }
 
@@ -392,8 +411,9 @@ export class Scheduler {
   }
 
   #onTick(nowMs: number): void {
-    for (const session of this.#state.sessions.expired(nowMs)) this.#terminator.endSession(session)
-    for (const { jobId, peer } of this.#orphans.takeExpired(nowMs))
+    const { slowdown } = this.#state.executors
+    for (const session of this.#state.sessions.expired(nowMs, slowdown)) this.#terminator.endSession(session)
+    for (const { jobId, peer } of this.#orphans.takeExpired(nowMs, slowdown))
       this.#state.emit({ type: 'forget-job', jobId, peers: [peer] })
   }
 

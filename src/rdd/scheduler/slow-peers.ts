@@ -6,19 +6,19 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 type State = Pick<SchedulerState, 'executors' | 'outputs' | 'rates'>
 
 /**
- * Filters out slow peers that have had their share of the stage. Shuffle data crosses the executor's link, and the job
+ * Returns a filter that rejects slow peers that have had their share of the stage. Shuffle data crosses the executor's link, and the job
  * waits for the slowest link. So a slow peer's share of the bytes is proportional to its bandwidth. The share grows
  * with time, so that CPU-bound stages use the peer like any other.
  */
-export function withoutSlowPeers(
+export function slowPeerFilter(
   state: State,
-  peers: readonly string[],
   { job, stage, nowMs }: { job: JobState; stage: Stage; nowMs: number },
-): readonly string[] {
+): (peer: string) => boolean {
   const { executors, rates } = state
-  if (rates.slowCount === 0 || (stage.sink.kind === 'result' && stage.reads.length === 0)) return peers
+  if (rates.slowCount === 0 || (stage.sink.kind === 'result' && stage.reads.length === 0)) return () => true
   const isFast = (peer: string): boolean => rates.ofSlow(peer, nowMs) === undefined
-  if (!executors.peers.some(peer => isFast(peer) && executors.suits(peer, stage.resources))) return peers
+  if (!executors.byLoad.some(({ peer }) => isFast(peer) && executors.suits(peer, stage.resources)))
+    return () => true
   const tasks = job.tasksOf(stage)
   const runsMs = nowMs - (tasks.dueMs ??= nowMs)
   const { readBytes, writtenBytes } = shuffleBytesPerTask(state, job, stage)
@@ -26,7 +26,7 @@ export function withoutSlowPeers(
   const fastRate = rates.typical * (executors.size - rates.slowCount)
   const spareMs = Math.max(SCHEDULER.slowLinkMinMs, SCHEDULER.slowLinkShare * runsMs)
   const seconds = (stage.partitions.length * taskBytes) / fastRate + spareMs / 1000
-  return peers.filter(peer => {
+  return peer => {
     const rate = rates.ofSlow(peer, nowMs)
     if (rate === undefined) return true
     const assigned = tasks.assigned.get(peer) ?? 0
@@ -37,7 +37,7 @@ export function withoutSlowPeers(
     )
       return false
     return (assigned + 1) * taskBytes <= rate * seconds
-  })
+  }
 }
 
 /** Averages. `writtenBytes` is undefined until the stage has a map output. */

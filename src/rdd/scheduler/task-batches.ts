@@ -3,6 +3,7 @@ import type { JobState, PendingTask } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
+import { scatteredHolders } from './scattered-input.ts'
 
 type Batch = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
@@ -33,7 +34,8 @@ export class TaskBatches {
     })
   }
 
-  #newBatch({ spec }: JobState, stage: PendingTask['stage'], peer: string): Batch {
+  #newBatch(job: JobState, stage: PendingTask['stage'], peer: string): Batch {
+    const { spec } = job
     const shuffles = stage.reads.map(node => {
       const { key, maps } = spec.shuffles[node]!
       return { node, shuffle: key, ...this.#state.outputs.locationsOf(key, maps) }
@@ -49,7 +51,8 @@ export class TaskBatches {
         ({ shuffle, peers }) =>
           (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
       )
-    if (shuffles.length > 0 && (hasHighLatency || hasSmallInputs)) batch.prefetches = true
+    const isScattered = scatteredHolders(this.#state, job, stage) > 0
+    if (shuffles.length > 0 && (hasHighLatency || hasSmallInputs || isScattered)) batch.prefetches = true
     return batch
   }
 

@@ -3,15 +3,10 @@ import { isFree, type ExecutorState } from './state/executor-capacity.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
-import { withoutSlowPeers } from './slow-peers.ts'
-import type { TaskId } from '../plan/task.ts'
-
-/** Reasons to steal work: idle workers, and jobs without a running task. */
-interface Demand {
-  idlePeers: readonly string[]
-  idleWorkers: number
-  starvedJobs: readonly JobState[]
-}
+import { slowPeerFilter } from './slow-peers.ts'
+import { type TaskId, attemptKey } from '../plan/task.ts'
+import { loadOf } from './state/load-order.ts'
+import { refetchMs } from './scattered-input.ts'
 
 /**
  * Work stealing. Recalls tasks queued at an executor when a worker elsewhere is idle, or when a job without running
@@ -29,25 +24,30 @@ export class WorkStealer {
 
   /** Call after task assignment. */
   recall(nowMs: number): SchedulerEffect[] {
-    const backlogged = this.#backlogged()
-    const demand = backlogged.length === 0 ? undefined : this.#demand()
-    if (demand === undefined) {
+    const { executors } = this.#state
+    const hasBacklog = this.#backlogged().next().done !== true
+    const starvedJobs = hasBacklog ? this.#starvedJobs() : []
+    if (!hasBacklog || (starvedJobs.length === 0 && !executors.hasCapacity(1))) {
       this.#sinceMs = undefined
       return []
     }
     // Wait first, since short tasks finish sooner than they can be moved.
     this.#sinceMs ??= nowMs
-    const movingMs = SCHEDULER.recallRoundTrips * this.#state.executors.roundTripMs
-    const waitMs = this.#sinceMs + SCHEDULER.idleMs + movingMs - nowMs
+    const movingMs = SCHEDULER.recallRoundTrips * executors.roundTripMs
+    const waitMs = this.#sinceMs + SCHEDULER.idleMs * executors.slowdown + movingMs - nowMs
     if (waitMs > 0) return [{ type: 'wake', afterMs: waitMs }]
     this.#sinceMs = nowMs
     const effects: SchedulerEffect[] = []
     let retryMs = Infinity
-    let left = demand.idleWorkers + demand.starvedJobs.length
-    for (const [peer, executor] of backlogged) {
+    let left = executors.byLoad.reduce((sum, each) => sum + Math.max(0, -backlogOf(each)), starvedJobs.length)
+    const backlogged = [...this.#backlogged()].sort(
+      (a, b) => backlogOf(b) - backlogOf(a) || a.number - b.number,
+    )
+    for (const executor of backlogged) {
+      const { peer } = executor
       if (left <= 0) break
       if (executor.nextRecallMs <= nowMs) {
-        const idsOf = this.#movable(peer, executor, demand, nowMs)
+        const idsOf = this.#movable(executor, starvedJobs, nowMs)
         // Back off: tasks that it does not return have started, or are blocked on their requester.
         executor.recallBackoffMs = Math.min(
           Math.max(SCHEDULER.idleMs, 2 * executor.recallBackoffMs),
@@ -62,27 +62,22 @@ export class WorkStealer {
     return [...effects, { type: 'wake', afterMs: retryMs - nowMs }]
   }
 
-  /** Executors with queued tasks, longest queue first. Tasks of leader-local jobs are left to `LeaderLocalJobs`. */
-  #backlogged(): [string, ExecutorState][] {
+  /** Executors with queued tasks. Tasks of leader-local jobs are left to `LeaderLocalJobs`. */
+  *#backlogged(): Generator<ExecutorState> {
     const { executors, jobs, self } = this.#state
-    const backlogged = Array.from(executors).filter(([, executor]) => backlogOf(executor) > 0)
-    if (backlogged.length === 0) return backlogged
-    let leaderLocal = 0
-    for (const job of jobs.values()) if (job.leaderLocal !== undefined) leaderLocal += job.running
-    return backlogged
-      .filter(([peer, executor]) => peer !== self || backlogOf(executor) > leaderLocal)
-      .sort(([, a], [, b]) => backlogOf(b) - backlogOf(a))
+    const { byLoad } = executors
+    for (let at = byLoad.length - 1; at >= 0 && loadOf(byLoad[at]!) > 1; at--) {
+      const executor = byLoad[at]!
+      let leaderLocal = 0
+      if (executor.peer === self)
+        for (const job of jobs.values()) if (job.leaderLocal !== undefined) leaderLocal += job.running
+      if (backlogOf(executor) > leaderLocal) yield executor
+    }
   }
 
-  #demand(): Demand | undefined {
+  /** Jobs with pending tasks and no attempt. */
+  #starvedJobs(): JobState[] {
     const { executors, jobs, outputs } = this.#state
-    const idlePeers: string[] = []
-    let idleWorkers = 0
-    for (const [peer, { workers, running }] of executors) {
-      if (running.size >= workers) continue
-      idlePeers.push(peer)
-      idleWorkers += workers - running.size
-    }
     const starvedJobs: JobState[] = []
     for (const job of jobs.values()) {
       if (job.finished || job.running > 0) continue
@@ -90,16 +85,11 @@ export class WorkStealer {
       if (job.pendingEstimate(outputs, ({ resources }) => executors.hasFree(resources)) > 0)
         starvedJobs.push(job)
     }
-    return idleWorkers + starvedJobs.length === 0 ? undefined : { idlePeers, idleWorkers, starvedJobs }
+    return starvedJobs
   }
 
   /** The executor's attempts that could run elsewhere, by job. */
-  #movable(
-    peer: string,
-    executor: ExecutorState,
-    { idlePeers, starvedJobs }: Demand,
-    nowMs: number,
-  ): Map<string, TaskId[]> {
+  #movable(executor: ExecutorState, starvedJobs: readonly JobState[], nowMs: number): Map<string, TaskId[]> {
     const { executors, jobs, outputs } = this.#state
     const isWantedHere = starvedJobs.some(
       job => job.pendingEstimate(outputs, ({ resources }) => isFree(executor, resources)) > 0,
@@ -109,16 +99,14 @@ export class WorkStealer {
       const job = jobs.get(jobId)
       const task = job?.task(id)
       if (job === undefined || task === undefined || job.leaderLocal !== undefined) continue
-      if (job.waitsAt(peer, task, nowMs)) continue
-      const failedOn = executors.failedOn(task)
-      const couldBeginAt = (idle: string): boolean =>
-        !failedOn.has(idle) && isFree(executors.get(idle)!, task.resources)
-      const suited = withoutSlowPeers(this.#state, idlePeers, {
-        job,
-        stage: job.spec.stages[id.stage]!,
-        nowMs,
-      })
-      if (!isWantedHere && !suited.some(couldBeginAt)) continue
+      if (job.waitsAt(executor.peer, task, nowMs)) continue
+      if (!isWantedHere) {
+        const stage = job.spec.stages[id.stage]!
+        const { startedMs } = task.attempts.get(attemptKey(id))!
+        if (nowMs - startedMs < refetchMs(this.#state, job, stage)) continue
+        const isFast = slowPeerFilter(this.#state, { job, stage, nowMs })
+        if (executors.leastLoaded(task, 1, isFast) === undefined) continue
+      }
       const ids = idsOf.get(jobId)
       if (ids === undefined) idsOf.set(jobId, [id])
       else ids.push(id)

@@ -224,7 +224,8 @@ export class SimLeader {
           if (!this.#heard.has(`${jobId} ${attemptKey(id)}`)) this.#hand(peer.name, jobId, id)
         this.step({ type: 'inventory-received', peer: peer.name, running, outputs })
         for (const jobId of this.#places.keys()) this.#tellMoved(peer, jobId)
-        for (const session of sessions) this.step({ type: 'session-found', session })
+        for (const session of sessions)
+          this.step({ type: 'session-found', session, peer: peer.name, isInherited: true })
       },
       () => this.#asking.delete(peer),
     )

@@ -218,6 +218,17 @@ export class DetachedDriver {
     this.reconcile()
   }
 
+  /** Whether nothing can fall due until the replicated state changes. */
+  get isIdle(): boolean {
+    const isOpen = ({ status, keptUntilMs }: JobRecord): boolean =>
+      status === 'running' || keptUntilMs !== undefined
+    const directories = this.#ports.list(DETACHED_ROOT) ?? []
+    return (
+      this.#adopted.size + this.#pendingEnds.size + directories.length === 0 &&
+      !this.#ports.jobs().some(isOpen)
+    )
+  }
+
   /** Starts every due effect that is not already in flight. */
   reconcile(): void {
     this.#runner.startDue()

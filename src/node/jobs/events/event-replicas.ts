@@ -90,6 +90,7 @@ export function storeReplicatedEvents(parts: {
 }): Disposable {
   const { transport, replicas, isDetached } = parts
   let last = { term: -1, batch: -1 }
+  let timer: NodeJS.Timeout | undefined
   transport.handle(replicateEvents, async ({ head, body }) => {
     const events = await parseIncrementally(Buffer.from(await collect(body, JOB_EVENTS.acceptedBytesMax)))
     // A batch whose sender gave up may arrive after the next one. Files must stay sorted, as readers bisect them.
@@ -98,13 +99,16 @@ export function storeReplicatedEvents(parts: {
     for (const jobId of new Set(events.map(event => event.jobId)))
       if (isDetached(jobId)) replicas.useOwnFile(jobId)
     replicas.append(events)
+    // The end of a job may go to other peers, and its events would stay in memory here.
+    timer ??= setTimeout(() => {
+      timer = undefined
+      replicas.releaseJobs()
+    }, EVENT_REPLICAS.releaseEveryMs).unref()
     return {}
   })
-  // The end of a job may go to other peers, and its events would stay in memory here.
-  const timer = setInterval(() => replicas.releaseJobs(), EVENT_REPLICAS.releaseEveryMs).unref()
   return {
     [Symbol.dispose]: () => {
-      clearInterval(timer)
+      clearTimeout(timer)
       // A batch that is being read must not reach the disk after the peer has stopped.
       last = { term: Infinity, batch: 0 }
     },

@@ -10,6 +10,7 @@ import {
   type Plan,
   type QueryReport,
   type Requester,
+  sessionOf,
 } from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
@@ -125,9 +126,4 @@ export class ActiveJobs {
     if (job === undefined || job.planHash !== planHash) throw new ShoalError('JOB_UNKNOWN', { job: jobId })
     return job.planBytes
   }
-}
-
-/** Job ids are `<session>/<number>`. */
-export function sessionOf(jobId: string): string {
-  return jobId.slice(0, jobId.lastIndexOf('/'))
 }

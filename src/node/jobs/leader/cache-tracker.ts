@@ -147,6 +147,7 @@ export class CacheTracker {
 
   dropSession(session: string): void {
     this.#dropWhere(replica => replica.session === session)
+    for (const key of this.#exchanges.keys()) if (key.startsWith(`${session}/`)) this.#exchanges.delete(key)
   }
 
   dropPeer(peer: string): void {

@@ -1,8 +1,15 @@
-import { jobIdOf, runIdOf, uploadsAborterOf, type JobSpec, type SchedulerEvent } from '../../../rdd/index.ts'
+import {
+  jobIdOf,
+  runIdOf,
+  uploadsAborterOf,
+  type JobSpec,
+  type SchedulerEvent,
+  sessionOf,
+} from '../../../rdd/index.ts'
 import { DetachedDriver } from '../detached/detached-driver.ts'
 import type { DetachedPorts } from '../detached/detached-ports.ts'
 import type { RunHistory } from '../detached/run-history.ts'
-import { sessionOf, type ActiveJobs } from './active-job.ts'
+import type { ActiveJobs } from './active-job.ts'
 import type { JobEvents, JobEventsPorts } from './job-events.ts'
 
 interface Leader {

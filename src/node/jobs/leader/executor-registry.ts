@@ -6,9 +6,13 @@ import {
   toWire,
   unpack,
   withStallTimeout,
+  type Clock,
   type Logger,
   type PeerId,
   type Transport,
+  Backoff,
+  inParallel,
+  slowdown,
 } from '../../../base/index.ts'
 import {
   decodePlan,
@@ -18,6 +22,11 @@ import {
   type SchedulerEvent,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
+
+/** Unconnected peers that one refresh asks for their inventory at a time. */
+const REGISTRATIONS_MAX = 16
+/** Between requests to a live peer that does not send its inventory. */
+const RETRY = { minMs: 100, maxMs: 1_000 }
 
 export type ExecutorJoined = Extract<SchedulerEvent, { type: 'executor-joined' }> & { peer: PeerId }
 
@@ -32,6 +41,7 @@ export interface ExecutorRegistryPorts {
   meshVersion(): number
   onJoined(joined: ExecutorJoined, has: Inventory): void
   onGone(peer: PeerId): void
+  clock: Clock
   log: Logger
 }
 
@@ -41,6 +51,8 @@ export class ExecutorRegistry {
   /** Executor → the newest mesh version that it supports. */
   readonly #executors = new Map<string, number>()
   readonly #registering = new Set<string>()
+  /** Live peers whose last registration failed. */
+  readonly #retries = new Map<string, { backoff: Backoff; dueMs: number }>()
   readonly #begun = Promise.withResolvers<void>()
   /** True when each executor that was asked at the start of the term has replied or timed out. */
   #hasInventories = false
@@ -58,7 +70,7 @@ export class ExecutorRegistry {
       this.#hasInventories = true
       this.#inventories.resolve()
     })
-    void Promise.race([answers, sleep(JOB_LEADER.inventoryWaitMs)]).then(() => {
+    void Promise.race([answers, sleep(JOB_LEADER.inventoryWaitMs * slowdown())]).then(() => {
       this.#begun.resolve()
       onBegun()
     })
@@ -83,7 +95,7 @@ export class ExecutorRegistry {
   }
 
   /** The scheduler event that lists the members whose resources are still unknown. */
-  awaited(): SchedulerEvent {
+  awaited(): Extract<SchedulerEvent, { type: 'executors-awaited' }> {
     const names = this.#ports.expectedPeers().flatMap(({ peerId, name }) => (this.has(peerId) ? [] : [name]))
     return { type: 'executors-awaited', names }
   }
@@ -108,8 +120,23 @@ export class ExecutorRegistry {
     const live = new Set<string>(this.#ports.livePeers())
     for (const [peer, version] of this.#executors)
       if (!live.has(peer) || version < this.#ports.meshVersion()) this.remove(asPeerId(peer))
-    const unknown = [...live].filter(peer => !this.#executors.has(peer))
-    await Promise.all(unknown.map(peer => this.#register(asPeerId(peer))))
+    for (const peer of this.#retries.keys()) if (!live.has(peer)) this.#retries.delete(peer)
+    const nowMs = this.#ports.clock.nowMs()
+    const due = [...live].filter(
+      peer =>
+        !this.has(peer) && !this.#registering.has(peer) && (this.#retries.get(peer)?.dueMs ?? nowMs) <= nowMs,
+    )
+    if (due.length === 0) return
+    for (const peer of due) this.#registering.add(peer)
+    const names = new Map(this.#ports.expectedPeers().map(({ peerId, name }) => [peerId, name]))
+    // Connected peers answer at once, so they do not wait behind dials.
+    const [connected, others]: [PeerId[], PeerId[]] = [[], []]
+    for (const peer of due.map(asPeerId)) (this.#ports.transport.linkTo(peer) ? connected : others).push(peer)
+    const register = (peer: PeerId): Promise<void> => this.#register(peer, names.get(peer))
+    await Promise.all([
+      ...connected.map(register),
+      inParallel(others, REGISTRATIONS_MAX, undefined, register),
+    ])
   }
 
   /** The connection to an executor has closed. Its tasks go to others, unless it replies now. */
@@ -125,10 +152,9 @@ export class ExecutorRegistry {
     this.#ports.onGone(peer)
   }
 
-  async #register(peer: PeerId): Promise<void> {
-    if (this.#registering.has(peer)) return
-    this.#registering.add(peer)
-    const { transport, term, log } = this.#ports
+  async #register(peer: PeerId, name: string | undefined): Promise<void> {
+    if (this.#isStopped) return
+    const { transport, term, clock, log } = this.#ports
     try {
       const timeoutMs = JOB_LEADER.inventoryTimeoutMs
       using signal = withStallTimeout(`the inventory of ${peer}`, timeoutMs)
@@ -140,10 +166,12 @@ export class ExecutorRegistry {
       // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
       if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
       this.#executors.set(peer, meshVersion)
-      const name = this.#ports.expectedPeers().find(({ peerId }) => peerId === peer)?.name
+      this.#retries.delete(peer)
       this.#ports.onJoined({ type: 'executor-joined', peer, name, workers, resources }, has)
     } catch (error) {
       log.debug({ peer, error: toWire(error) }, 'an executor did not send its inventory')
+      const backoff = this.#retries.get(peer)?.backoff ?? new Backoff(RETRY)
+      this.#retries.set(peer, { backoff, dueMs: clock.nowMs() + backoff.nextMs() })
     } finally {
       this.#registering.delete(peer)
     }

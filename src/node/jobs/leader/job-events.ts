@@ -114,6 +114,11 @@ export class JobEvents {
     return listener.unsent?.() ?? []
   }
 
+  /** Whether no requester waits for the last events of its job. */
+  get isIdle(): boolean {
+    return this.#ending.size === 0
+  }
+
   stop(nowMs: number): void {
     this.#post(this.#tracer.finish({ nowMs, epochMs: Date.now() }))
     this.#parts.events.releaseJobs()

@@ -1,4 +1,4 @@
-import { asPeerId, ShoalError, type Clock, type PeerId } from '../../../base/index.ts'
+import { asPeerId, ShoalError, slowdown, type PeerId } from '../../../base/index.ts'
 import {
   cancelTasks,
   dropCached,
@@ -35,7 +35,7 @@ import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
 import { PackageCheck, type JobPackages } from './package-check.ts'
 import { SchedulerBackend } from './scheduler-backend.ts'
-import { withoutPauses } from './without-pauses.ts'
+import { LeaderTimers } from './leader-timers.ts'
 
 export interface JobLeaderPorts
   extends
@@ -71,18 +71,19 @@ export class JobLeader {
   readonly #history = new RunHistory()
   readonly #recorder: JobRecorder
   readonly #packages: PackageCheck
-  readonly #clock: Clock
+  readonly #timers: LeaderTimers
   /** Runs until the next batch of log entries and of commands to executors is sent. */
   #batchTimer: NodeJS.Timeout | undefined
-  #tickTimer: NodeJS.Timeout | undefined
-  #waking: { timer: NodeJS.Timeout; dueMs: number } | undefined
   #stopped = false
 
   constructor(ports: JobLeaderPorts) {
     this.#ports = ports
     this.term = ports.term
     this.#scheduler = new Scheduler({ term: ports.term, self: ports.transport.self })
-    this.#clock = withoutPauses(ports.clock)
+    this.#timers = new LeaderTimers(ports.clock, {
+      onTick: () => this.#tick(),
+      onWake: () => this.step({ type: 'woken' }),
+    })
     this.#orphans = new Set(ports.listedAsRunning())
     this.#recorder = new JobRecorder(ports)
     this.#packages = new PackageCheck(ports)
@@ -113,7 +114,12 @@ export class JobLeader {
 
   start(): void {
     this.executors.start(() => this.detached?.reconcile())
-    this.#tickTimer = setInterval(() => this.#tick(), JOB_LEADER.tickMs).unref()
+    this.wake()
+  }
+
+  /** An idle leader does not tick, so call this when the members or the replicated state change. */
+  wake(): void {
+    this.#timers.startTicking()
   }
 
   stop(): void {
@@ -122,9 +128,8 @@ export class JobLeader {
     this.detached?.stop()
     this.#ports.answers.releaseAll()
     this.executors.stop()
-    clearInterval(this.#tickTimer)
-    clearTimeout(this.#waking?.timer)
-    this.#events.stop(this.#clock.nowMs())
+    this.#events.stop(this.#timers.nowMs())
+    this.#timers.stop()
   }
 
   /** As `PackageCheck.check`, before a job is submitted. Does nothing for known jobs. */
@@ -144,10 +149,8 @@ export class JobLeader {
     if (known === undefined && query !== undefined) this.#refuseIfCancelled(query.id)
     const job = known ?? this.jobs.addAttached(submission, planBytes)
     // A delayed submission may come through the client's previous peer. Its lower epoch leaves the route unchanged.
-    if (requester.epoch > (known?.requester.epoch ?? 0)) {
-      job.requester = requester
-      this.backend.send(moveRequester, { term: this.term, jobId, requester })
-    }
+    const hasMoved = requester.epoch > (known?.requester.epoch ?? 0)
+    if (hasMoved) job.requester = requester
     const isResumed = this.#orphans.delete(jobId) || accepted.length > 0 || earlier !== undefined
     if (known === undefined) {
       const name = submission.name.slice(0, NAME_MAX)
@@ -166,6 +169,8 @@ export class JobLeader {
       })
     }
     this.#schedule({ ...job.spec, requester: job.requester, accepted }, isResumed)
+    if (hasMoved)
+      this.backend.send(moveRequester, { term: this.term, jobId, requester }, this.#scheduler.peersOf(jobId))
     // A requester of 0.2.0 sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
     const sendsLater = job.plan.broadcasts?.some(({ pieceBytes }) => pieceBytes === undefined) === true
     if (!this.#scheduler.isLeaderLocal(jobId) || sendsLater) return []
@@ -175,9 +180,10 @@ export class JobLeader {
   }
 
   #schedule(job: JobSpec, isResumed: boolean): void {
-    const needsResources = job.stages.some(({ resources }) => resources !== undefined)
     this.#stepAll([
-      ...(needsResources ? [this.executors.awaited()] : []),
+      // Without a session, no tick may have observed these for a long time.
+      ...(this.#scheduler.isIdle ? this.#conditions() : []),
+      ...(needsResources(job) ? [this.executors.awaited()] : []),
       { type: 'job-submitted', job, isResumed },
     ])
   }
@@ -187,9 +193,9 @@ export class JobLeader {
     if (isQueryId(jobId)) return this.#endQuery(jobId, reason.slice(0, REASON_MAX), hasFailed)
     if (this.detached?.manages(jobId) === true) return this.detached.cancel(jobId, reason).then(() => {})
     const known = this.#scheduler.hasJob(jobId)
+    if (!known) this.#endUnknown(jobId, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
     this.step({ type: 'job-cancelled', jobId, reason })
     if (known) return
-    this.#endUnknown(jobId, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
     throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no job ${jobId} is running`)
   }
 
@@ -231,7 +237,7 @@ export class JobLeader {
   #endUnknown(jobId: string, end: { status: 'done' | 'cancelled'; reason?: string }): void {
     this.#record({ type: 'job-end', jobId, ...end })
     if (this.#orphans.delete(jobId)) this.#events.orphanEnded(jobId, end.status)
-    this.#forget(this.executors, jobId)
+    if (!this.#scheduler.hasEnded(jobId)) this.#forget(this.executors, jobId)
   }
 
   /** Renews the lease of a session. @returns those of its jobs that this leader does not know */
@@ -260,35 +266,45 @@ export class JobLeader {
   printed(batch: PrintedBatch): void {
     if (this.#orphans.has(batch.jobId))
       throw new ShoalError('JOB_UNKNOWN', { job: batch.jobId }, `job ${batch.jobId} is not yet resumed`)
-    this.#events.printed(batch, this.#clock.nowMs())
+    this.#events.printed(batch, this.#timers.nowMs())
   }
 
   cacheChanged(peer: PeerId, changes: readonly CacheChange[]): void {
     for (const change of changes) this.cache.change(peer, change)
     // An executor may receive a replica after it forgot the session. The scheduler then has it forget the session again.
     const sessions = new Set(changes.flatMap(({ isGone, session }) => (isGone ? [] : [session])))
-    for (const session of sessions) this.step({ type: 'session-found', session })
+    for (const session of sessions) this.step({ type: 'session-found', session, peer })
+  }
+
+  #conditions(): SchedulerEvent[] {
+    return [{ type: 'slowdown-observed', slowdown: slowdown() }, this.executors.roundTrip()]
   }
 
   #tick(): void {
     void this.executors.refresh()
-    this.detached?.tick(this.#clock.nowMs())
-    this.#stepAll([this.executors.awaited(), this.executors.roundTrip(), { type: 'tick' }])
+    this.detached?.tick(this.#timers.nowMs())
+    const awaited = this.executors.awaited()
+    this.#stepAll([awaited, ...this.#conditions(), { type: 'tick' }])
     const shuffles = this.cache.takeIdleExchanges(this.jobs, this.#ports.clock.nowMs())
     if (shuffles.length > 0) {
       this.step({ type: 'shuffles-dropped', shuffles })
       this.backend.send(dropCached, { term: this.term, fingerprints: [], shuffles })
     }
     // When a requester crashed together with an earlier leader, nobody else records the end of its jobs.
-    for (const jobId of this.#recorder.unclaimed(id => this.#scheduler.hasJob(id), this.#clock.nowMs()))
+    for (const jobId of this.#recorder.unclaimed(id => this.#scheduler.hasJob(id), this.#timers.nowMs()))
       this.#endUnknown(jobId, { status: 'cancelled', reason: 'its requester is gone' })
+    const isIdle = [this.#scheduler, this.#recorder, this.#events, this.detached].every(
+      part => part?.isIdle ?? true,
+    )
+    if (isIdle && awaited.names.length === 0) this.#timers.stopTicking()
   }
 
   #onExecutorJoined(joined: ExecutorJoined, { sessions, kept, running, outputs }: Inventory): void {
     const { peer } = joined
     for (const change of kept) this.cache.change(peer, change)
+    const awaited = [...this.jobs].some(({ spec }) => needsResources(spec)) ? [this.executors.awaited()] : []
     // One step, or the scheduler would assign tasks and resources without knowing what the executor already runs.
-    this.#stepAll([joined, { type: 'inventory-received', peer, running, outputs }, this.executors.awaited()])
+    this.#stepAll([joined, { type: 'inventory-received', peer, running, outputs }, ...awaited])
     // Otherwise its results would wait for a peer that the requester has left.
     for (const {
       spec: { jobId },
@@ -297,7 +313,7 @@ export class JobLeader {
       if (requester.epoch > 0) this.backend.send(moveRequester, { term: this.term, jobId, requester }, [peer])
     }
     // The scheduler ends sessions whose lease nobody renews, also those that only an executor remembers.
-    for (const session of sessions) this.step({ type: 'session-found', session })
+    for (const session of sessions) this.step({ type: 'session-found', session, peer, isInherited: true })
   }
 
   #onExecutorGone(peer: PeerId): void {
@@ -317,7 +333,8 @@ export class JobLeader {
 
   #stepAll(events: readonly SchedulerEvent[]): void {
     if (this.#stopped) return
-    const nowMs = this.#clock.nowMs()
+    this.wake()
+    const nowMs = this.#timers.nowMs()
     const effects = this.#scheduler.stepAll(events, nowMs)
     this.#events.trace(events, effects, nowMs)
     for (const effect of effects) this.#perform(effect)
@@ -335,7 +352,7 @@ export class JobLeader {
         break
       }
       case 'wake':
-        this.#wakeAfter(effect.afterMs)
+        this.#timers.wakeAfter(effect.afterMs)
         break
       case 'progress':
       case 'job-done':
@@ -383,18 +400,6 @@ export class JobLeader {
     }
   }
 
-  /** A scheduler that is woken too early asks again, so the earliest timer is enough. */
-  #wakeAfter(waitMs: number): void {
-    const dueMs = this.#ports.clock.nowMs() + waitMs
-    if (this.#waking !== undefined && this.#waking.dueMs <= dueMs) return
-    clearTimeout(this.#waking?.timer)
-    const timer = setTimeout(() => {
-      this.#waking = undefined
-      this.step({ type: 'woken' })
-    }, waitMs)
-    this.#waking = { timer, dueMs }
-  }
-
   #record(change: JobChange): void {
     this.#recorder.add(change)
     this.#flushSoon()
@@ -417,4 +422,8 @@ export class JobLeader {
     this.backend.flush()
     void this.#recorder.write()
   }
+}
+
+function needsResources({ stages }: JobSpec): boolean {
+  return stages.some(({ resources }) => resources !== undefined)
 }

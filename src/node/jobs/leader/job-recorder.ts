@@ -1,4 +1,4 @@
-import { toWire, type Clock, type Logger } from '../../../base/index.ts'
+import { slowdown, toWire, type Clock, type Logger } from '../../../base/index.ts'
 import { JOBS, SCHEDULER, type JobChangeBatch, type JobChange } from '../../../rdd/index.ts'
 
 export interface JobRecorderPorts {
@@ -56,8 +56,13 @@ export class JobRecorder {
       else if (!this.#unclaimed.has(jobId)) this.#unclaimed.set(jobId, nowMs)
     }
     return [...this.#unclaimed].flatMap(([jobId, sinceMs]) =>
-      nowMs - sinceMs < SCHEDULER.leaseMs ? [] : [jobId],
+      nowMs - sinceMs < SCHEDULER.leaseMs * slowdown() ? [] : [jobId],
     )
+  }
+
+  /** Whether no job can become unclaimed. */
+  get isIdle(): boolean {
+    return this.#ports.listedAsRunning().length === 0
   }
 
   #isPending(jobId: string): boolean {

@@ -54,7 +54,20 @@ export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLoc
   const fillsCache = plan.nodes.some(({ cached }) => cached)
   const runsOnce = runOnceStages(plan, stages)
   const where = { preferred, cachedAt, plannedAt, holders }
-  return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
+  const hasBroadcasts = (plan.broadcasts?.length ?? 0) > 0
+  return {
+    jobId,
+    name,
+    session,
+    requester,
+    stages,
+    shuffles,
+    ...where,
+    fillsCache,
+    hasBroadcasts,
+    runsOnce,
+    accepted,
+  }
 }
 
 /** A peer is preferred if it holds at least this fraction of the bytes that the best peer holds. */

@@ -58,6 +58,8 @@ export class JobClient implements JobRunner {
   readonly #isOneMachine: (() => Promise<boolean>) | undefined
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
+  /** Jobs whose last resubmission failed. The leader may know them, but not where their requester is now. */
+  readonly #unsent = new WeakSet<OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
   readonly #closer: JobCloser
   readonly #submitter: JobSubmitter
@@ -208,15 +210,17 @@ export class JobClient implements JobRunner {
     this.#lease.markRenewed()
   }
 
-  /** Resubmits the job to the current leader. The job fails if no leader accepts it within the retry timeout. */
+  /** Resubmits the job to the current leader. Without one, each renewal tries again until the lease expires. */
   async #resubmit(job: OpenJob): Promise<void> {
+    this.#unsent.delete(job)
     try {
       await job.submissions.run()
       await this.#fetcher.reportLost(job)
     } catch (error) {
       if (!this.#jobs.has(job.jobId)) return
+      this.#unsent.add(job)
       // A leader permanently rejects the jobs of a cancelled query.
-      if (hasCode(error, 'NO_QUORUM') || hasCode(error, 'JOB_CANCELLED')) job.failed.abort(error)
+      if (hasCode(error, 'JOB_CANCELLED')) job.failed.abort(error)
       else this.#log.debug({ error: toWire(error) }, 'could not resubmit a job')
     }
   }
@@ -236,9 +240,9 @@ export class JobClient implements JobRunner {
       begun: this.#seq,
     })
     this.#lease.markRenewed()
-    for (const jobId of unknown) {
-      const job = this.#jobs.get(jobId)
-      if (job === undefined || !submitted.has(job) || !job.submissions.isIdle) continue
+    for (const job of submitted) {
+      if (!unknown.includes(job.jobId) && !this.#unsent.has(job)) continue
+      if (!this.#jobs.has(job.jobId) || !job.submissions.isIdle) continue
       if (!job.results.complete()) await this.#resubmit(job)
     }
     for (const job of this.#jobs.values()) await this.#fetcher.reportLost(job)

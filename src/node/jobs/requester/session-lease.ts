@@ -1,4 +1,4 @@
-import { systemClock, toWire, type Logger } from '../../../base/index.ts'
+import { slowdown, systemClock, toWire, type Logger } from '../../../base/index.ts'
 import { SCHEDULER } from '../../../rdd/client.ts'
 
 interface SessionLeasePorts {
@@ -53,7 +53,8 @@ export class SessionLease {
       await this.#ports.renew()
     } catch (error) {
       this.#ports.log.debug({ error: toWire(error) }, 'the lease could not be renewed')
-      if (systemClock.nowMs() - this.#renewedMs >= SCHEDULER.leaseMs) this.#ports.onExpired(error)
+      if (systemClock.nowMs() - this.#renewedMs >= SCHEDULER.leaseMs * slowdown())
+        this.#ports.onExpired(error)
     }
   }
 }

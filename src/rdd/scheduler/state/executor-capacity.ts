@@ -3,6 +3,7 @@ import { resourcesFit, resourcesSum, resourcesWithout, type Resources } from '..
 import { SCHEDULER } from '../../config.ts'
 import type { Task } from './task-state.ts'
 import { attemptKey, type TaskId } from '../../plan/task.ts'
+import { LoadOrder, loadOf } from './load-order.ts'
 
 const NO_PEERS: ReadonlySet<string> = new Set()
 
@@ -15,6 +16,9 @@ export interface Assignment {
 }
 
 export interface ExecutorState {
+  readonly peer: string
+  /** Rises in the order of joining. */
+  readonly number: number
   /** For error messages. */
   name: string
   workers: number
@@ -37,20 +41,27 @@ export class ExecutorCapacity {
    * The maximum from the leader to an executor; 0 within a host. It applies to all, since all fetch from each other.
    */
   roundTripMs = 0
+  /** The factor by which the leader stretches timeouts while it lacks processor time. */
+  slowdown = 1
   readonly #executors = new Map<string, ExecutorState>()
+  readonly #order = new LoadOrder<ExecutorState>()
+  #joins = 0
 
   join(peer: string, has: Pick<ExecutorState, 'name' | 'workers' | 'resources'>, nowMs: number): void {
     const known = this.#executors.get(peer)
-    if (known !== undefined) Object.assign(known, has)
-    else
-      this.#executors.set(peer, {
-        ...has,
-        claimed: {},
-        running: new Map(),
-        progressMs: nowMs,
-        nextRecallMs: 0,
-        recallBackoffMs: 0,
-      })
+    if (known !== undefined) this.#order.delete(known)
+    const executor = known ?? {
+      ...has,
+      peer,
+      number: this.#joins++,
+      claimed: {},
+      running: new Map(),
+      progressMs: nowMs,
+      nextRecallMs: 0,
+      recallBackoffMs: 0,
+    }
+    this.#executors.set(peer, Object.assign(executor, has))
+    this.#order.add(executor)
   }
 
   assign(peer: string, assignment: Assignment): void {
@@ -59,7 +70,9 @@ export class ExecutorCapacity {
     const key = keyOf(assignment)
     if (assignment.resources !== undefined && !executor.running.has(key))
       executor.claimed = resourcesSum(executor.claimed, assignment.resources)
+    this.#order.delete(executor)
     executor.running.set(key, assignment)
+    this.#order.add(executor)
     executor.nextRecallMs = 0
     executor.recallBackoffMs = 0
   }
@@ -76,11 +89,15 @@ export class ExecutorCapacity {
     const key = keyOf(assignment)
     const resources = executor.running.get(key)?.resources
     if (resources !== undefined) executor.claimed = resourcesWithout(executor.claimed, resources)
+    this.#order.delete(executor)
     executor.running.delete(key)
+    this.#order.add(executor)
   }
 
   /** Returns false if the peer was not an executor. */
   leave(peer: string): boolean {
+    const executor = this.#executors.get(peer)
+    if (executor !== undefined) this.#order.delete(executor)
     return this.#executors.delete(peer)
   }
 
@@ -101,16 +118,17 @@ export class ExecutorCapacity {
   }
 
   get workers(): number {
-    let workers = 0
-    for (const executor of this.#executors.values()) workers += executor.workers
-    return workers
+    return this.#order.workers
   }
 
   /** The number of assigned attempts, including queued ones. */
   get running(): number {
-    let running = 0
-    for (const executor of this.#executors.values()) running += executor.running.size
-    return running
+    return this.#order.running
+  }
+
+  /** The least loaded first. */
+  get byLoad(): readonly ExecutorState[] {
+    return this.#order.sorted
   }
 
   /** Whether round trips would take a noticeable part of a worker's time between such tasks. */
@@ -122,15 +140,23 @@ export class ExecutorCapacity {
     return this.#executors.entries()
   }
 
-  /** Whether some executor has these resources free, and capacity for a task. */
-  hasFree(
-    resources: Resources | undefined,
-    capacityOf: (executor: ExecutorState) => number = () => 1,
-  ): boolean {
-    return (
-      resources === undefined ||
-      this.#executors.values().some(executor => isFree(executor, resources) && capacityOf(executor) > 0)
-    )
+  /** Whether some executor has fewer than `depth` tasks per worker. */
+  hasCapacity(depth: number): boolean {
+    return this.find(depth, () => true) !== undefined
+  }
+
+  /** The least loaded of the matching executors that have fewer than `depth` tasks per worker. */
+  find(depth: number, matches: (executor: ExecutorState) => boolean): ExecutorState | undefined {
+    for (const executor of this.byLoad) {
+      if (loadOf(executor) >= depth) break
+      if (matches(executor)) return executor
+    }
+    return undefined
+  }
+
+  /** Whether some executor has these resources free, and fewer than `depth` tasks per worker. */
+  hasFree(resources: Resources | undefined, depth = Infinity): boolean {
+    return resources === undefined || this.find(depth, executor => isFree(executor, resources)) !== undefined
   }
 
   /** How many executors have these resources, free or not. */
@@ -145,25 +171,26 @@ export class ExecutorCapacity {
     return executor !== undefined && (resources === undefined || resourcesFit(resources, executor.resources))
   }
 
-  /** The eligible peer with the most free capacity per worker, or undefined if all are full. */
-  leastLoaded(
-    peers: Iterable<string>,
-    task: Task,
-    capacityOf: (capacity: ExecutorState) => number,
-  ): string | undefined {
+  /** The least loaded executor that may run the task, or undefined if all have `depth` tasks per worker. */
+  leastLoaded(task: Task, depth: number, isSuited: (peer: string) => boolean): string | undefined {
     const failedOn = this.failedOn(task)
-    let best: string | undefined
-    let most = 0
-    let mostEach = 0
+    return this.find(
+      depth,
+      each => !failedOn.has(each.peer) && isFree(each, task.resources) && isSuited(each.peer),
+    )?.peer
+  }
+
+  /** The same among a few peers. Among equals, the larger and then the first one wins. */
+  leastLoadedOf(peers: readonly string[], task: Task, depth: number): string | undefined {
+    const failedOn = this.failedOn(task)
+    let best: ExecutorState | undefined
     for (const peer of peers) {
       const executor = this.#executors.get(peer)
       if (executor === undefined || failedOn.has(peer) || !isFree(executor, task.resources)) continue
-      const capacity = capacityOf(executor)
-      const each = capacity / executor.workers
-      if (each > mostEach || (each === mostEach && capacity > most))
-        [best, most, mostEach] = [peer, capacity, each]
+      if (best === undefined || (loadOf(executor) - loadOf(best) || best.workers - executor.workers) < 0)
+        best = executor
     }
-    return best
+    return best !== undefined && loadOf(best) < depth ? best.peer : undefined
   }
 
   /** The executors excluded for retries of the task. Empty once it has failed on all that have its resources. */
@@ -175,6 +202,7 @@ export class ExecutorCapacity {
   }
 
   assertInvariants(): void {
+    this.#order.assertInvariants([...this.#executors.values()])
     for (const [peer, { running, resources, claimed }] of this.#executors) {
       let all: Resources = {}
       let assigned: Resources = {}

@@ -47,6 +47,8 @@ export class JobState {
   lackingSinceMs: number | undefined
   /** Orders jobs by when they last got resources; 0 before. */
   resourceTurn = 0
+  /** Executors that have had attempts of the job. */
+  readonly peers = new Set<string>()
   readonly #stages: StageTasks[]
   readonly #result: StageTasks
   #locality: Locality
@@ -123,6 +125,7 @@ export class JobState {
   }
 
   begin(task: Task, attempt: Attempt): void {
+    this.peers.add(attempt.peer)
     if (task.begin(attempt)) this.#running += 1
     this.changed = true
   }
@@ -314,10 +317,10 @@ export class JobState {
   }
 
   /** Candidates for speculation. Skips stages whose tasks must not run twice at once. */
-  *stragglers(outputs: MapOutputTracker, nowMs: number): Generator<PendingTask> {
+  *stragglers(outputs: MapOutputTracker, nowMs: number, slowdown: number): Generator<PendingTask> {
     for (const tasks of this.#due(outputs)) {
       if (this.spec.runsOnce.includes(tasks.stage.id)) continue
-      for (const task of tasks.stragglers(outputs, nowMs)) yield { stage: tasks.stage, task }
+      for (const task of tasks.stragglers(outputs, nowMs, slowdown)) yield { stage: tasks.stage, task }
     }
   }
 

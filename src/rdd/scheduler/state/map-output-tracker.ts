@@ -15,6 +15,8 @@ interface Shuffle {
   previous: Map<number, number>
   /** Memoizes `locationsOf` until an output changes, since readers are launched in many batches. */
   locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
+  /** The distinct peers of `outputs`, memoized likewise. */
+  holderCount?: number | undefined
 }
 
 /**
@@ -47,7 +49,7 @@ export class MapOutputTracker {
     if (existing !== undefined && existing.peer !== peer) return false
     known.outputs.set(map, output)
     known.sizeBytes += sizeBytes - (existing?.sizeBytes ?? 0)
-    known.locations = undefined
+    known.locations = known.holderCount = undefined
     const previous = known.previous.get(map)
     known.previous.set(map, checksum)
     return previous !== undefined && previous !== checksum
@@ -69,6 +71,12 @@ export class MapOutputTracker {
   meanBytes(shuffle: string): number | undefined {
     const known = this.#shuffles.get(shuffle)
     return known === undefined || known.outputs.size === 0 ? undefined : known.sizeBytes / known.outputs.size
+  }
+
+  holderCount(shuffle: string): number {
+    const known = this.#shuffles.get(shuffle)
+    if (known === undefined) return 0
+    return (known.holderCount ??= new Set(known.outputs.values().map(({ peer }) => peer)).size)
   }
 
   /** The holder of each map output, and a hash of all their checksums. The shuffle must be complete. */
@@ -109,7 +117,7 @@ export class MapOutputTracker {
   #lose(known: Shuffle, map: number): void {
     known.sizeBytes -= known.outputs.get(map)!.sizeBytes
     known.outputs.delete(map)
-    known.locations = undefined
+    known.locations = known.holderCount = undefined
     this.#losses += 1
   }
 

@@ -6,7 +6,11 @@ const DECAY_WEIGHT = 0.25
 const TASK_MIN_MS = 0.15
 
 interface Lease {
-  untilMs: number
+  renewedMs: number
+  /** Executors that may hold data of the session. Undefined if any may. */
+  holders: Set<string> | undefined
+  /** Those whose inventory named the session. They may know its jobs from an earlier leader. */
+  inherited: Set<string>
   /** A moving estimate of the session's task duration. */
   taskMs: number | undefined
 }
@@ -15,28 +19,57 @@ interface Lease {
 export class SessionLeases {
   readonly #leases = new Map<string, Lease>()
 
+  get size(): number {
+    return this.#leases.size
+  }
+
   has(session: string): boolean {
     return this.#leases.has(session)
   }
 
   renew(session: string, nowMs: number): void {
-    const untilMs = nowMs + SCHEDULER.leaseMs
     const known = this.#leases.get(session)
-    if (known === undefined) this.#leases.set(session, { untilMs, taskMs: undefined })
-    else known.untilMs = untilMs
+    if (known === undefined)
+      this.#leases.set(session, {
+        renewedMs: nowMs,
+        holders: new Set(),
+        inherited: new Set(),
+        taskMs: undefined,
+      })
+    else known.renewedMs = nowMs
   }
 
-  /** Starts a lease if there is none, so that its expiry deletes the outputs. A task may outlive its session. */
-  ensure(session: string, nowMs: number): void {
+  /**
+   * Starts a lease if there is none, so that its expiry deletes the peer's data. A task may outlive its session.
+   * @param isInherited The peer's inventory named the session.
+   */
+  ensure(session: string, peer: string, nowMs: number, isInherited = false): void {
     if (!this.#leases.has(session)) this.renew(session, nowMs)
+    this.addHolders(session, [peer])
+    if (isInherited) this.#leases.get(session)!.inherited.add(peer)
   }
 
-  end(session: string): void {
+  addHolders(session: string, peers: Iterable<string> | 'all'): void {
+    const lease = this.#leases.get(session)
+    if (lease === undefined) return
+    if (peers === 'all') lease.holders = undefined
+    else for (const peer of peers) lease.holders?.add(peer)
+  }
+
+  inheritedAt(session: string): Iterable<string> {
+    return this.#leases.get(session)?.inherited ?? []
+  }
+
+  /** Returns the executors that may hold data of the session, or undefined if any may. */
+  end(session: string): Iterable<string> | undefined {
+    const holders = this.#leases.get(session)?.holders
     this.#leases.delete(session)
+    return holders
   }
 
-  expired(nowMs: number): string[] {
-    return [...this.#leases].flatMap(([session, { untilMs }]) => (untilMs <= nowMs ? [session] : []))
+  expired(nowMs: number, slowdown: number): string[] {
+    const oldestMs = nowMs - SCHEDULER.leaseMs * slowdown
+    return [...this.#leases].flatMap(([session, { renewedMs }]) => (renewedMs <= oldestMs ? [session] : []))
   }
 
   /** The estimate rises at once and decays slowly, so that tasks do not queue behind long ones. */

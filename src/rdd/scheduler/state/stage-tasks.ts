@@ -98,13 +98,14 @@ export class StageTasks {
   }
 
   /** Tasks whose only attempt runs far longer than the median. Yields none until the stage is nearly done. */
-  *stragglers(outputs: MapOutputTracker, nowMs: number): Generator<Task> {
+  *stragglers(outputs: MapOutputTracker, nowMs: number, slowdown: number): Generator<Task> {
     if (this.#durationsMs.length === 0) return
     let done = 0
     for (const task of this.tasks.values()) if (this.isDone(task, outputs)) done += 1
     if (done < SCHEDULER.speculationQuantile * this.tasks.size) return
     const median = this.#durationsMs.toSorted((a, b) => a - b)[this.#durationsMs.length >> 1]!
-    const longMs = Math.max(SCHEDULER.speculationMinMs, SCHEDULER.speculationMultiplier * median)
+    // Under overload, durations vary for lack of processor time, which further attempts would worsen.
+    const longMs = slowdown * Math.max(SCHEDULER.speculationMinMs, SCHEDULER.speculationMultiplier * median)
     for (const task of this.tasks.values()) {
       const [attempt, other] = task.attempts.values()
       if (attempt !== undefined && other === undefined && nowMs - attempt.startedMs > longMs) yield task

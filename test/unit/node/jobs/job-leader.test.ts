@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { asPeerId, pack, ShoalError, silentLogger } from '../../../../src/base/index.ts'
+import { asPeerId, pack, ShoalError, silentLogger, raceAbort } from '../../../../src/base/index.ts'
 import { JOB_LEADER } from '../../../../src/node/config.ts'
 import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
@@ -323,4 +323,40 @@ test('the exchanges of a query go ten minutes after the last job that needed the
   await pass(JOB_LEADER.tickMs)
   const { fingerprint } = plan.nodes.find(({ op }) => op === 'shuffle')!
   await vi.waitFor(() => expect(dropped).toEqual([`s/${fingerprint}`]), WAIT)
+})
+
+test('an idle leader has no timer, until it gets a job or a member', async () => {
+  const live: string[] = []
+  leader = leaderOf(network.join('second'), live)
+  leader.start()
+  await pass(JOB_LEADER.tickMs)
+  expect(vi.getTimerCount()).toBe(0)
+  submit()
+  await pass(SCHEDULER.leaseMs + JOB_LEADER.tickMs)
+  expect([leader.list(), vi.getTimerCount()]).toEqual([[], 0])
+  live.push('late')
+  leader.wake()
+  await pass(4 * JOB_LEADER.tickMs)
+  executor('late', {})
+  await pass(4 * JOB_LEADER.tickMs)
+  await vi.waitFor(() => expect([leader.executors.has('late'), vi.getTimerCount()]).toEqual([true, 0]), WAIT)
+})
+
+test('tasks for an executor that cannot be dialled go to another after three seconds', async () => {
+  vi.useRealTimers()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
+  executor('dead', {})
+  const other = executor('other', {})
+  const transport = network.join('second')
+  leader = leaderOf(transport, ['dead', 'other'])
+  await leader.executors.refresh()
+  vi.spyOn(transport, 'linkTo').mockReturnValue(undefined)
+  vi.spyOn(transport, 'call').mockImplementationOnce((_peer, _type, _head, options) =>
+    raceAbort(Promise.withResolvers<never>().promise, options!.signal!),
+  )
+  submit()
+  await pass(2_500)
+  expect(other.handed).toEqual([])
+  await pass(1_000)
+  expect(other.handed).toEqual([0])
 })

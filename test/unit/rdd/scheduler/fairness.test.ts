@@ -46,7 +46,7 @@ class Watch {
 }
 
 describe('jobs at the same time', () => {
-  test('the job with the fewest running tasks is next, for any arrivals', () => {
+  test('within a program, the job with the fewest running tasks is next, for any arrivals', () => {
     const act = fc.oneof(
       { weight: 1, arbitrary: fc.record({ tasks: fc.integer({ min: 1, max: 40 }) }) },
       { weight: 12, arbitrary: fc.record({ end: fc.nat() }) },
@@ -57,7 +57,7 @@ describe('jobs at the same time', () => {
         const watch = new Watch(scene)
         let jobs = 0
         for (const each of acts) {
-          if ('tasks' in each) watch.submit(`s${++jobs}/1`, each.tasks)
+          if ('tasks' in each) watch.submit(`s/${++jobs}`, each.tasks)
           else if (watch.running.length > 0) watch.end(each.end % watch.running.length)
         }
         while (watch.running.length > 0) watch.end(0)
@@ -67,24 +67,30 @@ describe('jobs at the same time', () => {
     )
   })
 
-  test('a job of many tasks holds up one of a few by what is queued at the workers, and no more', () => {
+  test.each([1, 4])(
+    'a small job goes to executors at once, though their %i workers have full queues',
+    workers => {
+      const scene = new Scene(1, { a: workers, b: workers, c: workers })
+      scene.submit(jobOf({ jobId: 'large/1', session: 'large', stages: [1_000] }))
+      const small = jobOf({ stages: [5, 5] })
+      scene.finishAll(scene.submit(small), small)
+      expect(scene.effects).toContainEqual(expect.objectContaining({ type: 'job-done', jobId: 's/1' }))
+      expect(starts(scene.effects)).toHaveLength(3 * workers * SCHEDULER.unknownDepthMax + 10)
+    },
+  )
+
+  test('a program with many jobs gets no more than one with a single job, and queues stay bounded', () => {
     const scene = new Scene(1, { a: 1 })
-    const watch = new Watch(scene)
-    watch.submit('large/1', 5_000)
-    watch.submit('small/1', 2)
-    let ended = 0
-    while (
-      watch.running.some(({ jobId }) => jobId === 'small/1') ||
-      ended === 0 ||
-      !isDone(scene, 'small/1')
-    ) {
-      watch.end(0)
-      ended += 1
-      expect(ended).toBeLessThanOrEqual(SCHEDULER.unknownDepthMax + 4)
+    const running = ['s/1', 's/2', 's/3', 't/1'].flatMap(jobId =>
+      starts(scene.submit(jobOf({ jobId, session: jobId[0]!, stages: [200] }))),
+    )
+    let single = 0
+    for (let ended = 0; ended < 128; ended++) {
+      const { peer, id, jobId } = running.shift()!
+      if (jobId === 't/1') single += 1
+      running.push(...starts(scene.ended(peer, id, resultOf(), jobId)))
+      expect(running.length).toBeLessThanOrEqual(2 * SCHEDULER.unknownDepthMax)
     }
+    expect(single).toBe(64)
   })
 })
-
-function isDone(scene: Scene, jobId: string): boolean {
-  return scene.effects.some(effect => effect.type === 'job-done' && effect.jobId === jobId)
-}

@@ -53,11 +53,11 @@ test('one that found its leader alone is shared with those who come later', () =
   expect(begun(scene.ended('here', taskId(0, 2), { type: 'returned' }))).toEqual(['b: 0.2'])
 })
 
-test('a job does not wait behind what another one has queued at the only worker', () => {
+test('a job does not wait behind what another of its program has queued at the only worker', () => {
   const scene = new Scene(1, { a: 1 })
   const queued = starts(scene.submit(jobOf({ jobId: 's/1', stages: [100] })))
   expect(queued).toHaveLength(SCHEDULER.unknownDepthMax)
-  scene.submit(jobOf({ jobId: 't/1', session: 't', stages: [1] }))
+  scene.submit(jobOf({ jobId: 's/2', stages: [1] }))
   expect(recalled(scene.wokenAt(SCHEDULER.idleMs))).toHaveLength(queued.length)
   const events = queued
     .slice(1)
@@ -66,7 +66,7 @@ test('a job does not wait behind what another one has queued at the only worker'
         ({ type: 'task-ended', peer, jobId, id, outcome: { type: 'returned' } }) as const,
     )
   const [next] = starts(scene.scheduler.stepAll(events, scene.nowMs))
-  expect(next?.jobId).toBe('t/1')
+  expect(next?.jobId).toBe('s/2')
 })
 
 test('it stays as long as it is nearly over, by the pace of its tasks', () => {

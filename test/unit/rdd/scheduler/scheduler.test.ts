@@ -125,11 +125,11 @@ describe('placement', () => {
     expect(given.length).toBeGreaterThan(2)
   })
 
-  test('the job with fewer running tasks gets the next free worker', () => {
+  test('within a program, the job with fewer running tasks gets the next free worker', () => {
     const scene = new Scene(1, { a: 2 })
     const [first] = starts(scene.submit(jobOf({ jobId: 's/1', stages: [3] })))
-    expect(starts(scene.submit(jobOf({ jobId: 't/1', session: 't', stages: [1] })))).toEqual([])
-    expect(starts(scene.ended('a', first!.id, resultOf()))).toMatchObject([{ jobId: 't/1' }])
+    expect(starts(scene.submit(jobOf({ jobId: 's/2', stages: [1] })))).toEqual([])
+    expect(starts(scene.ended('a', first!.id, resultOf()))).toMatchObject([{ jobId: 's/2' }])
   })
 
   test('a task that has no place to go does not hold up the others', () => {
@@ -540,10 +540,10 @@ describe('leases', () => {
 
   test('a session of which only outputs were found ends too when nobody renews it', () => {
     const scene = new Scene(1, PEERS)
-    scene.step({ type: 'session-found', session: 'old' })
+    scene.step({ type: 'session-found', session: 'old', peer: 'a' })
     expect(typesOf(scene.tickAt(SCHEDULER.leaseMs - 1))).toEqual([])
     // Found again at another executor: that is no sign of life.
-    scene.step({ type: 'session-found', session: 'old' })
+    scene.step({ type: 'session-found', session: 'old', peer: 'b' })
     expect(scene.tickAt(SCHEDULER.leaseMs)).toEqual([
       { type: 'forget-session', session: 'old', peers: ['a', 'b'] },
     ])
@@ -559,7 +559,7 @@ describe('a map output of a session that is over', () => {
     expect(typesOf(scene.ended(peer, id, mapOutputOf(job, id)))).toEqual([])
     expect(typesOf(scene.tickAt(2 * SCHEDULER.leaseMs - 1))).toEqual([])
     expect(scene.tickAt(2 * SCHEDULER.leaseMs)).toEqual([
-      { type: 'forget-session', session: 's', peers: ['a', 'b'] },
+      { type: 'forget-session', session: 's', peers: [peer] },
     ])
   })
 })

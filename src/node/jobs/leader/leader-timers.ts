@@ -1,0 +1,64 @@
+import type { Clock } from '../../../base/index.ts'
+import { JOB_LEADER } from '../../config.ts'
+
+/** The job leader's clock, its tick, which runs only while something may fall due, and the scheduler's wake-up. */
+export class LeaderTimers implements Clock {
+  readonly #clock: Clock
+  readonly #events: { onTick(): void; onWake(): void }
+  #readMs: number
+  #pausedMs = 0
+  #tickTimer: NodeJS.Timeout | undefined
+  #waking: { timer: NodeJS.Timeout; dueMs: number } | undefined
+  #isStopped = false
+
+  constructor(clock: Clock, events: { onTick(): void; onWake(): void }) {
+    this.#clock = clock
+    this.#events = events
+    this.#readMs = clock.nowMs()
+  }
+
+  /**
+   * Leaves out the time in which this process was paused, because requesters could not renew their leases then. It is
+   * read at every tick. The first read after a pause subtracts the pause, so the clock never goes back.
+   */
+  nowMs(): number {
+    const nowMs = this.#clock.nowMs()
+    const lateMs = nowMs - this.#readMs - JOB_LEADER.tickMs
+    this.#readMs = nowMs
+    if (this.isTicking && lateMs > JOB_LEADER.stallMs) this.#pausedMs += lateMs
+    return nowMs - this.#pausedMs
+  }
+
+  get isTicking(): boolean {
+    return this.#tickTimer !== undefined
+  }
+
+  startTicking(): void {
+    if (this.isTicking || this.#isStopped) return
+    this.#readMs = this.#clock.nowMs()
+    this.#tickTimer = setInterval(() => this.#events.onTick(), JOB_LEADER.tickMs).unref()
+  }
+
+  stopTicking(): void {
+    clearInterval(this.#tickTimer)
+    this.#tickTimer = undefined
+  }
+
+  /** A scheduler that is woken too early asks again, so the earliest timer is enough. */
+  wakeAfter(waitMs: number): void {
+    const dueMs = this.#clock.nowMs() + waitMs
+    if (this.#waking !== undefined && this.#waking.dueMs <= dueMs) return
+    clearTimeout(this.#waking?.timer)
+    const timer = setTimeout(() => {
+      this.#waking = undefined
+      this.#events.onWake()
+    }, waitMs)
+    this.#waking = { timer, dueMs }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.stopTicking()
+    clearTimeout(this.#waking?.timer)
+  }
+}

@@ -1,0 +1,26 @@
+import { SCHEDULER } from '../config.ts'
+import type { Stage } from '../plan/task.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerState } from './state/scheduler-state.ts'
+
+/**
+ * The number of holders, if each task of the stage reads a little from many of them; otherwise 0. Requests are then the
+ * main cost, and tasks that wait at one executor share theirs.
+ */
+export function scatteredHolders({ outputs }: SchedulerState, { spec }: JobState, stage: Stage): number {
+  let holders = 0
+  let bytes = 0
+  for (const node of stage.reads) {
+    const { key, maps } = spec.shuffles[node]!
+    holders = Math.max(holders, outputs.holderCount(key))
+    bytes += (outputs.meanBytes(key) ?? 0) * maps
+  }
+  const isSmall = bytes <= stage.partitions.length * holders * SCHEDULER.scatteredBytesMax
+  return isSmall && holders >= SCHEDULER.scatteredHoldersMin ? holders : 0
+}
+
+/** How long a task with scattered input stays where it is, since another executor would ask every holder again. */
+export function refetchMs(state: SchedulerState, job: JobState, stage: Stage): number {
+  const costMs = scatteredHolders(state, job, stage) * SCHEDULER.refetchHolderMs
+  return Math.min(costMs, SCHEDULER.refetchMaxMs) * state.executors.slowdown
+}
