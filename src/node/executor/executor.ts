@@ -83,7 +83,12 @@ export class Executor {
         diskReserveBytes: options.diskReserveBytes,
       },
     ))
-    const shuffles = (this.#shuffles = new ShuffleExchange(transport, store, other => ports.isFar(other)))
+    const shuffles = (this.#shuffles = new ShuffleExchange(
+      transport,
+      store,
+      other => ports.isFar(other),
+      other => ports.peers().includes(other),
+    ))
     const broadcasts = (this.#broadcasts = new Broadcasts({
       transport,
       deliver,

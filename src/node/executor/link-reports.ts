@@ -1,5 +1,10 @@
-import type { PeerId, Transport } from '../../base/index.ts'
+import { type PeerId, type Transport, slowdown } from '../../base/index.ts'
 import { SCHEDULER, type LinkRate } from '../../rdd/index.ts'
+
+/** Links that one report examines. In a larger mesh, successive reports take turns. */
+const LINKS_MAX = 16
+/** With a greater slowdown, rates reflect this peer's processors, and could make a link seem slow. */
+const SLOWDOWN_TRUSTED = 2
 
 interface LinkReportsPorts {
   transport: Pick<Transport, 'linkTo'>
@@ -10,8 +15,10 @@ interface LinkReportsPorts {
 /** Finds the link rates to other hosts that have changed since the last report to the leader. */
 export class LinkReports {
   readonly #ports: LinkReportsPorts
-  /** The rates to live peers as last reported in `#term`. */
-  #reported = new Map<PeerId, number>()
+  /** The rates to live peers as last seen in `#term`. */
+  readonly #seen = new Map<PeerId, number>()
+  /** Peers whose turn has not come. */
+  #due: PeerId[] = []
   #term = 0
 
   constructor(ports: LinkReportsPorts) {
@@ -20,17 +27,22 @@ export class LinkReports {
 
   /** An unchanged rate is an old sample, and must not count as a new one. */
   takeChanges(term: number): LinkRate[] {
-    const before = term === this.#term ? this.#reported : undefined
+    if (term !== this.#term) this.#seen.clear()
     this.#term = term
-    this.#reported = new Map()
+    if (this.#due.length === 0) {
+      const live = new Set(this.#ports.peers())
+      for (const peer of this.#seen.keys()) if (!live.has(peer)) this.#seen.delete(peer)
+      this.#due = [...live]
+    }
     const changes: LinkRate[] = []
-    for (const peer of this.#ports.peers()) {
+    for (const peer of this.#due.splice(0, LINKS_MAX)) {
       const { bytesPerSecond, rttMs = 0 } = this.#ports.transport.linkTo(peer) ?? {}
       if (bytesPerSecond === undefined || bytesPerSecond < 1) continue
       // Within one host, the rate only reflects CPU load.
       if (rttMs < SCHEDULER.roundTripMinMs && !this.#ports.isFar(peer)) continue
-      this.#reported.set(peer, bytesPerSecond)
-      if (before?.get(peer) !== bytesPerSecond) changes.push({ peer, bytesPerSecond })
+      if (this.#seen.get(peer) !== bytesPerSecond && slowdown() <= SLOWDOWN_TRUSTED)
+        changes.push({ peer, bytesPerSecond })
+      this.#seen.set(peer, bytesPerSecond)
     }
     return changes
   }

@@ -165,8 +165,9 @@ export class TaskAttempts {
     this.#active.delete(keyOf(jobId, input.id))
     // The output of a cancelled attempt that succeeded anyway may still be useful.
     if (cancelled && ended.type !== 'map-output' && ended.type !== 'result') return
-    // Resources stay unused until the leader hears of the end, so that report does not wait for others.
-    const queued = task.resources === undefined ? pool.queued : 0
+    // Resources stay unused until the leader hears of the end, and after a job's last task here its next stage may be
+    // due. Those reports do not wait for others.
+    const queued = task.resources === undefined && job.computing > 0 ? pool.queued : 0
     reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), queued)
   }
 

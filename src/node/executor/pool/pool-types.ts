@@ -30,7 +30,9 @@ export type PoolEvent<Task> =
   /** The worker starts no more tasks, and must be killed. */
   | { type: 'retiring'; worker: number }
   /** The first task of the worker's batch has ended. */
-  | { type: 'ended'; worker: number }
+  | { type: 'ended'; worker: number; durationMs: number }
+  /** The timer of `start-slice` fired. */
+  | { type: 'slice-ended' }
   /** The reply to `take-back`: the first `begun` tasks of the batch have started, and no other will. */
   | { type: 'taken-back'; worker: number; begun: number }
   /** The worker has exited. This follows all of its `ended` events. */
@@ -49,6 +51,8 @@ export type PoolEffect<Task> =
   | { type: 'start'; worker: number; isLarge: boolean }
   /** The tasks belong to one job, and run in order. */
   | { type: 'run'; worker: number; tasks: readonly [Task, ...Task[]] }
+  /** Another program waits. Batches that outlast this time slice are recalled. */
+  | { type: 'start-slice' }
   | { type: 'take-back'; worker: number }
   /** Stops a started task. The worker is killed if the task still runs after `graceMs`. */
   | { type: 'stop'; worker: number; task: Task; graceMs: number }

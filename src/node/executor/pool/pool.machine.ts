@@ -3,6 +3,7 @@ import type { PoolEffect, PoolEvent, PoolTask } from './pool-types.ts'
 import { isStaying, PoolWorkers, waitingAt, type Entry, type Worker } from './pool-workers.ts'
 import { TaskPlacement } from './task-placement.ts'
 import { partitioned, WaitingTasks } from './waiting-tasks.ts'
+import { FairShares } from './fair-shares.ts'
 
 /**
  * Follows the tasks of a peer from their arrival to their end, through cancellations, recalls and the exits of workers.
@@ -12,6 +13,8 @@ export class PoolMachine<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
   readonly #waiting: WaitingTasks<Task>
   readonly #placement: TaskPlacement<Task>
+  readonly #shares: FairShares<Task>
+  #isSliceRunning = false
   #isHeld = false
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
@@ -19,7 +22,8 @@ export class PoolMachine<Task extends PoolTask> {
   constructor({ workers, resources, batchMax }: { workers: number; resources: Resources; batchMax: number }) {
     this.#workers = new PoolWorkers(workers, effect => this.#effects.push(effect))
     this.#waiting = new WaitingTasks(this.#workers, resources)
-    this.#placement = new TaskPlacement(this.#workers, this.#waiting, batchMax)
+    this.#shares = new FairShares(this.#workers)
+    this.#placement = new TaskPlacement(this.#workers, this.#waiting, this.#shares, batchMax)
   }
 
   /** The number of waiting tasks, including those queued in a worker's batch. */
@@ -38,10 +42,20 @@ export class PoolMachine<Task extends PoolTask> {
 
   step(event: PoolEvent<Task>): PoolEffect<Task>[] {
     this.#apply(event)
-    if (event.type !== 'added' && !this.#isClosed) this.#placement.decide(this.#isHeld)
+    if (event.type !== 'added' && !this.#isClosed) {
+      this.#placement.decide(this.#isHeld)
+      // The end of a task within a batch, by far the most frequent event, starts no contention.
+      if (event.type !== 'ended' || this.#effects.length > 0) this.#startSliceIfContended()
+    }
     const effects = this.#effects
     this.#effects = []
     return effects
+  }
+
+  #startSliceIfContended(): void {
+    if (this.#isSliceRunning || this.#shares.contended(this.#waiting.queue).length === 0) return
+    this.#isSliceRunning = true
+    this.#effects.push({ type: 'start-slice' })
   }
 
   #apply(event: PoolEvent<Task>): void {
@@ -61,7 +75,11 @@ export class PoolMachine<Task extends PoolTask> {
         this.#pass(this.#workers.at(event.worker), 'retiring')
         break
       case 'ended':
-        this.#onEnded(this.#workers.at(event.worker))
+        this.#onEnded(this.#workers.at(event.worker), event.durationMs)
+        break
+      case 'slice-ended':
+        this.#isSliceRunning = false
+        this.#placement.preempt()
         break
       case 'taken-back':
         this.#onTakenBack(this.#workers.at(event.worker), event.begun)
@@ -109,9 +127,10 @@ export class PoolMachine<Task extends PoolTask> {
     else this.#waiting.add(tasks, isFirst)
   }
 
-  #onEnded(worker: Worker<Task>): void {
+  #onEnded(worker: Worker<Task>, durationMs: number): void {
     const ended = worker.batch.shift()
     invariant(ended !== undefined, `worker ${worker.number} ends only tasks that it was given`)
+    this.#shares.charge(ended.task, durationMs)
     worker.ended += 1
     worker.isFresh = false
     this.#stopCurrent(worker)

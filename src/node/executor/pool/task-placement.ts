@@ -3,6 +3,7 @@ import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 import type { PoolTask } from './pool-types.ts'
 import { isIdle, isStaying, serves, waitingAt, type PoolWorkers, type Worker } from './pool-workers.ts'
 import { needsResources, partitioned, type WaitingTasks } from './waiting-tasks.ts'
+import type { FairShares } from './fair-shares.ts'
 
 /** How many batches may overtake a task that needs a worker replaced, which takes half a second or reloads a model. */
 const OVERTAKES_MAX = 32
@@ -18,13 +19,22 @@ const OVERTAKES_MAX = 32
 export class TaskPlacement<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
   readonly #waiting: WaitingTasks<Task>
+  readonly #shares: FairShares<Task>
   readonly #batchMax: number
+  /** Tasks that led a preempted batch. If they come back they go singly, so that even a slow worker makes progress. */
+  readonly #preempted = new WeakSet<Task>()
   /** Since the last worker was started. */
   #overtakes = 0
 
-  constructor(workers: PoolWorkers<Task>, waiting: WaitingTasks<Task>, batchMax: number) {
+  constructor(
+    workers: PoolWorkers<Task>,
+    waiting: WaitingTasks<Task>,
+    shares: FairShares<Task>,
+    batchMax: number,
+  ) {
     this.#workers = workers
     this.#waiting = waiting
+    this.#shares = shares
     this.#batchMax = batchMax
   }
 
@@ -44,6 +54,14 @@ export class TaskPlacement<Task extends PoolTask> {
       this.#assign()
       this.#freeSlotForUrgent()
       this.#steal()
+    }
+  }
+
+  /** Recalls the batches behind which another program waits. Their running tasks continue. */
+  preempt(): void {
+    for (const worker of this.#shares.contended(this.#waiting.queue)) {
+      this.#preempted.add(worker.batch[0]!.task)
+      this.#workers.recall(worker)
     }
   }
 
@@ -103,16 +121,17 @@ export class TaskPlacement<Task extends PoolTask> {
     }
   }
 
-  /** Returns the next task. One with an idle worker may overtake one that would replace a worker. */
+  /** Returns the next task. One with an idle worker may overtake one that would replace a worker, except a program's first. */
   #nextInQueue(): Task | undefined {
     if (this.#waiting.urgent.length > 0) return this.#waiting.urgent[0]
+    if (this.#workers.hasFreeSlot) this.#waiting.queue = this.#shares.ordered(this.#waiting.queue)
     const [first] = this.#waiting.queue
     const isFull = this.#workers.all.length === WORKERS_PER_SLOT * this.#workers.slots
     if (first === undefined || !isFull || !this.#workers.hasFreeSlot || this.#overtakes === OVERTAKES_MAX)
       return first
     const idle = this.#workers.all.filter(isIdle)
     const served = this.#waiting.queue.find(task => idle.some(worker => serves(worker, task)))
-    if (served === undefined || served === first) return first
+    if (served === undefined || served === first || this.#shares.isNew(first)) return first
     this.#overtakes += 1
     this.#waiting.queue = [served, ...this.#waiting.queue.filter(task => task !== served)]
     return served
@@ -151,7 +170,7 @@ export class TaskPlacement<Task extends PoolTask> {
       other => !isAlike(other) || this.#workers.affinity.readsCached(other.task.input),
     )
     const alike = others < 0 ? this.#waiting.queue.length : others
-    const share = Math.ceil(alike / this.#workers.slots)
+    const share = this.#preempted.has(this.#waiting.queue[0]!) ? 1 : Math.ceil(alike / this.#workers.slots)
     const [next, ...more] = this.#waiting.queue.splice(0, Math.max(1, Math.min(share, this.#batchMax)))
     return [next!, ...more]
   }

@@ -7,6 +7,7 @@ import {
   type Logger,
   type Resources,
   type WireError,
+  slowdown,
 } from '../../../base/index.ts'
 import type { CacheKey, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
@@ -15,6 +16,9 @@ import type { PoolEffect, PoolEvent } from './pool-types.ts'
 import { PoolMachine } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
+
+/** How long a worker goes on with its batch while another program waits. A batch of tiny tasks ends sooner. */
+const SLICE_MS = 10
 
 /** A task's own outcome, the death of its worker, or its recall before it started. */
 export type PoolOutcome = TaskOutcome | WorkerDeath | { type: 'returned' }
@@ -44,6 +48,8 @@ interface WorkerEntry {
   /** The worker number shown to users. Unique among running workers. */
   lane: number
   isReady: boolean
+  /** When it could begin its current task. */
+  sinceMs: number
   /** No task has ended here yet. */
   isFresh: boolean
   /** The timeout of the running task. */
@@ -214,10 +220,14 @@ export class WorkerPool {
         const [{ plan, broadcasts }] = effect.tasks
         const tasks = effect.tasks.map(({ task }) => task)
         this.#chooseLane(effect.worker)
+        this.#entry(effect.worker).sinceMs = performance.now()
         this.#entry(effect.worker).host.run({ tasks, plan, broadcasts })
         this.#armTimeout(effect.worker)
         break
       }
+      case 'start-slice':
+        setTimeout(() => this.#step({ type: 'slice-ended' }), SLICE_MS).unref()
+        break
       case 'take-back':
         this.#entry(effect.worker).host.takeBack()
         break
@@ -259,14 +269,17 @@ export class WorkerPool {
       events: {
         onReady: () => {
           this.#entry(worker).isReady = true
+          this.#entry(worker).sinceMs = performance.now()
           this.#step({ type: 'ready', worker })
           this.#armTimeout(worker)
         },
         onEnded: outcome => {
           const ended = this.#machine.running(worker)
-          const { lane } = this.#entry(worker)
-          this.#entry(worker).isFresh = false
-          this.#step({ type: 'ended', worker })
+          const workerEntry = this.#entry(worker)
+          const { lane, sinceMs } = workerEntry
+          workerEntry.isFresh = false
+          workerEntry.sinceMs = performance.now()
+          this.#step({ type: 'ended', worker, durationMs: workerEntry.sinceMs - sinceMs })
           this.#armTimeout(worker)
           if (ended === undefined) return
           if ('metrics' in outcome) {
@@ -293,7 +306,14 @@ export class WorkerPool {
         },
       },
     })
-    this.#entries.set(worker, { host, lane: worker, isReady: false, isFresh: true, limit: undefined })
+    this.#entries.set(worker, {
+      host,
+      lane: worker,
+      isReady: false,
+      sinceMs: 0,
+      isFresh: true,
+      limit: undefined,
+    })
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 
@@ -317,7 +337,7 @@ export class WorkerPool {
     host.stop(task)
     const mayBeLoading = isFresh && !isLate && task.environment?.root !== undefined
     const kill = (): void => void host.kill('the task was cancelled and did not stop')
-    killTimers.push(setTimeout(kill, mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
+    killTimers.push(setTimeout(kill, (mayBeLoading ? EXECUTOR.loadGraceMs : graceMs) * slowdown()))
   }
 }
 

@@ -9,11 +9,12 @@ import type { WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import { WorkerMemoryMachine } from './worker-memory.machine.ts'
 import { killProcess, startWorkerProcess } from './worker-process.ts'
 import type { WorkerThreadsOptions } from './worker-threads.ts'
+import { slowdown } from '../../../base/index.ts'
 
 const MIB = 2 ** 20
 /** The interval of memory checks while tasks run. It matches that of the workers' reports. */
 const MEMORY_CHECK_MS = 100
-/** The interval of checks for idle workers to retire. */
+/** The interval of checks for idle workers to retire, while there may be any. */
 const IDLE_CHECK_MS = 10_000
 /** A worker that has been idle this long is retired if it has grown by more than `BLOAT_BYTES_MAX`. */
 const BLOAT_IDLE_MS = 30_000
@@ -60,7 +61,7 @@ export class WorkerProcesses implements TaskHosts {
   readonly #working = new Map<number, WorkerState>()
   readonly #peerIdleBytes = residentBytes()
   #spare: { child: ChildProcess; sinceMs: number } | undefined
-  readonly #idleTimer: NodeJS.Timeout
+  #idleTimer: NodeJS.Timeout | undefined
   #spareTimer: NodeJS.Timeout | undefined
   #memoryTimer: NodeJS.Timeout | undefined
   #processorMs = 0
@@ -80,7 +81,6 @@ export class WorkerProcesses implements TaskHosts {
       workers,
       reserveBytes: memoryReserveBytes,
     })
-    this.#idleTimer = setInterval(() => this.#retireIdle(), IDLE_CHECK_MS).unref()
   }
 
   close(): void {
@@ -129,6 +129,7 @@ export class WorkerProcesses implements TaskHosts {
           idleSinceMs: performance.now(),
         })
         if (this.#isShort) link.setMemoryPressure(true)
+        if (this.#memoryTimer !== undefined) link.setMonitored(true)
         return link
       },
       broadcastBytes,
@@ -168,6 +169,7 @@ export class WorkerProcesses implements TaskHosts {
       if (this.#spare !== undefined) return
       const child = startWorkerProcess(this.#options.oldSpaceMb)
       this.#spare = { child, sinceMs: performance.now() }
+      this.#scheduleIdleCheck()
       child.once('exit', () => {
         if (this.#spare?.child === child) this.#spare = undefined
       })
@@ -189,12 +191,12 @@ export class WorkerProcesses implements TaskHosts {
       return
     }
     working.idleSinceMs = undefined
-    this.#memoryTimer ??= setInterval(() => this.#checkMemory(), MEMORY_CHECK_MS).unref()
+    if (this.#memoryTimer === undefined) this.#setMonitored(true)
     if (this.#spare === undefined) {
       this.#spareTimer ??= setTimeout(() => {
         this.#spareTimer = undefined
         this.#startSpare()
-      }, SPARE_AFTER_MS).unref()
+      }, SPARE_AFTER_MS * slowdown()).unref()
     }
   }
 
@@ -209,6 +211,7 @@ export class WorkerProcesses implements TaskHosts {
     const working = this.#working.get(worker)
     if (working !== undefined) working.residentBytes = bytes
     this.#memory.resident(worker, bytes)
+    this.#scheduleIdleCheck()
   }
 
   #checkMemory(): void {
@@ -234,8 +237,26 @@ export class WorkerProcesses implements TaskHosts {
     }
     if (isShort || Array.from(this.#working.values()).some(({ idleSinceMs }) => idleSinceMs === undefined))
       return
+    this.#setMonitored(false)
+  }
+
+  #setMonitored(isMonitored: boolean): void {
     clearInterval(this.#memoryTimer)
-    this.#memoryTimer = undefined
+    this.#memoryTimer = isMonitored
+      ? setInterval(() => this.#checkMemory(), MEMORY_CHECK_MS).unref()
+      : undefined
+    for (const { link } of this.#working.values()) link.setMonitored(isMonitored)
+  }
+
+  #scheduleIdleCheck(): void {
+    if (this.#isClosed || this.#idleTimer !== undefined) return
+    const isBloated = this.#working.keys().some(worker => this.#memory.heldBytes(worker) > BLOAT_BYTES_MAX)
+    if (this.#spare === undefined && this.#working.size <= 1 && !isBloated) return
+    this.#idleTimer = setTimeout(() => {
+      this.#idleTimer = undefined
+      this.#retireIdle()
+      this.#scheduleIdleCheck()
+    }, IDLE_CHECK_MS).unref()
   }
 
   #retireIdle(): void {

@@ -1,4 +1,4 @@
-import { ShoalError, sleep, toWire, type Logger } from '../../../base/index.ts'
+import { Backoff, ShoalError, toWire, type Logger } from '../../../base/index.ts'
 import { ACCUMULATOR, accumulatorUpdates, attemptKey, type TaskId } from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import type { ResultOwner } from './result-sender.ts'
@@ -32,22 +32,21 @@ export class AccumulatorSender {
     const { deliver, signal, log } = this.#parts
     const { jobId, shuffle, id } = task
     const sizeBytes = updates.byteLength
-    let waitMs: number = ACCUMULATOR.retryMs
+    const backoff = new Backoff({ minMs: ACCUMULATOR.retryMs, maxMs: ACCUMULATOR.retryMaxMs })
     for (let at = 0; at < sizeBytes;) {
       const piece = updates.subarray(at, at + ACCUMULATOR.pieceBytes)
       try {
         const head = { jobId, shuffle, map: id.partition, attempt: attemptKey(id), at, sizeBytes, piece }
         await deliver(owner.requester, accumulatorUpdates, head)
         at += piece.byteLength
-        waitMs = ACCUMULATOR.retryMs
+        backoff.reset()
       } catch (error) {
         if (signal.aborted || !this.#parts.wanted(jobId, owner)) {
           const what = `accumulators of job ${jobId}, which is over`
           throw new ShoalError('CANCELLED', { what }, undefined, { cause: error })
         }
         log.debug({ jobId, error: toWire(error) }, 'could not send accumulator updates to the requester')
-        await sleep(waitMs, { signal }).catch(() => {})
-        waitMs = Math.min(2 * waitMs, ACCUMULATOR.retryMaxMs)
+        await backoff.wait({ signal }).catch(() => {})
         // Start over, because another process may serve the requester now.
         at = 0
       }

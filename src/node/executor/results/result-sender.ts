@@ -1,4 +1,4 @@
-import { ShoalError, sleep, toWire, type Logger, type PeerId } from '../../../base/index.ts'
+import { ShoalError, toWire, type Logger, type PeerId, Backoff, slowdown } from '../../../base/index.ts'
 import { JOBS, type Requester, type TaskId } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
@@ -21,6 +21,11 @@ interface TaskResult {
   updateBytes?: number
 }
 
+interface OfferRetry {
+  backoff: Backoff
+  pause?: { woken: AbortController; over: Promise<void> }
+}
+
 export interface ResultSenderParts {
   self: PeerId
   store: OutputStore
@@ -39,8 +44,7 @@ export interface ResultSenderParts {
 export class ResultSender {
   readonly #parts: ResultSenderParts
   readonly #offers: ResultOffers
-  /** The wake-up functions of offers that wait for a retry. */
-  readonly #waiting = new Map<() => void, ResultOwner>()
+  readonly #retries = new WeakMap<ResultOwner, OfferRetry>()
   /** Piggybacked results by job. They are offered again after a delay, since their delivery is unconfirmed. */
   readonly #unconfirmed = new Map<ResultOwner, (() => void)[]>()
 
@@ -85,20 +89,20 @@ export class ResultSender {
 
   /** Retries the job's undelivered offers immediately. */
   requesterMoved(owner: ResultOwner): void {
-    for (const [wake, waiting] of this.#waiting) if (waiting === owner) wake()
+    this.#retries.get(owner)?.pause?.woken.abort()
     this.#offerUnconfirmed(owner)
   }
 
   /** Schedules a second offer of a piggybacked result. Most jobs end before it is due. */
   #offerOnceMore(owner: ResultOwner, jobId: string, id: TaskId, result: TaskResult): void {
-    const offer = (): void => void this.#offerAgain(owner, jobId, id, result, 0)
+    const offer = (): void => void this.#offerAgain(owner, jobId, id, result, true)
     const known = this.#unconfirmed.get(owner)
     if (known !== undefined) {
       known.push(offer)
       return
     }
     this.#unconfirmed.set(owner, [offer])
-    setTimeout(() => this.#offerUnconfirmed(owner), EXECUTOR.reofferAfterMs).unref()
+    setTimeout(() => this.#offerUnconfirmed(owner), EXECUTOR.reofferAfterMs * slowdown()).unref()
   }
 
   #offerUnconfirmed(owner: ResultOwner): void {
@@ -149,17 +153,16 @@ export class ResultSender {
     jobId: string,
     id: TaskId,
     result: TaskResult,
-    firstMs: number = EXECUTOR.offerRetryMs,
+    isDue = false,
   ): Promise<void> {
     const { signal, store } = this.#parts
-    let waitMs = firstMs
-    while (!signal.aborted) {
-      if (waitMs > 0) await this.#pause(owner, Math.min(waitMs, EXECUTOR.offerRetryMaxMs))
-      waitMs = Math.max(2 * waitMs, EXECUTOR.offerRetryMs)
+    for (let tries = 0; !signal.aborted; tries++) {
+      if (tries > 0 || !isDue) await this.#pause(owner)
       if (!this.#parts.wanted(jobId, owner) || !store.hasResult(jobId, id.partition)) return
       try {
         const isTaken = await this.#offer(owner, jobId, id, result, undefined, true)
         if (isTaken === undefined) continue
+        this.#retries.get(owner)?.backoff.reset()
         if (isTaken) await this.#parts.onIdentityTaken(jobId, id.partition)
         return
       } catch {
@@ -168,14 +171,19 @@ export class ResultSender {
     }
   }
 
-  async #pause(owner: ResultOwner, waitMs: number): Promise<void> {
-    const woken = Promise.withResolvers<void>()
-    this.#waiting.set(woken.resolve, owner)
-    const over = new AbortController()
-    const signal = AbortSignal.any([this.#parts.signal, over.signal])
-    await Promise.race([sleep(waitMs, { signal }), woken.promise]).catch(() => {})
-    this.#waiting.delete(woken.resolve)
-    over.abort()
+  /** The offers of a job wait together, so that they share their messages and count as one retry. */
+  async #pause(owner: ResultOwner): Promise<void> {
+    const retry: OfferRetry = this.#retries.get(owner) ?? {
+      backoff: new Backoff({ minMs: EXECUTOR.offerRetryMs, maxMs: EXECUTOR.offerRetryMaxMs }),
+    }
+    this.#retries.set(owner, retry)
+    if (retry.pause === undefined) {
+      const woken = new AbortController()
+      const signal = AbortSignal.any([this.#parts.signal, woken.signal])
+      const end = (): void => void delete retry.pause
+      retry.pause = { woken, over: retry.backoff.wait({ signal }).then(end, end) }
+    }
+    await retry.pause.over
   }
 }
 

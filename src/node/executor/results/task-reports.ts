@@ -1,4 +1,13 @@
-import { pack, sleep, toWire, type Logger, type PeerId, type Transport } from '../../../base/index.ts'
+import {
+  pack,
+  sleep,
+  toWire,
+  type Logger,
+  type PeerId,
+  type Transport,
+  Backoff,
+  slowdown,
+} from '../../../base/index.ts'
 import {
   SCHEDULER,
   tasksEnded,
@@ -8,6 +17,8 @@ import {
   type TaskId,
 } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
+
+const RETRY_MAX_MS = (EXECUTOR.reportRetryMs * 4) / 3
 
 interface Report {
   task: { jobId: string; id: TaskId; outcome: EndedOutcome }
@@ -39,6 +50,8 @@ export class TaskReports {
   readonly #parts: TaskReportsParts
   /** Bounded by the tasks that the leader lets this executor have, and by `reportTriesMax`. */
   #waiting: Report[] = []
+  /** The delay does not grow, so that a new leader hears of ended tasks at once. Its mean is `reportRetryMs`. */
+  readonly #backoff = new Backoff({ minMs: RETRY_MAX_MS, maxMs: RETRY_MAX_MS })
   #added = 0
   #isSending = false
   #unanswered = 0
@@ -120,7 +133,7 @@ export class TaskReports {
     for (const report of batch) report.tries += 1
     const again = batch.filter(({ tries }) => tries < EXECUTOR.reportTriesMax)
     this.#waiting = [...again, ...this.#waiting].sort((a, b) => a.number - b.number)
-    this.#pause = sleep(EXECUTOR.reportRetryMs, { signal }).catch(() => {})
+    this.#pause = sleep(this.#backoff.nextMs() * slowdown(), { signal }).catch(() => {})
     this.#begin()
   }
 

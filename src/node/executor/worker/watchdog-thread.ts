@@ -21,6 +21,8 @@ import {
 const WATCH_DESCRIPTOR = 4
 /** At 1 GB/s, a task can exceed its memory by 100 MB before the peer knows. */
 const STATE_EVERY_MS = 100
+/** Without tasks the interval doubles up to this. Timers that a task left behind may still take memory. */
+const IDLE_STATE_EVERY_MS = 30_000
 /** Smaller increases of CPU time are not reported, so that an idle worker does not wake the peer. */
 const CPU_REPORT_STEP_MS = 50
 const MIB = 2 ** 20
@@ -47,6 +49,10 @@ pipe.on('data', (chunk: Uint8Array) => {
     else if (kind === WATCHDOG.stopTask) stopTask(cells, first, second)
     else if (kind === WATCHDOG.granted) answerRequest(cells, first, second === 1)
     else if (kind === WATCHDOG.shortage) setMemoryPressure(cells, first === 1)
+    else if (kind === WATCHDOG.monitor) {
+      isMonitored = first === 1
+      if (isMonitored && intervalMs > STATE_EVERY_MS) sampleAfter(STATE_EVERY_MS)
+    }
   }
 })
 
@@ -61,7 +67,18 @@ flushCompileCache()
 let reportedMib = 0
 let reportedLines = 0
 let reportedMs = 0
-setInterval(() => {
+let isMonitored = false
+let intervalMs = STATE_EVERY_MS
+let timer = setTimeout(sample, intervalMs)
+
+function sampleAfter(ms: number): void {
+  clearTimeout(timer)
+  intervalMs = ms
+  timer = setTimeout(sample, ms)
+}
+
+function sample(): void {
+  sampleAfter(isMonitored ? STATE_EVERY_MS : Math.min(2 * intervalMs, IDLE_STATE_EVERY_MS))
   const { user, system } = process.cpuUsage()
   const ms = Math.round((user + system) / 1_000)
   if (ms - reportedMs >= CPU_REPORT_STEP_MS) {
@@ -74,4 +91,4 @@ setInterval(() => {
   reportedMib = mib
   reportedLines = lines
   pipe.write(watchdogMessage(WATCHDOG.state, mib, lines))
-}, STATE_EVERY_MS)
+}

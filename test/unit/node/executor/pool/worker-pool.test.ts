@@ -7,7 +7,7 @@ import { WorkerPool, type PoolOutcome } from '../../../../../src/node/executor/p
 import { SimulatedWorkers, type TaskEnd } from '../../../../support/node/simulated-workers.ts'
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
 })
 
 afterEach(() => {
@@ -60,7 +60,7 @@ class Scene {
       const kind = i === count ? last : 'done'
       const id = { stage: 0, partition: this.tasks.length, attempt: 0, term: 1 }
       const task: RunningTask = {
-        jobId: `s/${job}`,
+        jobId: `s${job % 3}/${job}`,
         input: { id, root: 0, sink: { kind: 'result' }, shuffles: [], holders: {} },
       }
       if (this.hasEnvironments && job > 0)
@@ -77,17 +77,19 @@ class Scene {
 
   /** Those of a job that have not ended. */
   #pending(job: number): Known[] {
-    return this.tasks.filter(({ task, outcomes }) => task.jobId === `s/${job}` && outcomes.length === 0)
+    return this.tasks.filter(
+      ({ task, outcomes }) => task.jobId === `s${job % 3}/${job}` && outcomes.length === 0,
+    )
   }
 
   cancel(job: number): void {
     for (const known of this.#pending(job)) known.isCancelled = true
-    this.pool.cancel(({ jobId }) => jobId === `s/${job}`, GRACE_MS)
+    this.pool.cancel(({ jobId }) => jobId === `s${job % 3}/${job}`, GRACE_MS)
   }
 
   recall(job: number): void {
     for (const known of this.#pending(job)) known.isRecalled = true
-    this.pool.recall(({ jobId }) => jobId === `s/${job}`)
+    this.pool.recall(({ jobId }) => jobId === `s${job % 3}/${job}`)
   }
 
   lose(at: number): void {
@@ -239,8 +241,8 @@ test('tasks that need all of a label run in one worker of eight, and others pass
     scene.round(true)
   }
   expect(scene.tasks.filter(({ outcomes }) => outcomes.length === 0).map(({ task }) => task.jobId)).toEqual([
-    's/3',
-    's/3',
+    's0/3',
+    's0/3',
   ])
 })
 
@@ -281,4 +283,48 @@ test('a cancelled first task with packages has time to load them', async () => {
   expect(scene.tasks[0].outcomes).toEqual([])
   await wait(30_000)
   expect(scene.tasks[0].outcomes).toMatchObject([{ type: 'worker-died' }])
+})
+
+/** Runs the workers in virtual time. Tasks of job 0 take 200 ms, and others 1 ms. */
+function timed(scene: Scene): (ms: number) => Promise<void> {
+  const endsMs = new Map<RunningTask, number>()
+  return async ms => {
+    for (let passed = 0; passed < ms; passed++) {
+      await turn()
+      for (const worker of scene.workers.present) {
+        if (worker.running !== undefined && endsMs.get(worker.running)! <= performance.now()) worker.work()
+        if (worker.running === undefined) worker.work()
+        const { running } = worker
+        if (running !== undefined && !endsMs.has(running))
+          endsMs.set(running, performance.now() + (running.jobId === 's0/0' ? 200 : 1))
+        while (worker.hear(true));
+      }
+      vi.advanceTimersByTime(1)
+    }
+  }
+}
+
+test.each([1, 4])(
+  'with %i workers, each stage of a small job waits for one task of another program',
+  async workers => {
+    const scene = new Scene(workers, false)
+    const pass = timed(scene)
+    scene.add(0, 40 * workers)
+    await pass(50)
+    for (let stage = 0; stage < 3; stage++) {
+      scene.add(1, 12)
+      await pass(240)
+      expect(scene.tasks.slice(-12).filter(({ outcomes }) => outcomes.length === 0)).toEqual([])
+    }
+    scene.check()
+  },
+)
+
+test('programs with long and short tasks get equal time', async () => {
+  const scene = new Scene(1, false)
+  scene.add(1, 1_500)
+  scene.add(0, 20)
+  await timed(scene)(2_000)
+  const long = scene.tasks.slice(-20).filter(({ outcomes }) => outcomes.length > 0)
+  expect(Math.abs(long.length - 5)).toBeLessThanOrEqual(1)
 })
