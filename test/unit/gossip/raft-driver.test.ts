@@ -319,6 +319,24 @@ describe('replicated log over a transport', () => {
     })
   })
 
+  test('learners in the tree get every entry, and one of them replaces a dead voter', async () => {
+    await mesh.grow('abcdefghij'.split(''))
+    for (const { log } of mesh.peers.values()) log.allowTree()
+    await mesh.until(
+      'the leader to feed only voters',
+      () => mesh.leader()?.log.status().progress.length === 4,
+    )
+    const dead = mesh.leader()!.log.status().progress[0]!.peer
+    await mesh.kill(dead)
+    await mesh.propose('one')
+    await mesh.until('all to have the entry and the new voters', () =>
+      [...mesh.peers.values()].every(({ log, journal }) => {
+        const { voters } = log.status()
+        return journal.lines.length === 1 && voters.length === 5 && !voters.includes(dead)
+      }),
+    )
+  })
+
   test('a leader that is cut off ends its proposals as UNKNOWN_OUTCOME and its reads as NO_QUORUM', async () => {
     // Wide enough that a busy machine does not end its lead before it has taken the proposal.
     const raft = { quorumWindowMs: 500, electionMinMs: 500, electionMaxMs: 900 }
