@@ -29,13 +29,13 @@ export class RangeReader {
   readonly #namespace: () => NamespaceView
   readonly #readBlock: ReadBlock
   readonly #prefetchBytes: number
-  readonly #readBarrier: ReadBarrier | undefined
+  readonly #readBarrier: ReadBarrier
 
   constructor(
     namespace: () => NamespaceView,
     readBlock: ReadBlock,
     prefetchBytes: number,
-    readBarrier?: ReadBarrier,
+    readBarrier: ReadBarrier,
   ) {
     this.#readBarrier = readBarrier
     this.#prefetchBytes = prefetchBytes
@@ -54,7 +54,7 @@ export class RangeReader {
   /** Reads from what the plan of a job calls a block: a stored one, a span, or a file's first block that has been merged since. */
   async *readPlanned(blockId: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
     // A task may arrive before the entry that made its file.
-    if (!this.#knows(blockId, range)) await this.#readBarrier?.({ signal: range.signal })
+    if (!this.#knows(blockId, range)) await this.#readBarrier({ signal: range.signal })
     const namespace = this.#namespace()
     const block = namespace.blockOf(blockId)
     const place = placeOf(blockId)

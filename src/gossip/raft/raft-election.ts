@@ -37,7 +37,7 @@ export class RaftElection {
   #heardLeaderAwakeMs = -Infinity
   /** The election deadline, on the `awakeMs` clock. */
   #electionAtMs: number
-  /** False after a start and after the leader's connection closed, when there is nobody to be patient with. */
+  /** Whether overload postpones that deadline: not after a start or a closed connection, nor for pre-votes. */
   #isStretched = false
   /** Pre-votes in this round are ignored, so that a rival with a lower id goes first. */
   #hasYielded = false
@@ -365,8 +365,11 @@ export class RaftElection {
       this.#role === 'candidate' ? Math.min(2 ** (this.#failedCampaigns - 1), BACKOFF_FACTOR_MAX) : 1
     // Only a first candidacy is repeated early. If the rival has won by then, the pre-vote fails and does no harm.
     const mayBeSplit = this.#role === 'candidate' && this.#isContested && factor === 1
-    this.#isStretched = true
-    this.#electionAtMs = mayBeSplit ? this.#soonMs() : this.#context.awakeMs + factor * this.#timeoutMs()
+    const { awakeMs, slowdown } = this.#context
+    // Late pre-votes count in the next round too, so waiting longer for them would only delay an election.
+    this.#isStretched = this.#role !== 'pre-candidate'
+    const rate = this.#isStretched ? 1 : slowdown
+    this.#electionAtMs = mayBeSplit ? this.#soonMs() : awakeMs + (factor * this.#timeoutMs()) / rate
   }
 
   /** A random deadline that leaves a rival time for one round of messages. */

@@ -378,6 +378,9 @@ function describePersist({ hardState, snapshot, log, truncateFrom, entries }: Pe
 
 function describeMessage(message: RaftMessage): string {
   switch (message.type) {
+    case 'batch':
+    case 'fetch':
+      return message.type
     case 'pre-vote':
     case 'vote':
       return `${message.type} ${message.term} last ${message.lastTerm}:${message.lastIndex}`
