@@ -138,7 +138,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     from: 48,
     mutant: { raft: MUTANTS['votes after losing its log'] },
     profile: 'amnesia',
-    harm: /voted for|both lead|lacks|is lost|differs|no majority of disks/,
+    // If it elects itself, no leader is left to settle its log.
+    harm: /is not settled|voted for|both lead|lacks|is lost|differs|no majority of disks/,
   },
   'judges leases by its own wall clock': {
     mutant: { log: { appliesWithWallClock: true } },
