@@ -105,6 +105,29 @@ async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<v
   }
 }
 
+/** Renames, reads and shuffles until it is disposed of, which throws the first failure. */
+function startLoad(client) {
+  let isOver = false
+  const running = (async () => {
+    await client.fs.mkdir('/load/0', { parents: true })
+    for (let turn = 1; ; turn++) {
+      await client.fs.mv(`/load/${turn - 1}`, `/load/${turn}`)
+      expect(await client.fs.ls('/load')).toMatchObject([{ name: String(turn) }])
+      const pairs = client.textFile('/first/file-*').map(line => [line, turn])
+      expect(await pairs.reduceByKey((a, b) => a + b, 6).collect()).toEqual([['first', 6 * turn]])
+      if (isOver) return
+      await setTimeout(500)
+    }
+  })()
+  running.catch(() => {})
+  return {
+    async [Symbol.asyncDispose]() {
+      isOver = true
+      await running
+    },
+  }
+}
+
 test(
   'a mesh of 0.3.0 is upgraded peer by peer, and clients of every version run jobs throughout',
   async () => {
@@ -127,6 +150,7 @@ test(
     const spanning = client.detachedJob<[number, number][]>(jobId)
     await waitFor('its other parts', async () => (await spanning.status()).parts.done === 3)
     await expectFilesAndStatus(mesh, 'first', [])
+    await using load = startLoad(client)
 
     // A follower first, so that an old peer leads.
     const last = await leaderOf(mesh)
@@ -151,6 +175,7 @@ test(
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
     await expectJobs(mesh, 'upgraded', last)
+    await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
     await run(older, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
