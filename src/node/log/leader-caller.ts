@@ -7,7 +7,6 @@ import {
   pick,
   raceAbort,
   ShoalError,
-  sleep,
   slowdown,
   type AbortOptions,
   type Clock,
@@ -142,7 +141,26 @@ export class LeaderCaller {
         )
       }
       const leftMs = Math.max(untilMs - clock.nowMs(), 0)
-      await sleep(Math.min(leftMs * slowdown(), backoff.nextMs()), options)
+      await this.#pause(Math.min(leftMs * slowdown(), backoff.nextMs()), known, options.signal)
+      if (this.#view.leader() !== known) {
+        hint = undefined
+        backoff.reset()
+      }
+    }
+  }
+
+  /** Waits before a retry, but only until a leader other than `known` is elected. */
+  async #pause(ms: number, known: PeerId | undefined, signal: AbortSignal | undefined): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = setTimeout(resolve, ms)
+    const unwatch = this.#view.onLeader?.(() => {
+      if ((this.#view.leader() ?? known) !== known) resolve()
+    })
+    try {
+      await (signal === undefined ? promise : raceAbort(promise, signal))
+    } finally {
+      unwatch?.()
+      clearTimeout(timer)
     }
   }
 
