@@ -93,6 +93,7 @@ export class Executor {
       transport,
       deliver,
       peers: () => ports.peers(),
+      hostOf: ports.hostOf,
       requesterOf: session => jobs.requesterOf(session),
       directory: options.outputDirectory,
       memoryBytesMax: options.broadcastBytes,

@@ -13,6 +13,7 @@ import type { Broadcasts, SharedBroadcast } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
 import type { ExecutorJob, ExecutorJobs } from './executor-jobs.ts'
+import { measureMainThreadLoad } from './main-thread-load.ts'
 import type { RunningTask } from './pool/task-host.ts'
 import type { PoolOutcome, WorkerPool } from './pool/worker-pool.ts'
 import type { OutcomeHandler } from './results/outcome-handler.ts'
@@ -143,6 +144,7 @@ export class TaskAttempts {
   ): Promise<void> {
     const { output, cached, outcomes, reports, pool } = this.#parts
     const { jobId, input } = task
+    const mainThreadLoad = measureMainThreadLoad()
     let ended: EndedOutcome
     try {
       this.#check(plan)
@@ -159,6 +161,7 @@ export class TaskAttempts {
     } catch (error) {
       ended = { type: 'failed', error: toWire(error) }
     }
+    if ('metrics' in ended) ended.metrics.mainThreadLoad = mainThreadLoad()
     // User code may throw megabytes, which would not fit into a report.
     if ('error' in ended) ended = { ...ended, error: shortened(ended.error) }
     const cancelled = this.#isCancelled(task)
