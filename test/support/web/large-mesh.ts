@@ -53,7 +53,7 @@ export async function largeMesh(real: Mesh, count: number, workers: number): Pro
     },
     peers: peers.map((peer, at) => ({
       ...peer,
-      vitals: { ...model!.vitals!, workers, links: at === 1 ? slow : [] },
+      vitals: { ...model!.vitals!, workers, wasOverloaded: false, links: at === 1 ? slow : [] },
     })),
   }
   const answers: Partial<Mesh> = {

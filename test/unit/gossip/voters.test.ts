@@ -189,6 +189,24 @@ describe('voters', () => {
     expect(leader.run(2_000).slice(0, 2)).toEqual(['ad', 'ade'])
   })
 
+  test('three hosts that join one after another, with four peers each, can lose any one host', () => {
+    const leader = new Leader('a')
+    const hosts = ['abcd', 'efgh', 'ijkl']
+    for (const host of hosts) {
+      for (const peer of host) leader.hosts.set(peer, host)
+      leader.live = [...leader.hosts.keys()]
+      leader.run(10_000)
+    }
+    const counts = hosts.map(host => leader.voters.filter(voter => host.includes(voter)).length)
+    expect(counts.toSorted((a, b) => a - b)).toEqual([1, 2, 2])
+  })
+
+  test('a majority does not stay on one of three hosts', () => {
+    const leader = new Leader('abcdef', 'abcde')
+    for (const host of ['abc', 'df', 'e']) for (const peer of host) leader.hosts.set(peer, host)
+    expect(leader.run(60_000)).toEqual(['abcdef', 'acdef'])
+  })
+
   test('a new leader starts observing afresh', () => {
     const leader = new Leader('abcd', 'abc')
     leader.live = ['a', 'b', 'd']
