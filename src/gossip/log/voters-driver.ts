@@ -36,6 +36,7 @@ const SPACE_TEXTS: Record<Exclude<SpaceState, 'ok'>, string> = {
 export class VotersDriver {
   readonly #machine: RaftMachine
   readonly #voters: VotersMachine
+  readonly #options: VotersOptions
   readonly #logger: Logger
   readonly #step: VotersDriverInit['step']
   #live: readonly LivePeer[] = []
@@ -49,6 +50,7 @@ export class VotersDriver {
   constructor({ machine, options, logger, step }: VotersDriverInit) {
     this.#machine = machine
     this.#voters = new VotersMachine(options)
+    this.#options = options
     this.#logger = logger
     this.#step = step
   }
@@ -73,8 +75,17 @@ export class VotersDriver {
     const progress = this.#machine.progress()
     const { lastIndex } = this.#machine.log
     return (
-      transfereeOf(progress, this.#live, lastIndex) ??
-      progress.find(peer => peer.voter && peer.match === lastIndex && !peer.forgot)?.peer
+      this.#transferee ?? progress.find(peer => peer.voter && peer.match === lastIndex && !peer.forgot)?.peer
+    )
+  }
+
+  /** Under steady writes no voter has the last entry, so one that keeps up will do. */
+  get #transferee(): PeerId | undefined {
+    const { silentMs, trailingMax } = this.#options
+    const { lastIndex } = this.#machine.log
+    const heard = this.#machine.progress().filter(peer => peer.answered && peer.silentMs <= silentMs)
+    return (
+      transfereeOf(heard, this.#live, lastIndex) ?? transfereeOf(heard, this.#live, lastIndex - trailingMax)
     )
   }
 
@@ -125,7 +136,7 @@ export class VotersDriver {
     const machine = this.#machine
     const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)
     if ((this.#space === 'ok' && !draining) || nowMs < this.#transferAtMs) return
-    const transferee = transfereeOf(machine.progress(), this.#live, machine.log.lastIndex)
+    const transferee = this.#transferee
     if (transferee === undefined) return
     this.#transferAtMs = nowMs + TRANSFER_RETRY_MS
     this.#logger.warn({ transferee, space: this.#space, draining }, 'handing leadership over')

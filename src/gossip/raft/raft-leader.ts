@@ -10,6 +10,7 @@ import { RaftReads } from './raft-reads.ts'
 import type { PeerProgress, LifeField, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 import { RaftAnnouncer } from './raft-announcer.ts'
 import { RaftTracker } from './raft-tracker.ts'
+import { RaftTransfer } from './raft-transfer.ts'
 
 /** The safety rules of `RaftMachine` that apply to a leader. */
 export interface LeaderRules {
@@ -27,6 +28,7 @@ export interface LeaderRules {
  */
 export class RaftLeader {
   readonly term: number
+  readonly transfer: RaftTransfer
   readonly #context: RaftContext
   readonly #rules: LeaderRules
   readonly #tracker: RaftTracker
@@ -46,6 +48,7 @@ export class RaftLeader {
     this.#rules = rules
     this.#tracker = new RaftTracker(context)
     this.#progress = this.#tracker.progress
+    this.transfer = new RaftTransfer(context, term, this.#progress)
     this.#announcer = new RaftAnnouncer(context, term)
     this.#tickedMs = context.nowMs
     this.#proposals = new RaftProposals(context, term)
@@ -182,6 +185,7 @@ export class RaftLeader {
   }
 
   #configChangeError(voters: readonly PeerId[], learner: PeerId | undefined): string | undefined {
+    if (this.transfer.pausesProposals) return 'leadership is being handed over'
     if (!this.#rules.mayChangeConfig())
       return 'the last change, or the first entry of this term, is not committed yet'
     if (voters.length === 0 || new Set(voters).size !== voters.length) return 'voters must be a non-empty set'
@@ -283,6 +287,7 @@ export class RaftLeader {
     if (progress.state === 'probe' || continues) progress.becomeReplicate()
     this.maybeCommit()
     if (this.removed) return
+    this.transfer.sendIfCaughtUp()
     while (this.#sendAppend(from, false));
     // Other voters' answers committed the peer's entries while this one was on its way.
     if (progress.sentCommit < log.commitIndex) this.#sendAppend(from, true)
@@ -330,15 +335,6 @@ export class RaftLeader {
     const progress = this.#progress.get(peer)
     if (progress?.state === 'snapshot') progress.abandonSnapshot()
     else if (progress?.state === 'replicate') progress.becomeProbe()
-  }
-
-  /** Makes a voter campaign immediately (thesis §3.10). Only one with a complete log could win. */
-  transferLeadership(to: PeerId): void {
-    const { log, out } = this.#context
-    const transferee = this.#progress.get(to)
-    if (!log.voters.includes(to) || transferee?.match !== log.lastIndex || transferee.life?.forgot === true)
-      return
-    out.late({ type: 'send', to, message: { type: 'timeout-now', term: this.term } })
   }
 
   // ---- Committing

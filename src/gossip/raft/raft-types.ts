@@ -86,7 +86,7 @@ export type RaftEvent =
   | { type: 'snapshot-taken'; index: number; data: Uint8Array }
   | { type: 'snapshot-sent'; to: PeerId; ok: boolean }
   | { type: 'fitness-changed'; fitness: Fitness }
-  /** Hand leadership to that voter (drain, clean shutdown). Ignored unless its log is complete. */
+  /** Hand leadership to that voter (drain, clean shutdown). Ignored during a transfer to another. */
   | { type: 'transfer-requested'; to: PeerId }
 
 export type RaftRole = 'learner' | 'follower' | 'pre-candidate' | 'candidate' | 'leader'

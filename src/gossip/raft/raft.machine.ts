@@ -362,7 +362,7 @@ export class RaftMachine {
         this.#election.fitness = event.fitness
         break
       case 'transfer-requested':
-        this.#leading?.transferLeadership(event.to)
+        this.#leading?.transfer.begin(event.to)
         break
     }
     if (this.#leading?.removed === true)
@@ -441,8 +441,9 @@ export class RaftMachine {
   }
 
   #onProposed(proposals: readonly Proposal[], wallMs: number): void {
-    if (this.#leading !== undefined) return this.#leading.propose(proposals, wallMs)
-    const { leader, term } = this
+    if (this.#leading?.transfer.pausesProposals === false) return this.#leading.propose(proposals, wallMs)
+    const { term } = this
+    const leader = this.#leading === undefined ? this.leader : undefined
     for (const { id } of proposals) {
       this.#out.late({ type: 'proposal-refused', id, code: 'NOT_LEADER', leader, term })
     }

@@ -188,7 +188,10 @@ export class VotersMachine {
     const ready = this.#readyLearners(view, topology, nowMs)
     const best = ready[0]
     const target = votersTarget(stayingPeers(live))
-    const draining = live.find(({ peerId, draining }) => draining === true && voters.includes(peerId))?.peerId
+    const leaving = live.flatMap(({ peerId, draining }) =>
+      draining === true && voters.includes(peerId) ? [peerId] : [],
+    )
+    const draining = leaving.find(voter => voter !== self) ?? leaving[0]
     const without = (voter: PeerId, reason: string): ProposeVoters =>
       propose(
         voters.filter(other => other !== voter),
@@ -317,17 +320,17 @@ function propose(voters: PeerId[], reason: string): ProposeVoters {
   return { type: 'propose-voters', voters, reason }
 }
 
-/** The target of a leadership transfer: the most recently heard voter that is caught up, staying and has disk space. */
+/** The target of a leadership transfer: the most recently heard voter that has `matchMin`, stays and has disk space. */
 export function transfereeOf(
   progress: readonly PeerProgress[],
   live: readonly LivePeer[],
-  lastIndex: number,
+  matchMin: number,
 ): PeerId | undefined {
   const staying = new Set(
     live.flatMap(peer => (peer.draining === true || peer.quarantined === true ? [] : [peer.peerId])),
   )
   return progress
-    .filter(peer => peer.voter && peer.match === lastIndex && !peer.forgot && !peer.unfit)
+    .filter(peer => peer.voter && peer.match >= matchMin && !peer.forgot && !peer.unfit)
     .filter(peer => staying.has(peer.peer))
     .sort((a, b) => a.silentMs - b.silentMs)[0]?.peer
 }

@@ -66,6 +66,22 @@ describe('elections', () => {
     expect(mesh.until(() => mesh.hasLeader)).toBeLessThan(1_000)
   })
 
+  it('a transfer under steady writes takes one term, and a second transferee is ignored', () => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const mesh = new LogMesh(seed, 5)
+      const { leader } = mesh
+      const { term } = leader.machine
+      const [first, second] = mesh.running.filter(peer => peer !== leader).map(({ machine }) => machine)
+      mesh.propose()
+      for (const to of [first!.self, second!.self]) leader.step({ type: 'transfer-requested', to })
+      for (let ms = 0; ms < 200; ms += 2) {
+        if (mesh.hasLeader) mesh.propose()
+        mesh.run(2)
+      }
+      expect(first).toMatchObject({ role: 'leader', term: term + 1 })
+    }
+  })
+
   it('a peer that hears heartbeats is never due a tick', () => {
     const mesh = new LogMesh(1, 7)
     let ticks = 0
