@@ -22,7 +22,8 @@ export class ClientWrites {
 
   /** While draining, errors wait until the leases are released, so that a retry elsewhere does not conflict with them. */
   async run<Result>(signal: AbortSignal, write: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    if (this.#drained !== undefined) throw await this.#drained
+    const drained = this.#drained
+    if (drained !== undefined) throw await drained
     const stop = new AbortController()
     const result = write(AbortSignal.any([signal, stop.signal]))
     this.#running.set(stop, result)

@@ -78,13 +78,13 @@ export function abandonWrite(ports: FileServicePorts, fileId: FileId, lease?: nu
     await ports.propose(command, { signal: deadline })
   }
   const pending = releasing.get(ports) ?? new Set()
-  const done: Promise<unknown> = abandon()
+  const release: Promise<unknown> = abandon()
     .catch(() => undefined)
-    .then(() => pending.delete(done))
-  releasing.set(ports, pending.add(done))
+    .then(() => pending.delete(release))
+  releasing.set(ports, pending.add(release))
 }
 
 /** Waits until the writes abandoned so far have released their leases, or failed to. */
 export async function leasesReleased(ports: FileServicePorts): Promise<void> {
-  await Promise.all(releasing.get(ports) ?? [])
+  await Promise.all(releasing.get(ports) ?? new Set<Promise<unknown>>())
 }
