@@ -1,10 +1,8 @@
-import { type PeerId, type Transport, slowdown } from '../../base/index.ts'
+import type { PeerId, Transport } from '../../base/index.ts'
 import { SCHEDULER, type LinkRate } from '../../rdd/index.ts'
 
 /** Links that one report examines. In a larger mesh, successive reports take turns. */
 const LINKS_MAX = 16
-/** With a greater slowdown, rates reflect this peer's processors, and could make a link seem slow. */
-const SLOWDOWN_TRUSTED = 2
 
 interface LinkReportsPorts {
   transport: Pick<Transport, 'linkTo'>
@@ -15,8 +13,8 @@ interface LinkReportsPorts {
 /** Finds the link rates to other hosts that have changed since the last report to the leader. */
 export class LinkReports {
   readonly #ports: LinkReportsPorts
-  /** The rates to live peers as last seen in `#term`. */
-  readonly #seen = new Map<PeerId, number>()
+  /** The rates to live peers as last reported in `#term`. */
+  readonly #reported = new Map<PeerId, number>()
   /** Peers whose turn has not come. */
   #due: PeerId[] = []
   #term = 0
@@ -27,11 +25,11 @@ export class LinkReports {
 
   /** An unchanged rate is an old sample, and must not count as a new one. */
   takeChanges(term: number): LinkRate[] {
-    if (term !== this.#term) this.#seen.clear()
+    if (term !== this.#term) this.#reported.clear()
     this.#term = term
     if (this.#due.length === 0) {
       const live = new Set(this.#ports.peers())
-      for (const peer of this.#seen.keys()) if (!live.has(peer)) this.#seen.delete(peer)
+      for (const peer of this.#reported.keys()) if (!live.has(peer)) this.#reported.delete(peer)
       this.#due = [...live]
     }
     const changes: LinkRate[] = []
@@ -40,9 +38,8 @@ export class LinkReports {
       if (bytesPerSecond === undefined || bytesPerSecond < 1) continue
       // Within one host, the rate only reflects CPU load.
       if (rttMs < SCHEDULER.roundTripMinMs && !this.#ports.isFar(peer)) continue
-      if (this.#seen.get(peer) !== bytesPerSecond && slowdown() <= SLOWDOWN_TRUSTED)
-        changes.push({ peer, bytesPerSecond })
-      this.#seen.set(peer, bytesPerSecond)
+      if (this.#reported.get(peer) !== bytesPerSecond) changes.push({ peer, bytesPerSecond })
+      this.#reported.set(peer, bytesPerSecond)
     }
     return changes
   }

@@ -18,13 +18,13 @@ function costPerTask(executors: number): { executors: number; requests: number; 
   return { executors, requests: requests / TASKS, microseconds: Math.round((user + system) / TASKS) }
 }
 
-test('the cost of a task at the leader does not grow with the number of executors', () => {
+test('a task costs the leader about two requests, and little more processor time with 100 times the executors', () => {
   // The figures of the full mode are those of compiled code.
   if (isFull) for (const executors of [10, 100]) costPerTask(executors)
   const costs = [10, 100, 1_000].map(costPerTask)
   if (isFull) console.table(costs)
   for (const { requests } of costs) expect(requests).toBeLessThan(2.5)
-  expect(costs[2]!.microseconds).toBeLessThan(10 * costs[0]!.microseconds)
+  expect(costs[2]!.microseconds).toBeLessThan(7 * costs[0]!.microseconds)
 }, 120_000)
 
 test('a job of three partitions, and the end of its session, reach three of 1,000 executors', () => {

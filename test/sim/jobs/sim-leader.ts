@@ -100,7 +100,6 @@ export class SimLeader {
     this.#plans.set(jobId, plan)
     const known = this.#places.get(jobId)
     if (known === undefined || place.epoch > known.epoch) this.#places.set(jobId, place)
-    if (place.epoch > (known?.epoch ?? 0)) for (const peer of this.#executors) this.#tellMoved(peer, jobId)
     const stages = planStages(plan)
     const shuffles: JobSpec['shuffles'] = {}
     for (const { sink, partitions } of stages) {
@@ -124,6 +123,8 @@ export class SimLeader {
     const fillsCache = plan.nodes.some(({ cached }) => cached)
     const fixed = { jobId, name: jobId, session, requester, stages, shuffles, accepted, fillsCache, runsOnce }
     this.step({ type: 'job-submitted', job: { ...fixed, preferred: cachedAt, cachedAt, holders: {} } })
+    if (place.epoch > (known?.epoch ?? 0))
+      for (const name of this.scheduler.peersOf(jobId)) this.#tellMoved(this.#world.peer(name)!, jobId)
   }
 
   hearKept(peer: SimPeer, kept: readonly CacheKey[]): true {

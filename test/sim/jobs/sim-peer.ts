@@ -7,7 +7,14 @@ import type {
   SchedulerEffect,
   SealedOutput,
 } from '../../../src/rdd/scheduler/scheduler-types.ts'
-import { attemptKey, isOfVersion, noMetrics, type CacheKey, type TaskId } from '../../../src/rdd/plan/task.ts'
+import {
+  attemptKey,
+  isOfVersion,
+  noMetrics,
+  type CacheKey,
+  type TaskId,
+  sessionOf,
+} from '../../../src/rdd/plan/task.ts'
 import { check } from '../check.ts'
 import type { End } from './job-network.ts'
 import { bucketOf, valueOf, type ReadBucket } from './job-plans.ts'
@@ -155,7 +162,12 @@ export class SimPeer implements End {
         sizeBytes,
         ...(shuffle === undefined ? {} : { shuffle }),
       })),
-      sessions: [...new Set(Array.from(this.#store.values(), ({ session }) => session))],
+      sessions: [
+        ...new Set([
+          ...this.#store.values().map(({ session }) => session),
+          ...this.#places.keys().map(sessionOf),
+        ]),
+      ],
       kept: Array.from(this.#kept.values(), ({ fingerprint, partition }) => ({ fingerprint, partition })),
     }
   }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { asPeerId } from '../../../../src/base/index.ts'
 import { LinkReports } from '../../../../src/node/executor/link-reports.ts'
-import { pinSlowdown } from '../../../../src/base/overload.ts'
 
 function reportsOf(links: Record<string, { rttMs?: number; bytesPerSecond?: number }>): LinkReports {
   return new LinkReports({
@@ -27,15 +26,6 @@ test('rates within one host are not reported, but those through a tunnel are', (
     tunnel: { rttMs: 30, bytesPerSecond: 200 },
   })
   expect(reports.takeChanges(1)).toEqual([{ peer: 'tunnel', bytesPerSecond: 200 }])
-})
-
-test('a rate that was sampled under overload is never reported', ({ onTestFinished }) => {
-  onTestFinished(() => pinSlowdown(1))
-  const reports = reportsOf({ far: { bytesPerSecond: 100 } })
-  for (const factor of [4, 1]) {
-    pinSlowdown(factor)
-    expect(reports.takeChanges(1)).toEqual([])
-  }
 })
 
 test('many links are spread over several reports', () => {

@@ -39,7 +39,9 @@ test('tasks that read little from many holders go in one batch, and are not stol
     scene.ended(peer, id, mapOutputOf(job, id)),
   )
   const batches = effects.filter(effect => effect.type === 'run-tasks')
-  expect(batches.map(({ tasks, prefetches }) => [tasks.length, prefetches])).toEqual(Array(8).fill([3, true]))
+  expect(batches.map(({ tasks, prefetches }) => [tasks.length, prefetches])).toEqual(
+    Array.from({ length: 8 }, () => [3, true]),
+  )
   for (const { peer, id } of starts(batches.slice(0, 1))) scene.ended(peer, id, resultOf())
   expect(typesOf(scene.wokenAt(SCHEDULER.idleMs))).not.toContain('recall-tasks')
   expect(typesOf(scene.wokenAt(8 * SCHEDULER.refetchHolderMs))).toContain('recall-tasks')
