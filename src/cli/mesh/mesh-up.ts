@@ -61,6 +61,8 @@ const READY_TIMEOUT_MS = 60_000
 const PAGE_WAIT_MS = 1_000
 /** Peers that start at a time. More would only take processor time from those that already serve. */
 const STARTS_MAX = availableParallelism() + 1
+/** So few start together: the leader would not wait for them, and might find the last ones dead. */
+const UNPACED_MAX = 8
 const POLL_MS = 50
 /** Interval for checking that all peers still run. */
 const WATCH_MS = 300
@@ -238,7 +240,7 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
   const join = await seeds()
   const waiting = others.values()
   const started = await Promise.allSettled(
-    Array.from({ length: STARTS_MAX }, async () => {
+    Array.from({ length: others.size <= UNPACED_MAX ? others.size : STARTS_MAX }, async () => {
       for (const name of waiting) {
         signal.throwIfAborted()
         await one(name, join)

@@ -256,9 +256,12 @@ export class Membership {
 
   /**
    * Whether to treat a reported death as a suspicion: after a partition, the report may be the other side's stale view.
+   * A large mesh has such reports in circulation. A true one follows a suspicion that this peer has known for a while.
    */
-  protected mustVerifyDeath(via: Via): boolean {
-    return via !== 'rumour'
+  protected mustVerifyDeath(via: Via, { state, sinceMs }: MemberEntry): boolean {
+    if (via !== 'rumour') return true
+    const suspectedMs = state === 'suspect' ? (this.#nowMs - sinceMs) * this.#slowdown : 0
+    return !this.#neighbours.areAll && suspectedMs < this.#options.suspicionMs / 2
   }
 
   /** Whether to remove a member that has been dead or departed for `goneMs`. */
@@ -502,7 +505,7 @@ export class Membership {
     if (entry === undefined) return this.#addMember(update, via)
     this.#broadcasts.dropSubsumed(update)
     const isRumour = update.state === 'dead' && update.stopped !== true
-    const unverified = isRumour && entry.state !== 'dead' && this.mustVerifyDeath(via)
+    const unverified = isRumour && entry.state !== 'dead' && this.mustVerifyDeath(via, entry)
     const reported = {
       incarnation: update.incarnation,
       state: unverified ? 'suspect' : update.state,

@@ -37,6 +37,7 @@ export class MemberReconciler {
   readonly #clock = adaptiveClock()
   #timer: NodeJS.Timeout | undefined
   #isAsleep = false
+  #isMeshRestarting = false
   /** How many members are up in the log and unknown to gossip, and since when that number has not changed. */
   #unknown = { count: 0, sinceMs: 0 }
 
@@ -82,7 +83,9 @@ export class MemberReconciler {
   #introduce(unknown: readonly MemberRecord[]): void {
     const nowMs = this.#clock.nowMs()
     if (unknown.length !== this.#unknown.count) this.#unknown = { count: unknown.length, sinceMs: nowMs }
-    if (unknown.length > UNKNOWN_MAX && nowMs - this.#unknown.sinceMs < RETURN_GAP_MS) return
+    const areReturning = unknown.length > 0 && nowMs - this.#unknown.sinceMs < RETURN_GAP_MS
+    this.#isMeshRestarting = areReturning && (this.#isMeshRestarting || unknown.length > UNKNOWN_MAX)
+    if (this.#isMeshRestarting) return
     for (const record of unknown) this.#ports.introduce(record)
   }
 

@@ -48,6 +48,18 @@ test('a long partition heals', () => {
   expect(healedMs).toBeLessThan(10_000)
 })
 
+test('the end of a partition kills nobody on the larger side', () => {
+  const crowd = settled()
+  const few = crowd.size / 5
+  crowd.split(few)
+  crowd.run(30_000)
+  crowd.reconnect()
+  expect(crowd.until(() => crowd.agreed(), 30_000)).toBeDefined()
+  expect(
+    crowd.changes.filter(({ change, observer, of }) => change === 'dead' && observer >= few && of >= few),
+  ).toEqual([])
+})
+
 test('peers that all restart find each other without connecting to all', () => {
   const { agreedMs, handshakes } = powerCut(LARGE)
   expect(agreedMs).toBeLessThan(30_000)

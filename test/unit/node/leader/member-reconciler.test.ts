@@ -63,11 +63,11 @@ test('members are not sought while others keep returning, and a settled mesh is 
     log: silentLogger,
   })
   reconciler.start()
-  for (const { peerId } of all.slice(0, 10)) {
+  for (const { peerId } of all.slice(0, 18)) {
     known.add(peerId)
     vi.advanceTimersByTime(6_000)
   }
-  expect(known.size).toBe(10)
+  expect(known.size).toBe(18)
   vi.advanceTimersByTime(6_000)
   expect(known.size).toBe(20)
   records.mockClear()
