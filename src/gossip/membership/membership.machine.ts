@@ -624,7 +624,9 @@ export class Membership {
     if (state === 'left') this.#probes.forget(peerId)
     if (state === 'dead') this.#detectIsolation()
     if (returns && (before === 'dead' || before === 'left')) this.#enlist(peerId)
-    if (!returns) this.#neighbours.remove(peerId)
+    const replacements = returns ? [] : this.#neighbours.remove(peerId)
+    // They may have failed with it, and all their observers too.
+    if (before === 'suspect') for (const peer of replacements) this.#probe(peer)
     this.#changed(state, entry)
     if (!returns || before !== 'dead' || stopped || !this.countsAsFlap(sinceMs)) return
     if (this.#quarantine.recordFlap(peerId, this.#nowMs)) this.#changed('quarantined', entry)

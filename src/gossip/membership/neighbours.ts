@@ -58,11 +58,13 @@ export class Neighbours {
     }
   }
 
-  /** Call when a member is no longer live. The rings close over the gap. */
-  remove(peer: PeerId): void {
-    if (!this.#isNearest(peer)) return
+  /** Call when a member is no longer live. The rings close over the gap. Returns the new neighbours. */
+  remove(peer: PeerId): PeerId[] {
+    if (!this.#isNearest(peer)) return []
+    const before = this.list()
     this.#nearest = []
     for (const other of this.#table.live(this.#self)) this.add(other)
+    return this.list().filter(other => !before.includes(other))
   }
 
   assertInvariants(): void {

@@ -16,7 +16,7 @@ export interface MemberReconcilerPorts {
   introduce(record: MemberRecord): void
   propose(command: MemberCommand): Promise<MemberResult>
   /** Calls the listener whenever a member changes in gossip or in the log. */
-  onChange?(listener: () => void): void
+  onChange(listener: () => void): void
   log: Logger
 }
 
@@ -43,7 +43,7 @@ export class MemberReconciler {
 
   constructor(ports: MemberReconcilerPorts) {
     this.#ports = ports
-    ports.onChange?.(() => {
+    ports.onChange(() => {
       if (this.#isAsleep) this.#schedule(false)
     })
   }
@@ -76,7 +76,7 @@ export class MemberReconciler {
       ({ peerId, state }) => state === 'up' && this.#ports.member(peerId)?.state !== 'alive',
     )
     this.#introduce(doubtful.filter(({ peerId }) => this.#ports.member(peerId) === undefined))
-    this.#schedule(this.#ports.onChange !== undefined && doubtful.length + this.#inFlight.size === 0)
+    this.#schedule(doubtful.length + this.#inFlight.size === 0)
   }
 
   /** Starts failure detection for these members, unless they are just waiting for their turn to start. */
