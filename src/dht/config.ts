@@ -1,4 +1,4 @@
-/** Arcs of the hash ring. Fixed at genesis: every peer of a mesh must use the same. 16_384 beyond 500 peers. */
+/** Arcs of the hash ring. Fixed at genesis: every peer of a mesh must use the same. Enough for 1,000 peers. */
 export const SLOT_COUNT = 4096
 /** The default replication factor. A block survives the loss of two replicas. */
 export const REPLICATION = 3
