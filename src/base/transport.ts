@@ -104,11 +104,13 @@ export interface Transport {
   subscribe(topic: string, listener: (from: PeerId, data: Uint8Array) => void): void
   /**
    * Calls the listener when a connection opens or closes, within milliseconds of a process's death. It is a hint:
-   * membership decides by its own rules.
+   * membership decides by its own rules. An idle connection that is closed by agreement causes no call.
    */
   onConnection(listener: (peer: PeerId, state: 'open' | 'closed') => void): void
   /** Undefined if the peer is not connected, or the connection is unresponsive. */
   linkTo(peer: PeerId): Link | undefined
+  /** True if the connection is unresponsive, or a recent dial failed. A missing link alone does not mean that. */
+  isUnreachable?(peer: PeerId): boolean
   /** Adds addresses at which a peer may be dialled. */
   addAddresses(peer: PeerId, addresses: readonly string[]): void
 }

@@ -6,7 +6,7 @@ const MIB = 1024 * KIB
 /** Inbound bodies of one class, over all connections of the process. */
 export interface BodyBudgetLimits {
   /**
-   * Bodies read concurrently. Further ones queue without credit, so a reader of several bodies must stay below this.
+   * Bodies that share the credit. Further requests queue without credit; further replies have the minimum window.
    */
   bodiesMax: number
   /** The total credit of all these bodies. */
@@ -95,7 +95,6 @@ export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
   'pipeline-head': { bodiesMax: 32, bytesMax: 10 * MIB },
   'pipeline-middle': { bodiesMax: 32, bytesMax: 10 * MIB },
   replica: { bodiesMax: 64, bytesMax: 16 * MIB },
-  // A shuffle merge reads many buckets at once, and stalls if one of them is queued.
   fetch: { bodiesMax: 256, bytesMax: 32 * MIB },
   result: { bodiesMax: 64, bytesMax: 16 * MIB },
 }
@@ -113,10 +112,32 @@ export const INVITATIONS = {
   sourcesMax: 256,
   /** How long the log may take to validate a code before the joiner is asked to retry. */
   checkMs: 6_000,
-  /** The maximum lifetime of an invitation connection. libp2p allows no more. */
+  /** The maximum lifetime of an invitation connection. */
   connectionMs: 10_000,
   /** How long a joiner waits at one address, from the dial to the answer. */
   dialMs: 12_000,
+} as const
+
+/** The pacing of handshakes. Overload stretches all of these times. */
+export const HANDSHAKES = {
+  /** Handshakes at a time, separately for dials, bulk dials, inbound peers and inbound clients. More wait in order. */
+  concurrency: 4,
+  /** A handshake that has only waited for its remote this long lets the next one begin. */
+  waitMs: 50,
+  /** The longest time that one handshake holds up the next. */
+  holdMaxMs: 2_000,
+  /** The timeout of protocol negotiation on an inbound connection, and that of TLS. */
+  stepTimeoutMs: 10_000,
+  /** A dial may take this many times as long once the remote has answered, since it may be in the remote's queue. */
+  answeredTimeoutFactor: 3,
+  /** The first pause after a failed dial, before one-way messages cause another. It doubles. */
+  retryMinMs: 25,
+  /** The longest such pause. */
+  retryMaxMs: 200,
+  /** The pause is this many times as long if the failed dial has cost a handshake. */
+  costlyRetryFactor: 10,
+  /** How long a peer counts as unreachable after a failed dial. */
+  failureExpiryMs: 30_000,
 } as const
 
 export interface TransportLimits {
@@ -126,7 +147,7 @@ export interface TransportLimits {
   bulkDialTimeoutMs: number
   /** The delay before the next address of a peer is dialled in parallel (RFC 8305). @default 250 */
   nextAddressMs: number
-  /** How often disconnected peers are redialled, so that restarted peers do not stay isolated. @default 1000 */
+  /** How often missing neighbours are redialled at first. It grows to five times this. @default 1000 */
   redialIntervalMs: number
   /** The delay before a relay is sought in parallel with a direct dial. @default 2000 */
   relayAfterMs: number
@@ -138,8 +159,14 @@ export interface TransportLimits {
   relayPauseMaxMs: number
   /** How often a relayed pair tries a direct connection. @default 10_000 */
   directRetryMs: number
-  /** Connections beyond which missing peers are dialled on demand only. @default 50 */
-  redialConnectionsMax: number
+  /** A mesh of up to this many peers stays fully connected. In a larger one, a peer keeps six neighbours. @default 10 */
+  fullMeshMax: number
+  /** The same without relays, where a peer that cannot be dialled is reached only over its own connections. @default 50 */
+  fullMeshWithoutRelaysMax: number
+  /** A connection is idle after this long without a request or one-way message. @default 120_000 */
+  idleAfterMs: number
+  /** Idle connections that stay, besides those of neighbours, voters, gossip and relays. More are closed. @default 4 */
+  idleConnectionsMax: number
   /** One-way messages that wait for a dial, per target; the oldest are dropped. @default 64 */
   notesWaitingMax: number
   /** Attached clients; more are refused with BUSY, so that they cannot keep other peers out. @default 1000 */
@@ -160,7 +187,10 @@ export const TRANSPORT_LIMITS: TransportLimits = {
   relayDialTimeoutMs: 15_000,
   relayPauseMaxMs: 8_000,
   directRetryMs: 10_000,
-  redialConnectionsMax: 50,
+  fullMeshMax: 10,
+  fullMeshWithoutRelaysMax: 50,
+  idleAfterMs: 120_000,
+  idleConnectionsMax: 4,
   notesWaitingMax: 64,
   clientsMax: 1_000,
   addressesPerPeerMax: 16,
@@ -169,7 +199,9 @@ export const TRANSPORT_LIMITS: TransportLimits = {
 
 export const MDNS = {
   /** How often a peer checks whether its address has changed or it has lost its mesh. */
-  checkMs: 1_000,
+  checkMs: 3_000,
+  /** The same while it has lost its mesh. */
+  lostCheckMs: 1_000,
   /** The first interval between the queries of a peer that has lost its mesh. It doubles. */
   queryRetryMs: 2_000,
   /** The longest interval between such queries. */

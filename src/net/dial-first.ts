@@ -1,4 +1,4 @@
-import { sleep } from '../base/index.ts'
+import { sleep, slowdown } from '../base/index.ts'
 
 export interface DialFirstOptions {
   signal: AbortSignal
@@ -23,7 +23,7 @@ export async function dialFirst<Connection>(
   try {
     for (const address of addresses) {
       dials.push(dial(address, ends))
-      const pause = sleep(nextAfterMs, { signal: ends }).catch(() => {})
+      const pause = sleep(nextAfterMs * slowdown(), { signal: ends }).catch(() => {})
       // When all dials so far have failed, the next one begins at once.
       const first = await Promise.race([Promise.any(dials).catch(() => undefined), pause])
       if (first !== undefined) return first

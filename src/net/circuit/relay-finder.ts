@@ -1,5 +1,14 @@
 import type { Connection } from '@libp2p/interface'
-import { asPeerId, raceAbort, ShoalError, shortPeer, shuffled, systemRandom } from '../../base/index.ts'
+import {
+  asPeerId,
+  raceAbort,
+  ShoalError,
+  shortPeer,
+  shuffled,
+  systemRandom,
+  slowdown,
+  withDeadline,
+} from '../../base/index.ts'
 import type { Logger, PeerId, Transport } from '../../base/index.ts'
 import type { CircuitComponents, Circuits } from './circuits.ts'
 import type { TransportLimits } from '../config.ts'
@@ -8,10 +17,14 @@ import { rankRelays } from './relay-choice.ts'
 import type { RelayOffer } from './relay-choice.ts'
 
 export interface RelayFinderInit {
-  transport: Pick<Transport, 'self' | 'call' | 'handle' | 'linkTo'>
+  transport: Pick<Transport, 'self' | 'call' | 'handle' | 'linkTo' | 'isUnreachable'>
   components(): CircuitComponents
   /** The working direct connections with peers that take part in relaying. */
   direct(): ReadonlyMap<PeerId, Connection>
+  /** The peers that `peer` keeps connected. */
+  neighboursOf(peer: PeerId): ReadonlySet<PeerId>
+  /** Dials without a relay, and ignores a failure. */
+  dialDirect(peer: PeerId): Promise<void>
   isMember(peer: PeerId): boolean
   limits: TransportLimits
   logger: Logger
@@ -75,7 +88,7 @@ export class RelayFinder {
       2 * (this.#pauses.get(peer)?.pauseMs ?? limits.redialIntervalMs / 2),
       limits.relayPauseMaxMs,
     )
-    this.#pauses.set(peer, { pauseMs, untilMs: performance.now() + pauseMs })
+    this.#pauses.set(peer, { pauseMs, untilMs: performance.now() + pauseMs * slowdown() })
     for (const relay of rankRelays(await this.#offers(peer, signal))) {
       if (signal.aborted || !isNeeded()) break
       try {
@@ -94,17 +107,33 @@ export class RelayFinder {
     await (await this.#circuits?.catch(() => undefined))?.stop()
   }
 
+  /** In a large mesh few members are connected with the target, so one of its neighbours is dialled if necessary. */
+  async #candidates(peer: PeerId, signal: AbortSignal): Promise<PeerId[]> {
+    const { transport, limits } = this.#init
+    const neighbours = shuffled(systemRandom, [...this.#init.neighboursOf(peer)]).filter(
+      each => each !== transport.self && transport.isUnreachable?.(each) !== true,
+    )
+    const unconnected = neighbours.filter(each => transport.linkTo(each) === undefined)
+    if (unconnected[0] !== undefined && neighbours.length - unconnected.length < CANDIDATES_MAX / 2) {
+      using deadline = withDeadline('dial of a relay', limits.relayAskMs / 2, signal)
+      await raceAbort(this.#init.dialDirect(unconnected[0]), deadline).catch(() => undefined)
+    }
+    const direct = this.#init.direct()
+    const likely = neighbours.filter(each => direct.has(each)).slice(0, CANDIDATES_MAX / 2)
+    return [...new Set([...likely, ...shuffled(systemRandom, [...direct.keys()])])]
+      .filter(each => each !== peer && this.#init.isMember(each))
+      .slice(0, CANDIDATES_MAX)
+  }
+
   async #offers(peer: PeerId, signal: AbortSignal): Promise<RelayOffer[]> {
     const { transport, limits } = this.#init
-    const members = [...this.#init.direct().keys()].filter(each => each !== peer && this.#init.isMember(each))
+    const candidates = await this.#candidates(peer, signal)
     const answers = await Promise.allSettled(
-      shuffled(systemRandom, members)
-        .slice(0, CANDIDATES_MAX)
-        .map(async (relay): Promise<RelayOffer> => {
-          const options = { signal, timeoutMs: limits.relayAskMs }
-          const { head } = await transport.call(relay, askRelay, { to: peer, open: false }, options)
-          return { relay, legs: [transport.linkTo(relay) ?? {}, head], circuits: head.circuits }
-        }),
+      candidates.map(async (relay): Promise<RelayOffer> => {
+        const options = { signal, timeoutMs: limits.relayAskMs }
+        const { head } = await transport.call(relay, askRelay, { to: peer, open: false }, options)
+        return { relay, legs: [transport.linkTo(relay) ?? {}, head], circuits: head.circuits }
+      }),
     )
     return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
   }

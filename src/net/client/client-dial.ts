@@ -19,6 +19,8 @@ export interface ClientDial {
   /** The mesh's secret. */
   secret: Uint8Array
   signal: AbortSignal
+  /** Called after each step that the peer has answered. */
+  onProgress?: () => void
 }
 
 /**
@@ -42,7 +44,7 @@ export async function dialAsClient(
  */
 export async function dialProtocol<Result>(
   address: string,
-  dial: { protocol: string; identity: Identity; signal: AbortSignal },
+  dial: Omit<ClientDial, 'secret'> & { protocol: string },
   talk: (socket: TLSSocket, peer: PeerId, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { host, port, peer: expected } = parseTarget(address)
@@ -54,8 +56,10 @@ export async function dialProtocol<Result>(
   try {
     await once(raw, 'connect', { signal })
     await negotiate(raw, dial.protocol, signal)
+    dial.onProgress?.()
     socket = connectTls({ socket: raw, ...makeCertificate(dial.identity.key), ...TLS_OPTIONS })
     await once(socket, 'secure', { signal })
+    dial.onProgress?.()
     return await talk(socket, certifiedPeer(socket.getPeerX509Certificate(), expected), signal)
   } catch (error) {
     for (const each of [socket, raw]) each?.on('error', () => {}).destroy()

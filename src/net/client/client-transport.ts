@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { bodyOf, pack, ShoalError, withDeadline } from '../../base/index.ts'
+import { bodyOf, pack, ShoalError, withStallTimeout } from '../../base/index.ts'
 import type {
   CallOptions,
   Handler,
@@ -79,7 +79,7 @@ export class ClientTransport implements AsyncDisposable {
     options: { signal?: AbortSignal | undefined; timeoutMs?: number } = {},
   ): Promise<PeerId> {
     const signals = [this.#closing.signal, ...(options.signal === undefined ? [] : [options.signal])]
-    using deadline = withDeadline(
+    using deadline = withStallTimeout(
       `dial of ${address}`,
       options.timeoutMs ?? TRANSPORT_LIMITS.dialTimeoutMs,
       AbortSignal.any(signals),
@@ -89,6 +89,7 @@ export class ClientTransport implements AsyncDisposable {
         identity: this.#identity,
         secret: await this.#secret(),
         signal: deadline,
+        onProgress: deadline.onProgress,
       })
       const channel = this.#open(peer, socket)
       this.#sockets.set(socket, { peer, channel })

@@ -60,7 +60,7 @@ export class LanDiscovery implements AsyncDisposable {
         pauseMs = Math.min(pauseMs * 2, MDNS.queryRetryMaxMs)
         await this.#query(own.slice(0, MDNS.addressesMax)).catch((error: unknown) => this.#warn(error))
       } else askAtMs = Math.min(askAtMs, performance.now() + pauseMs)
-      await sleep(MDNS.checkMs, { signal }).catch(() => {})
+      await sleep(isLost() ? MDNS.lostCheckMs : MDNS.checkMs, { signal }).catch(() => {})
     }
     await stop(...this.#responders)
   }

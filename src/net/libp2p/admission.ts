@@ -7,7 +7,7 @@ import type {
   SecuredConnection,
 } from '@libp2p/interface'
 import { byteStream } from '@libp2p/utils'
-import { shortPeer } from '../../base/index.ts'
+import { shortPeer, withDeadline } from '../../base/index.ts'
 import type { Logger } from '../../base/index.ts'
 import {
   ADMISSION_TIMEOUT_MS,
@@ -73,8 +73,7 @@ interface ProofContext {
 async function prove(secured: SecuredConnection, context: ProofContext): Promise<SecuredConnection> {
   const { keys, self, dialler, logger } = context
   const remote = secured.remotePeer.toString()
-  const timeout = AbortSignal.timeout(ADMISSION_TIMEOUT_MS)
-  const signal = context.signal === undefined ? timeout : AbortSignal.any([timeout, context.signal])
+  using signal = withDeadline(`admission of ${remote}`, ADMISSION_TIMEOUT_MS, context.signal)
   inOneRecord(secured.connection)
   lenientWrites(secured.connection)
   const stream = byteStream(secured.connection, { maxBufferSize: 1 << 20 })

@@ -7,6 +7,23 @@ import { tooLarge } from '../rpc/rpc-errors.ts'
 
 type Listener = (from: PeerId, data: Uint8Array) => void
 
+/** Offers a connection to gossipsub, unless it has a stream there. Every peer speaks it, so identify need not ask. */
+export function startGossip(host: Host, connection: Connection): void {
+  const { pubsub, internals } = host.services
+  const { protocols } = pubsub
+  if (connection.streams.some(each => each.direction === 'outbound' && protocols.includes(each.protocol)))
+    return
+  for (const topology of internals().registrar.getTopologies(protocols[0] ?? ''))
+    void topology.onConnect?.(connection.remotePeer, connection)
+}
+
+/** True if gossipsub forwards the messages of some topic to this peer. */
+export function isInGossipMesh(host: Host, peer: PeerId): boolean {
+  // The class has this method, but the package's interface omits it.
+  const pubsub: GossipSub & { getMeshPeers?(topic: string): string[] } = host.services.pubsub
+  return pubsub.getTopics().some(topic => pubsub.getMeshPeers?.(topic).includes(peer))
+}
+
 /**
  * Restarts gossip on this connection after another one to the same peer has closed. Gossipsub has one stream for each
  * peer, and neither replaces it nor resends its subscriptions while libp2p considers the peer connected.

@@ -22,7 +22,7 @@ import type { CircuitComponents } from '../circuit/circuits.ts'
 import { invitationAcceptor } from './invitation-acceptor.ts'
 import { rawKey } from '../security/identity.ts'
 import { KeyRing } from '../security/key-ring.ts'
-import { meshTls } from './mesh-tls.ts'
+import { limitNegotiation, meshTls } from './mesh-tls.ts'
 import { CLIENT_PROTOCOL } from '../hello.ts'
 import { soleStream } from './sole-stream.ts'
 
@@ -40,7 +40,7 @@ export interface HostOptions {
 }
 
 export type HostServices = {
-  /** Tells gossipsub which peers speak gossipsub. */
+  /** Tells peers of 0.3.0 that this one speaks gossipsub, and restarts gossip. */
   identify: Identify
   pubsub: GossipSub
   listeners: Listeners
@@ -73,6 +73,8 @@ const STREAMS_MAX = 64
 
 /** As many as a mesh may have members, and more. */
 const CONNECTIONS_MAX = 20_000
+/** libp2p's timeouts are fixed. They are set beyond ours, which adapt to overload. */
+const BACKSTOP_TIMEOUT_MS = 120_000
 
 /**
  * A started libp2p node: TCP, TLS with the mesh's admission, yamux, gossipsub. Every setting below was measured.
@@ -115,8 +117,18 @@ export async function createHost(options: HostOptions): Promise<Host> {
         maxIncomingPendingConnections: 1_000,
         // The default (300) counts clients and peers alike. Clients have a limit of their own, and peers must come in.
         maxConnections: CONNECTIONS_MAX,
+        addressDialTimeout: BACKSTOP_TIMEOUT_MS,
+        inboundUpgradeTimeout: BACKSTOP_TIMEOUT_MS,
+        inboundStreamProtocolNegotiationTimeout: BACKSTOP_TIMEOUT_MS,
+        // Dials are paced by `HandshakeQueue`. In libp2p's queue, dead hosts would hold up the others.
+        maxParallelDials: CONNECTIONS_MAX,
+        maxDialQueueLength: CONNECTIONS_MAX,
       },
       connectionGater: {
+        denyInboundConnection: connection => {
+          limitNegotiation(connection)
+          return false
+        },
         denyDialPeer: peer => refuses(peer.toString()),
         denyInboundEncryptedConnection: peer => refuses(peer.toString()),
         // A dial without a peer id learns the remote's identity only here.
@@ -125,7 +137,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       // Membership detects failures. libp2p's monitor closes connections of a busy mesh.
       connectionMonitor: { enabled: false },
       services: {
-        identify: identify(),
+        identify: identify({ runOnConnectionOpen: false, timeout: BACKSTOP_TIMEOUT_MS }),
         pubsub: gossip(),
         discovery: ({ addressManager, logger }) => ({ addressManager, logger }),
         listeners: ({ transportManager }) => ({ addresses: () => transportManager.getAddrs() }),
@@ -159,8 +171,18 @@ function gossip() {
     emitSelf: false,
     allowPublishToZeroTopicPeers: true,
     floodPublish: false,
-    // The default counts peers that share an address as an attack: from 16 local peers on, nothing is delivered.
-    scoreParams: { IPColocationFactorWeight: 0 },
+    // Without it, the signature of every duplicate is verified. Only valid messages enter this cache.
+    fastMsgIdFn: ({ signature }) => Buffer.from(signature ?? []).toString('base64'),
+    // Tags cost a write to the peer store, and only libp2p's connection pruner reads them.
+    tagMeshPeers: false,
+    scoreParams: {
+      // The default counts peers that share an address as an attack: from 16 local peers on, nothing is delivered.
+      IPColocationFactorWeight: 0,
+      // The default punishes late answers, and so cuts overloaded peers off.
+      behaviourPenaltyWeight: 0,
+      // No score is left to decay.
+      decayInterval: 60_000,
+    },
   })
 }
 

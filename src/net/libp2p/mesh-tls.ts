@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { connect, TLSSocket } from 'node:tls'
+import { connect, createSecureContext, TLSSocket } from 'node:tls'
 import type {
   ConnectionEncrypter,
   MessageStream,
@@ -13,12 +13,26 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
 import { SecuredStream } from './secured-stream.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
-import { asError } from './abort-connection.ts'
+import { abortConnection, asError } from './abort-connection.ts'
+import { adaptiveTimeout, withDeadline, type AdaptiveTimeout } from '../../base/index.ts'
+import { HANDSHAKES } from '../config.ts'
+import { HandshakeQueue } from './handshake-queue.ts'
 
 /** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
 const PROTOCOL = '/tls/1.0.0'
-/** Generous, because a process on a busy machine may stall during a handshake. */
-const HANDSHAKE_TIMEOUT_MS = 10_000
+/** The progress event of a dial whose remote process has answered. A kernel or a proxy alone does not cause it. */
+export const ANSWERED = 'shoal:answered'
+
+/** Inbound connections that have not yet named a protocol. */
+const negotiating = new WeakMap<MessageStream, AdaptiveTimeout>()
+
+/** Aborts an inbound connection unless it asks for TLS in time. libp2p's own timeout would include the queue. */
+export function limitNegotiation(connection: MessageStream): void {
+  const abort = (): void => abortConnection(connection, new Error('the remote named no protocol in time'))
+  const timer = adaptiveTimeout(abort, HANDSHAKES.stepTimeoutMs).unref()
+  negotiating.set(connection, timer)
+  connection.addEventListener('close', () => timer.clear(), { once: true })
+}
 
 /**
  * TLS 1.3 as libp2p specifies it, different from @libp2p/tls in two ways:
@@ -28,22 +42,26 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
  * One certificate serves all connections of a process, as in go-libp2p.
  */
 export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
+  const secured = { ...TLS_OPTIONS, secureContext: createSecureContext({ ...certificate, ...TLS_OPTIONS }) }
   return () => {
+    // Each protocol has its own queue, so that a client does not wait behind a crowd of peers.
+    const inbound = new HandshakeQueue()
     const secure = async (
       connection: MessageStream,
       isServer: boolean,
-      options: SecureConnectionOptions = {},
+      options: SecureConnectionOptions & { onProgress?: (event: Event) => void } = {},
     ): Promise<SecuredConnection> => {
-      const secured = { ...certificate, ...TLS_OPTIONS }
+      negotiating.get(connection)?.clear()
+      if (!isServer) options.onProgress?.(new CustomEvent(ANSWERED))
       const inner = await takeSocket(connection)
+      using permit = isServer ? await inbound.acquire() : undefined
+      if (inner.destroyed) throw new Error('the connection closed before the TLS handshake')
+      permit?.onAnswer()
       const socket = isServer
         ? new TLSSocket(inner, { ...secured, isServer, requestCert: true })
         : connect({ socket: inner, ...secured })
       inner.on('error', error => socket.destroy(error))
-      const signal = AbortSignal.any([
-        AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS),
-        ...(options.signal === undefined ? [] : [options.signal]),
-      ])
+      using signal = withDeadline('TLS handshake', HANDSHAKES.stepTimeoutMs, options.signal)
       try {
         const remotePeer = await handshake(socket, options.remotePeer, signal)
         return { remotePeer, connection: new SecuredStream(connection, socket) }

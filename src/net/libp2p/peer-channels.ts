@@ -36,6 +36,8 @@ import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
 import { resolveIdentityConflict, conflictingPaths } from './identity-conflict.ts'
 import { encodeError } from '../rpc/wire-error.ts'
+import { HandshakeQueue } from './handshake-queue.ts'
+import { CLOSE_IDLE } from './idle-closer.ts'
 
 /** A remote with an open channel. */
 export interface ConnectedPeer {
@@ -74,6 +76,7 @@ export class PeerChannels {
   readonly #name: string
   readonly #run: ProcessInstance = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
   readonly #budgets = newBudgets()
+  readonly #bulkDials = new HandshakeQueue()
   readonly paths = new PeerPaths()
   /** All channels with their connections, including those still in the handshake. */
   readonly #channels = new Map<FrameChannel, Connection>()
@@ -95,6 +98,7 @@ export class PeerChannels {
     })
     this.pathManager = new PathManager({
       ...init,
+      usesRelays: init.relays !== undefined,
       paths: this.paths,
       addresses: this.addresses,
       dialler: this.dialler,
@@ -124,6 +128,7 @@ export class PeerChannels {
     if (peer === this.#init.self) return this.addresses.addOwn(addresses)
     this.addresses.add(peer, addresses)
     this.dialler.onAddresses(peer)
+    this.pathManager.wake()
   }
 
   remotes(): ConnectedPeer[] {
@@ -135,9 +140,11 @@ export class PeerChannels {
     for (const channel of this.#channels.keys()) channel.close()
   }
 
-  /** The channel to use for a peer. */
+  /** The channel for a message to a peer. It counts as used. */
   live(peer: PeerId): FrameChannel | undefined {
-    return this.paths.best(peer)?.channel
+    const path = this.paths.best(peer)
+    if (path !== undefined) path.usedMs = performance.now()
+    return path?.channel
   }
 
   linkTo(peer: PeerId): Link | undefined {
@@ -147,14 +154,14 @@ export class PeerChannels {
   }
 
   isUnreachable(peer: PeerId): boolean {
-    return this.live(peer)?.isSuspect ?? this.dialler.hasFailed(peer)
+    return this.paths.best(peer)?.channel.isSuspect ?? this.dialler.hasFailed(peer)
   }
 
   #unused(peer: PeerId): Connection | undefined {
     const used = new Set(this.#channels.values())
     return this.#init.host
       .getConnections()
-      .filter(each => each.multiplexer !== BULK_PROTOCOL)
+      .filter(each => each.multiplexer !== BULK_PROTOCOL && !this.pathManager.idle.isRetired(each))
       .find(each => each.status === 'open' && !used.has(each) && each.remotePeer.toString() === peer)
   }
 
@@ -201,6 +208,8 @@ export class PeerChannels {
     const isLocal = relay === undefined ? isOfThisHost(connection.remoteAddr.toString()) : undefined
     /** Pending while an identity conflict between two processes is being resolved. */
     let conflict: Promise<void> | undefined
+    /** Set by the remote's hello, which precedes all messages. */
+    let path: Path
     const { dispatcher, onNote } = this.#init
     const channel = new FrameChannel({
       port: streamPort(stream),
@@ -223,13 +232,14 @@ export class PeerChannels {
         checkRelease(hello)
         this.#meshId ??= hello.meshId
         role = hello.role
-        conflict = this.#admit(
-          { peer, hello, channel: opened, connection, token, relay, openedMs: performance.now() },
-          isLocal,
-        )
+        const openedMs = performance.now()
+        path = { peer, hello, channel: opened, connection, token, relay, openedMs, usedMs: openedMs }
+        conflict = this.#admit(path, isLocal)
       },
       onRequest: async request => {
         if (conflict !== undefined) await conflict
+        if (request.type === CLOSE_IDLE) return this.pathManager.idle.onProposal(path)
+        path.usedMs = performance.now()
         return await dispatcher.dispatch({
           type: request.type,
           head: request.head,
@@ -244,6 +254,7 @@ export class PeerChannels {
       },
       onNote: async (type, head) => {
         if (conflict !== undefined) await conflict
+        path.usedMs = performance.now()
         await onNote(peer, role, type, head)
       },
       classOf: (type, head) => dispatcher.classOf(type, head),
@@ -266,6 +277,9 @@ export class PeerChannels {
   /** Without it, bodies stay on the control connection. */
   async #dialBulk(path: Path): Promise<void> {
     const { host, limits, closing, logger } = this.#init
+    using permit = await this.#bulkDials.acquire()
+    if (path.channel.closed) return
+    permit.onAnswer()
     using deadline = withDeadline(`bulk connection to ${path.peer}`, limits.bulkDialTimeoutMs, closing)
     try {
       const { transportManager } = host.services.internals()
@@ -323,6 +337,7 @@ export class PeerChannels {
         path.connection.direction === 'outbound' ? () => void this.#dialBulk(path) : undefined,
       )
     this.dialler.onOpen(peer, channel, relay !== undefined)
+    if (hello.role === 'peer') this.pathManager.onOpen(path)
     if (isFirst) this.#init.onChange(peer, 'open')
   }
 
@@ -340,7 +355,7 @@ export class PeerChannels {
       }
     } else if (hasCode(reason, 'MESH_MISMATCH')) {
       this.#init.logger.warn({ peer, reason: reason.message }, `${shortPeer(peer)} is of another mesh`)
-      // The remote belongs to another mesh with the same secret, so gossip already runs between the two. All of its
+      // The remote belongs to another mesh with the same secret. All of its
       // connections are closed, and it is not dialled again.
       this.addresses.forget(peer)
       closeConnection(connection)
@@ -359,6 +374,9 @@ export class PeerChannels {
     }
     const wasLast = this.paths.remove(peer, channel)
     if (this.#init.closing.aborted) return
+    if (this.pathManager.idle.isRetired(connection) && ![...this.#channels.values()].includes(connection))
+      closeConnection(connection)
+    if (connection.multiplexer !== CLIENT_PROTOCOL) this.pathManager.wake()
     if (wasLast) return this.#init.onChange(peer, 'closed')
     const rest = this.paths.best(peer)
     if (rest?.hello.role === 'peer' && rest.connection !== connection)

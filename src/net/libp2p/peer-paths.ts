@@ -14,6 +14,8 @@ export interface Path {
   /** The member through which it goes; undefined for a direct path. */
   relay: PeerId | undefined
   openedMs: number
+  /** When it last carried a request or a one-way message. */
+  usedMs: number
 }
 
 function isDirect({ relay, channel }: Path): boolean {
@@ -25,9 +27,9 @@ export class PeerPaths {
   /** The newest is last. No list is empty. */
   readonly #paths = new Map<PeerId, readonly Path[]>()
 
-  /** Number of remotes. */
-  get size(): number {
-    return this.#paths.size
+  /** The remotes that are not clients. */
+  peers(): PeerId[] {
+    return this.newest().flatMap(({ peer, hello }) => (hello.role === 'peer' ? [peer] : []))
   }
 
   of(peer: PeerId): readonly Path[] {
@@ -39,8 +41,8 @@ export class PeerPaths {
     return [...this.#paths.values()].flatMap(paths => paths.slice(-1))
   }
 
-  relayed(): Path[] {
-    return [...this.#paths.values()].flat().filter(({ relay }) => relay !== undefined)
+  all(): Path[] {
+    return [...this.#paths.values()].flat()
   }
 
   /** The working direct connections with peers that take part in relaying. */

@@ -30,6 +30,7 @@ import { CHANNEL_STREAMS_MAX, PeerChannels } from './peer-channels.ts'
 import type { ConnectedPeer } from './peer-channels.ts'
 import { tooLarge } from '../rpc/rpc-errors.ts'
 import type { RequestWatcher } from '../rpc/request-watch.ts'
+import { NoteSender } from './note-sender.ts'
 
 export interface PeerTransportOptions {
   /** The key that is this peer's identity. */
@@ -55,11 +56,6 @@ export interface PeerTransportOptions {
   limits?: Partial<TransportLimits>
 }
 
-interface WaitingNote {
-  type: string
-  head: Uint8Array
-}
-
 /** How long `close` waits for libp2p to stop. */
 const CLOSE_TIMEOUT_MS = 5_000
 
@@ -75,7 +71,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   readonly #channels: PeerChannels
   readonly #relays: RelayFinder | undefined
   #isMember: (peer: PeerId) => boolean = () => false
-  readonly #notesWaiting = new Map<PeerId, WaitingNote[]>()
+  readonly #notes: NoteSender
   readonly #gossip: GossipTopics
   readonly #watchers: ((peer: PeerId, state: 'open' | 'closed') => void)[] = []
   readonly #closing = new AbortController()
@@ -97,6 +93,8 @@ export class PeerTransport implements Transport, AsyncDisposable {
             transport: this,
             components: host.services.internals,
             direct: () => this.#channels.paths.direct(),
+            neighboursOf: peer => this.#channels.pathManager.neighboursOf(peer),
+            dialDirect: peer => this.#channels.dialler.tryDirect(peer),
             isMember: peer => !refused.has(peer) && this.#isMember(peer),
             limits: this.#limits,
             logger: options.logger,
@@ -117,6 +115,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
       onChange: (peer, state) => this.#notify(peer, state),
       onIdentityTaken: error => this.#taken.resolve(error),
     })
+    this.#notes = new NoteSender(this.#channels, this.#limits.notesWaitingMax, options.logger)
   }
 
   /**
@@ -169,6 +168,11 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.remotes()
   }
 
+  /** The peers with a channel or a failed dial. Nothing is known of the links to others. */
+  linkedPeers(): PeerId[] {
+    return [...new Set([...this.#channels.paths.peers(), ...this.#channels.dialler.failures.keys()])]
+  }
+
   /** The known addresses of a peer, the best last. */
   addressesOf(peer: PeerId): string[] {
     return this.#channels.addresses.of(peer)
@@ -182,7 +186,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return peer === this.self ? { rttMs: 0 } : this.#channels.linkTo(peer)
   }
 
-  /** True when the connection with the peer is silent, or there is none and the last dial failed. */
+  /** True when the connection with the peer is silent, or there is none and a recent dial failed. */
   isUnreachable(peer: PeerId): boolean {
     return this.#channels.isUnreachable(peer)
   }
@@ -197,9 +201,16 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#channels.pathManager.checkAll()
   }
 
-  /** Sets the peers to keep connected. Until then they are all peers whose addresses are known. */
+  /** Sets the peers among which neighbours are kept connected. Until then they are all whose addresses are known. */
   setWantedPeers(wanted: () => Iterable<PeerId>): void {
     this.#channels.pathManager.wanted = wanted
+    this.#channels.pathManager.wake()
+  }
+
+  /** Sets a few peers that stay connected in a mesh of any size. */
+  keepConnected(peers: () => Iterable<PeerId>): void {
+    this.#channels.pathManager.pinned = peers
+    this.#channels.pathManager.wake()
   }
 
   /** Sets the peers that may relay and be relayed. Initially there are none. */
@@ -262,28 +273,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
       setImmediate(() => this.#onNote(this.self, 'peer', type.name, encoded))
       return
     }
-    // Notes that wait for a dial go first, also when the channel has just opened.
-    const waiting = this.#notesWaiting.get(to)
-    if (waiting !== undefined) {
-      waiting.push({ type: type.name, head: encoded })
-      if (waiting.length > this.#limits.notesWaitingMax) waiting.shift()
-      return
-    }
-    const live = this.#channels.live(to)
-    if (live !== undefined) {
-      live.note(type.name, encoded)
-      return
-    }
-    this.#notesWaiting.set(to, [{ type: type.name, head: encoded }])
-    this.#channels.dialler.connect(to).then(
-      channel => {
-        for (const note of this.#takeNotes(to)) channel.note(note.type, note.head)
-      },
-      (error: unknown) => {
-        this.#takeNotes(to)
-        this.#logger.debug({ peer: to, type: type.name, error }, 'one-way message dropped: no connection')
-      },
-    )
+    this.#notes.send(to, type.name, encoded)
   }
 
   /**
@@ -363,19 +353,20 @@ export class PeerTransport implements Transport, AsyncDisposable {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<FrameChannel> {
-    using deadline = withDeadline(what, timeoutMs, signal)
-    try {
-      return await raceAbort(this.#channels.dialler.connect(peer), deadline)
-    } catch (error) {
-      if (signal?.aborted !== true || error instanceof ShoalError) throw error
-      throw new ShoalError('CANCELLED', { what }, `${what} was cancelled`, { cause: error })
+    const { dialler } = this.#channels
+    const dial = dialler.connect(peer, { backsOff: false })
+    for (;;) {
+      using deadline = withDeadline(what, timeoutMs, signal)
+      try {
+        return await raceAbort(dial, deadline)
+      } catch (error) {
+        if (signal?.aborted === true && !(error instanceof ShoalError))
+          throw new ShoalError('CANCELLED', { what }, `${what} was cancelled`, { cause: error })
+        // A dial that is queued or answered makes progress, and has a deadline of its own.
+        if (signal?.aborted === true || !deadline.aborted || dialler.unansweredMs(peer) > timeoutMs / 2)
+          throw error
+      }
     }
-  }
-
-  #takeNotes(peer: PeerId): WaitingNote[] {
-    const notes = this.#notesWaiting.get(peer) ?? []
-    this.#notesWaiting.delete(peer)
-    return notes
   }
 
   async #onNote(from: PeerId, role: Role, type: string, head: Uint8Array): Promise<void> {

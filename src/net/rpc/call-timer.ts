@@ -5,6 +5,8 @@ export const ECHO = 'rpc.echo'
 export interface TimedLink {
   /** Increases whenever the remote sends anything. */
   receivedBytes(): number
+  /** The factor by which overload of either end stretches the timeout. */
+  slowdown(): number
   /** Calls back when the remote has read all heads written so far, and the replies that it had by then are here. */
   echo(onEcho: () => void): void
 }
@@ -60,12 +62,15 @@ export class CallTimer {
     const receivedBytes = options.link.receivedBytes()
     const isHeard = receivedBytes !== this.#receivedBytes
     this.#receivedBytes = receivedBytes
-    this.#silentChecks = isHeard ? 0 : this.#silentChecks + 1
+    const elapsed = 1 / options.link.slowdown()
+    this.#silentChecks = isHeard ? 0 : this.#silentChecks + elapsed
     if (this.#silentChecks >= this.#checksMax) return options.onTimeout()
     const stall = this.#stall
     if (stall.isEchoing) return isHeard ? options.onQueued() : undefined
-    const isOver = ++stall.checks >= this.#checksMax
-    if (stall.checks > 1 && !isOver) return
+    const isFirst = stall.checks < 1 && stall.checks + elapsed >= 1
+    stall.checks += elapsed
+    const isOver = stall.checks >= this.#checksMax
+    if (!isFirst && !isOver) return
     stall.isEchoing = true
     options.link.echo(() => {
       stall.isEchoing = false

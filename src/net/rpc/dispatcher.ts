@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bodyOf, pack, raceAbort, ShoalError, unpack } from '../../base/index.ts'
+import { bodyOf, pack, raceAbort, ShoalError, unpack, withDeadline } from '../../base/index.ts'
 import type { BodyClass, Handler, Incoming, MessageType, PeerId, Reply } from '../../base/index.ts'
 import { discard } from './body-streams.ts'
 import type { ChannelReply } from './outbound-requests.ts'
@@ -144,9 +144,9 @@ export class Dispatcher {
     const { waitMs, waitingMax } = this.#starting
     if (this.#waiting >= waitingMax) throw starting(waitingMax)
     this.#waiting++
-    const limit = AbortSignal.timeout(waitMs)
+    using limit = withDeadline('the start of this peer', waitMs, signal)
     try {
-      await raceAbort(this.#complete.promise, AbortSignal.any([signal, limit]))
+      await raceAbort(this.#complete.promise, limit)
     } catch (error) {
       throw limit.aborted && !signal.aborted ? starting(waitingMax) : error
     } finally {

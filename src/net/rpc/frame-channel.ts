@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, AdaptiveTimeout, adaptiveTimeout } from '../../base/index.ts'
 import type { BodyClass, Link } from '../../base/index.ts'
 import { BodyStreams } from './body-streams.ts'
 import type { BodyBudgets } from './body-streams.ts'
@@ -74,7 +74,7 @@ export class FrameChannel {
   readonly #outbound: OutboundRequests
   readonly #inbound: InboundRequests
   readonly #opened = Promise.withResolvers<void>()
-  readonly #helloTimer: NodeJS.Timeout
+  readonly #helloTimer: AdaptiveTimeout
   #greeted = false
   #closed: ShoalError | undefined
   #receivedBytes = 0
@@ -118,6 +118,7 @@ export class FrameChannel {
       restLimitMs: options.toClient === true ? limits.clientRestLimitMs : limits.peerRestLimitMs,
       isBusy: () => this.exchanges > 0,
       ping: () => this.#writer.ping(),
+      slowdown: () => this.#writer.meter.rate.slowdown,
       onSuspect: isSuspect => options.onSuspect?.(isSuspect, this),
       onSilent: limitMs => this.abortSilent(limitMs),
     })
@@ -157,7 +158,7 @@ export class FrameChannel {
       onRequest: request => options.onRequest(request),
       onBegin,
     })
-    this.#helloTimer = setTimeout(() => {
+    this.#helloTimer = adaptiveTimeout(() => {
       this.refuse(new ShoalError('TIMEOUT', { what: `hello of ${remote}`, timeoutMs: limits.helloTimeoutMs }))
     }, limits.helloTimeoutMs)
     this.#writer.write(encodeFrame(FRAME.hello, 0, options.hello))
@@ -235,14 +236,15 @@ export class FrameChannel {
     const heard = Promise.withResolvers<boolean>()
     const notify = (): void => heard.resolve(true)
     // After a pause of this process, the reply may have arrived but be unread.
-    const timer = setTimeout(() => setImmediate(() => heard.resolve(false)), timeoutMs)
+    const giveUp = (): void => void setImmediate(() => heard.resolve(false))
+    const timer = new AdaptiveTimeout(giveUp, timeoutMs, () => this.#writer.meter.rate.slowdown)
     this.#receiveListeners.add(notify)
     if (this.#closed === undefined) this.check()
     else heard.resolve(false)
     try {
       return (await heard.promise) && this.open
     } finally {
-      clearTimeout(timer)
+      timer.clear()
       this.#receiveListeners.delete(notify)
     }
   }
@@ -304,8 +306,9 @@ export class FrameChannel {
         return this.#exchanges(id).onCancel(id)
       case FRAME.ping:
         this.#writer.meter.rate.onPing(id)
-        return this.#writer.control(encodeFrame(FRAME.pong, 0))
+        return this.#writer.control(encodeFrame(FRAME.pong, this.#writer.meter.rate.pongId()))
       case FRAME.pong:
+        this.#writer.meter.rate.onPong(id)
         return this.#writer.onPong()
       case FRAME.moved:
         return this.bulk.onMoved(decodeCredit(payload))
@@ -321,7 +324,7 @@ export class FrameChannel {
     // Before the callback, which may use the channel.
     this.#greeted = true
     this.#options.onHello(payload, this)
-    clearTimeout(this.#helloTimer)
+    this.#helloTimer.clear()
     this.#opened.resolve()
   }
 
@@ -382,7 +385,7 @@ export class FrameChannel {
   #shut(error: ShoalError, reason?: Error): void {
     if (this.#closed !== undefined) return
     this.#closed = error
-    clearTimeout(this.#helloTimer)
+    this.#helloTimer.clear()
     this.#liveness.stop()
     this.#opened.reject(error)
     this.#outbound.failAll(error)

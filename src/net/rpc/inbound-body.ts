@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, adaptiveTimeout, type AdaptiveTimeout } from '../../base/index.ts'
 
 export interface InboundBodyOptions {
   /** Names the body in errors. */
@@ -37,11 +37,11 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
   #error: Error | undefined
   #waiting: PromiseWithResolvers<IteratorResult<Uint8Array, undefined>> | undefined
   #settled = false
-  readonly #idle: NodeJS.Timeout
+  readonly #idle: AdaptiveTimeout
 
   constructor(options: InboundBodyOptions) {
     this.#options = options
-    this.#idle = setTimeout(() => this.#onIdle(), options.idleTimeoutMs)
+    this.#idle = adaptiveTimeout(() => this.#onIdle(), options.idleTimeoutMs)
     this.#idle.unref()
   }
 
@@ -163,7 +163,7 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     if (this.#settled) return
     this.#settled = true
     this.#chunks = []
-    clearTimeout(this.#idle)
+    this.#idle.clear()
     clearImmediate(this.#delivery)
     this.#options.onSettled?.()
   }

@@ -1,4 +1,4 @@
-import type { Link } from '../../base/index.ts'
+import { type Link, slowdown, SLOWDOWN_MAX } from '../../base/index.ts'
 
 /** The fewest bytes worth confirming with a ping. Smaller frames do not reveal the rate. */
 const CONFIRM_BYTES = 16 * 1024
@@ -20,6 +20,8 @@ const WINDOW_BYTES_MIN = 64 * 1024
 const ASSUMED_BYTES_PER_MS = 2_500
 /** Unanswered pings; more are not sent. */
 const PINGS_MAX = 1024
+/** From this slowdown of either end on, a sample measures the processors and not the link. */
+const OVERLOADED = 2
 
 interface Ping {
   sentMs: number
@@ -35,6 +37,13 @@ export class LinkRate {
   #timed = { bytes: 0, ms: 0, totalBytes: 0, atMs: 0 }
   /** The rate towards this end, as the remote has measured it. */
   #inbound: number | undefined
+  /** The remote's slowdown, as its last pong reported it. */
+  #remoteSlowdown = 1
+
+  /** The slowdown of the slower end. */
+  get slowdown(): number {
+    return Math.max(slowdown(), this.#remoteSlowdown)
+  }
 
   /** The rate of the slower direction. */
   bytesPerSecond(nowMs: number): number | undefined {
@@ -50,6 +59,16 @@ export class LinkRate {
   /** Reads the rate from a ping. 0 means unknown, which clients of 0.2.0 always send. */
   onPing(id: number): void {
     this.#inbound = id === 0 ? undefined : id * 1024
+  }
+
+  /** A pong's id carries its sender's slowdown in tenths. */
+  pongId(): number {
+    return Math.round(slowdown() * 10)
+  }
+
+  /** Reads the slowdown from a pong. Releases before 0.4.0 send 0. */
+  onPong(id: number): void {
+    this.#remoteSlowdown = Math.min(id / 10, SLOWDOWN_MAX)
   }
 
   /** Adds a sample. */
@@ -84,6 +103,8 @@ export class LinkMeter {
   #pongMs = 0
   #burst = { bytes: 0, startMs: 0, lastMs: 0 }
   #rttMs: number | undefined
+  /** False while all round trips were measured under overload. */
+  #isRttValid = false
   /** A bulk connection shares the rate of its control connection. */
   rate = new LinkRate()
 
@@ -104,7 +125,7 @@ export class LinkMeter {
   link(nowMs: number): Link {
     const bytesPerSecond = this.rate.bytesPerSecond(nowMs)
     return {
-      ...(this.#rttMs === undefined ? {} : { rttMs: this.#rttMs }),
+      ...(this.#rttMs === undefined || !this.#isRttValid ? {} : { rttMs: this.#rttMs }),
       ...(bytesPerSecond === undefined ? {} : { bytesPerSecond }),
     }
   }
@@ -151,8 +172,10 @@ export class LinkMeter {
     const ping = this.#pings.shift()
     if (ping === undefined) return false
     this.#rttMs = Math.min(this.#rttMs ?? Infinity, nowMs - ping.sentMs)
+    const isValid = this.rate.slowdown < OVERLOADED
+    this.#isRttValid ||= isValid
     // Exclude the round trip and the transfer time of earlier bytes.
-    if (ping.burstBytes > 0)
+    if (isValid && ping.burstBytes > 0)
       this.rate.add(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
     const bytes = ping.offset - this.#confirmedBytes
     this.#recentBytes = this.#recent(nowMs) + bytes

@@ -1,3 +1,4 @@
+import { slowdown } from '../../base/index.ts'
 import type { ChannelLimits } from '../config.ts'
 
 export interface LivenessMonitorOptions {
@@ -7,6 +8,8 @@ export interface LivenessMonitorOptions {
   /** True while requests are in flight. */
   isBusy(): boolean
   ping(): void
+  /** The factor by which silence limits are stretched. @default that of this process */
+  slowdown?(): number
   /** Called at each check while the remote is suspect, and with false when it recovers. */
   onSuspect?(isSuspect: boolean): void
   onSilent(limitMs: number): void
@@ -122,6 +125,9 @@ export class LivenessMonitor {
     const lateMs = nowMs - this.#polledMs - pingIntervalMs
     this.#polledMs = nowMs
     if (lateMs > pingIntervalMs / 2) this.#awaitedMs = Math.min(nowMs, this.#awaitedMs + lateMs)
+    // Overload discounts each interval as it passes, so that its end does not turn past silence into a timeout.
+    const factor = this.#options.slowdown?.() ?? slowdown()
+    this.#awaitedMs += Math.min(pingIntervalMs, nowMs - this.#awaitedMs) * (1 - 1 / factor)
     const silentMs = nowMs - this.#awaitedMs
     if (Math.min(silentMs, nowMs - (this.#busyMs ?? nowMs)) >= idleLimitMs)
       return this.#options.onSilent(idleLimitMs)

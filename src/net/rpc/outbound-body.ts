@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, adaptiveTimeout } from '../../base/index.ts'
 
 /** What a body needs of the channel that carries it. */
 export interface BodyCarrier {
@@ -101,7 +101,7 @@ export class OutboundBody {
 
   async #credited(): Promise<void> {
     const { what, idleTimeoutMs } = this.#options
-    const timer = setTimeout(() => {
+    const timer = adaptiveTimeout(() => {
       this.#fail(new ShoalError('TIMEOUT', { what, timeoutMs: idleTimeoutMs }, `nobody read ${what}`))
     }, idleTimeoutMs)
     try {
@@ -110,7 +110,7 @@ export class OutboundBody {
       })
     } finally {
       this.#onCredit = undefined
-      clearTimeout(timer)
+      timer.clear()
     }
   }
 

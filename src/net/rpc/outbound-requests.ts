@@ -72,6 +72,7 @@ export class OutboundRequests {
     this.#nextId = options.firstId
     this.#link = {
       receivedBytes: options.receivedBytes,
+      slowdown: () => options.writer.meter.rate.slowdown,
       echo: onEcho => {
         if (this.#echo === undefined) this.#sendEcho([onEcho])
         else this.#echo.next.push(onEcho)
