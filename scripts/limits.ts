@@ -15,6 +15,7 @@ const FILES = [
   'src/rdd/task/config.ts',
   'src/rdd/io/remote/config.ts',
   'src/node/config.ts',
+  'src/node/status/config.ts',
   'src/node/executor/shuffle/config.ts',
   'src/net/config.ts',
   'src/node/packages/config.ts',
