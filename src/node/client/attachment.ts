@@ -62,6 +62,8 @@ export class Attachment implements Disposable {
   readonly #stopping = new Set<PeerId>()
   readonly #probes = new Map<PeerId, Promise<void>>()
   #nextSearchMs = 0
+  /** The peer whose full disk has prompted the running search. Its status may hide that while it retries a write. */
+  #full: PeerId | undefined
   #failover: Promise<PeerId> | undefined
   #searching: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
@@ -171,14 +173,19 @@ export class Attachment implements Disposable {
     }
   }
 
-  /** Fails over to a peer that follows the leader, if the attached one does not. Never rejects. */
-  async findLeader(): Promise<void> {
+  /**
+   * Fails over to a peer that follows the leader, if the attached one does not. Never rejects.
+   * @param full A peer that has just reported a full disk.
+   */
+  async findLeader(full?: PeerId): Promise<void> {
     if (this.#staysWithoutLeader || performance.now() < this.#nextSearchMs) return
+    this.#full = full ?? this.#full
     this.#searching ??= this.#search()
       // No reachable peer has a leader, or the attached peer is gone, which is handled elsewhere.
       .catch(() => {})
       .finally(() => {
         this.#searching = undefined
+        this.#full = undefined
       })
     await this.#searching
   }
@@ -257,7 +264,8 @@ export class Attachment implements Disposable {
     const statusOf = async (peer: PeerId): Promise<PeerStatus> =>
       (await this.#transport.call(peer, peerStatus, {}, { signal: deadline })).head
     const own = await statusOf(from)
-    if (followsLeader(own)) return
+    const isUsable = (status: PeerStatus): boolean => from !== this.#full && followsLeader(status)
+    if (isUsable(own)) return
     this.#remember(own)
     const over = new AbortController()
     const dialled = new Set<PeerId>()
@@ -279,8 +287,7 @@ export class Attachment implements Disposable {
     try {
       const found = await Promise.any(this.#others().map(ask))
       // After an election the attached peer has a leader again, too.
-      if (!followsLeader(await statusOf(from)) && epoch === this.#epoch && !this.#isLost)
-        this.#attachTo(found)
+      if (!isUsable(await statusOf(from)) && epoch === this.#epoch && !this.#isLost) this.#attachTo(found)
     } finally {
       over.abort()
       if (epoch === this.#epoch) this.#nextSearchMs = performance.now() + SEARCH_PAUSE_MS * slowdown()

@@ -119,7 +119,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
     signal: AbortSignal | undefined,
   ): Promise<void> => {
     if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNKNOWN_OUTCOME') && !isDiskFull(peer, error)) return
-    const search = attachment.findLeader()
+    const search = attachment.findLeader(isDiskFull(peer, error) ? peer : undefined)
     await (signal === undefined ? search : raceAbort(search, signal))
   }
   /** Sends an idempotent request through the attached peer, and retries through another one if that peer is lost. */

@@ -86,6 +86,12 @@ test('it leaves a peer whose disk is full', async () => {
   expect(attachment.current().peer).toBe(B)
 })
 
+test('it believes an error about a full disk, whatever the status says', async () => {
+  const { attachment } = setUp(() => HEARS)
+  await attachment.findLeader(A)
+  expect(attachment.current().peer).not.toBe(A)
+})
+
 test('it follows the advice of a stopping peer, and does not return to one', async () => {
   const { attachment, connected, dialled } = setUp(() => HEARS)
   attachment.onStopping(A, [['/memory/p2p/b']])
