@@ -44,7 +44,7 @@ export function relayOf({ remoteAddr }: Connection): PeerId | undefined {
 /** Finds a member that reaches a peer which this one cannot, and answers the searches of others. */
 export class RelayFinder {
   readonly #init: RelayFinderInit
-  /** Backoff after failed searches. Most are for dead peers, which are dialled every second. */
+  /** Backoff after failed searches. Most are for dead peers, which are dialled repeatedly. */
   readonly #pauses = new Map<PeerId, { pauseMs: number; untilMs: number }>()
   #circuits: Promise<Circuits> | undefined
   #isClosed = false
