@@ -1,4 +1,4 @@
-import { asPeerId, hasLabels, type Resources, inParallel, slowdown } from '../../base/index.ts'
+import { asPeerId, hasLabels, type PeerId, type Resources, inParallel, slowdown } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { SAMPLING } from './config.ts'
@@ -17,7 +17,7 @@ import {
 import { duckdbVersion } from '../../sql/client.ts'
 
 export interface ReporterParts extends StatusParts {
-  transport: StatusParts['transport'] & LinkSource
+  transport: StatusParts['transport'] & LinkSource & { linkedPeers(): PeerId[] }
   runningTasks(): number
   resourcesInUse(): Resources
   spilledBytes(): number
@@ -104,11 +104,11 @@ export class PeerReporter implements Disposable {
 
   /** Voters come first, as the quorum is computed from their links. */
   #degradedLinks(): DegradedLink[] {
-    const { transport, meshLog } = this.#parts
+    const { transport, meshLog, files } = this.#parts
     const { voters } = meshLog.log.status()
-    const others = this.#liveMembers()
-      .map(({ peerId }) => asPeerId(peerId))
-      .filter(peer => peer !== transport.self)
+    const others = transport
+      .linkedPeers()
+      .filter(peer => meshLog.state.members.member(peer)?.state === 'up' && files.isAlive(peer))
       .sort((a, b) => Number(voters.includes(b)) - Number(voters.includes(a)))
     return degradedLinks(transport, others)
   }

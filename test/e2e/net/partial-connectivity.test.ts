@@ -23,7 +23,9 @@ test('a peer that is cut from the leader is named by the others, and its client 
   expect((await stranded.status()).name).not.toBe(cutOff!.name)
   const report = await waitFor('the pair to be reported', async () => {
     const now = await watching.report()
-    return now.connectivity.pairs.some(({ state }) => state === 'broken') && now
+    // An overloaded peer may miss its leader for longer before it is named.
+    const isNamed = checkOf(now).reasons.join().includes('cannot hear the leader')
+    return isNamed && now.connectivity.pairs.some(({ state }) => state === 'broken') && now
   })
   expect(report.connectivity.pairs).toContainEqual({
     peers: [leader.name, cutOff!.name].sort(),
