@@ -169,7 +169,7 @@ export class Membership {
     return this.#tickAtMs
   }
 
-  /** The live members that this peer probes. */
+  /** The live members that this peer probes. @internal */
   neighbours(): PeerId[] {
     return this.#neighbours.list()
   }

@@ -93,6 +93,11 @@ export class PeerMembership {
     })
     this.#meshLog.onRestored(onChange)
     this.#transport.setWantedPeers(() => this.#present())
+    // An election must not wait for handshakes.
+    this.#transport.keepConnected(() => {
+      const { voters } = this.#meshLog.log.status()
+      return voters.includes(this.#transport.self) ? voters : []
+    })
     // A peer that joins is alive in gossip before the log has it, and may need a relay to ask the leader.
     this.#transport.setMembers(
       peer =>

@@ -3,6 +3,7 @@ import { runs } from '../../support/test-mode.ts'
 import { MemberCrowd } from './member-crowd.ts'
 import { churnLoad, healing, idleLoad, powerCut } from './member-measures.ts'
 import { asPeerId } from '../../../src/base/index.ts'
+import { neighboursOf } from '../../../src/net/libp2p/connection-policy.ts'
 
 const LARGE = { peers: runs(40, 100), seed: 77 }
 
@@ -16,6 +17,15 @@ test('an idle peer wakes once a second, and makes no new connections', () => {
   const { ticks, busiest } = idleLoad(LARGE, 60_000)
   expect(ticks).toBeLessThan(1.1)
   expect(busiest.handshakes).toBe(0)
+})
+
+test('probes use the connections that the transport keeps', () => {
+  const crowd = settled()
+  const peers = Array.from({ length: crowd.size }, (_, place) => crowd.peer(place))
+  for (const [place, peer] of peers.entries()) {
+    const kept = neighboursOf(peer, peers, { fullMeshMax: 10, hasFailed: () => false })
+    expect(new Set(crowd.machine(place).neighbours())).toEqual(kept)
+  }
 })
 
 test('a death and a join cost a few handshakes', () => {
