@@ -73,7 +73,10 @@ export class BlockService implements Disposable {
     transport.handle(blockCopy, async ({ head, signal, onProgress }) =>
       this.copy(head, { signal, onProgress }),
     )
-    transport.handle(blockDelete, async ({ head: { blockId, appliedIndex } }) => {
+    transport.handle(blockDelete, async ({ head: { blockId, appliedIndex }, signal }) => {
+      // A learner gets entries in batches, so it is usually behind the leader.
+      if (this.#ports.appliedIndex() < appliedIndex)
+        await this.#ports.readBarrier({ signal }).catch(() => undefined)
       if (this.#ports.appliedIndex() < appliedIndex) return { deleted: false }
       // A block that no file needs any more is left to the orphan collector: readers of a removed file may still read it.
       const dispensable = this.#ports.namespace().isReferenced(blockId) && this.isSurplus(blockId)

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../base/index.ts'
+import { adaptiveTimeout, slowdown, type PeerId } from '../../base/index.ts'
 import { ignoreRejection } from '../file-ports.ts'
 import type { HedgePolicy } from './hedge-policy.ts'
 
@@ -15,7 +15,8 @@ export interface HedgedStreamParts {
   policy: HedgePolicy
   /** The holder with which to hedge from byte `at`, if any. */
   spare(at: number): PeerId | undefined
-  rttMs(peer: PeerId): number
+  /** Undefined for a peer that has to be dialled first. */
+  rttMs(peer: PeerId): number | undefined
   /** The holder was overtaken by another one. */
   onSlow(peer: PeerId): void
   /** One of two racing holders failed. */
@@ -36,6 +37,8 @@ interface Source {
 const STALL_MS = 1_000
 /** A request, and the credit for its reply's body. */
 const FIRST_BYTES_ROUND_TRIPS = 2
+/** The time allowed for a dial, so that a hedge does not add a second handshake to the first. */
+const DIAL_MS = 250
 
 type Answer = { source: Source; chunk: Uint8Array | undefined } | { source: Source; error: unknown }
 
@@ -63,15 +66,14 @@ export class HedgedStream implements Disposable {
     const { policy } = this.#parts
     const beganMs = performance.now()
     const source = this.#source
-    let waitMs =
-      policy.delayMs + (this.#first ? FIRST_BYTES_ROUND_TRIPS * this.#parts.rttMs(source.peer) : STALL_MS)
+    let waitMs = policy.delayMs + (this.#first ? this.#startMs(source.peer) : STALL_MS)
     let answer: Answer | undefined
     while (answer === undefined && waitMs > 0) {
       answer = await this.#within(this.#ask(source), waitMs)
-      waitMs = source.movedMs + STALL_MS - performance.now()
+      waitMs = STALL_MS - (performance.now() - source.movedMs) / slowdown()
     }
     answer ??= await this.#hedge(at)
-    if (this.#first) policy.observe(performance.now() - beganMs)
+    if (this.#first) policy.observe((performance.now() - beganMs) / slowdown())
     this.#first = false
     answer.source.answer = undefined
     if ('error' in answer) throw answer.error
@@ -80,6 +82,11 @@ export class HedgedStream implements Disposable {
 
   [Symbol.dispose](): void {
     this.#end(this.#source)
+  }
+
+  #startMs(peer: PeerId): number {
+    const rttMs = this.#parts.rttMs(peer)
+    return rttMs === undefined ? DIAL_MS : FIRST_BYTES_ROUND_TRIPS * rttMs
   }
 
   /** Races the current holder, which is late, against a spare. */
@@ -144,11 +151,11 @@ export class HedgedStream implements Disposable {
 
   async #within(answer: Promise<Answer>, timeoutMs: number): Promise<Answer | undefined> {
     const late = Promise.withResolvers<undefined>()
-    const timer = setTimeout(() => late.resolve(undefined), timeoutMs)
+    const timer = adaptiveTimeout(() => late.resolve(undefined), timeoutMs)
     try {
       return await Promise.race([answer, late.promise])
     } finally {
-      clearTimeout(timer)
+      timer.clear()
     }
   }
 }

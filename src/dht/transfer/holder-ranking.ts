@@ -5,6 +5,8 @@ import type { RingPeer } from '../slots/ring.ts'
 
 /** How long a slow holder is deprioritized. */
 const SLOW_MS = 10_000
+/** A dial counts as this many reads in flight, so a holder without a connection is asked once the others are busy. */
+const DIAL_READS = 1.5
 
 /**
  * Orders the peers to read a block from: this peer; live holders on the same host, in the same zone, then elsewhere,
@@ -35,9 +37,9 @@ export class HolderRanking {
     const ranked = shuffled(this.#ports.random, [...holders, ...others]).map(peer => ({
       peer,
       rank: this.#rank(peer, holders.has(peer), self, peers.get(peer), nowMs),
-      inFlight: this.#inFlight.get(peer) ?? 0,
+      load: (this.#inFlight.get(peer) ?? 0) + (this.#ports.transport.linkTo(peer) ? 0 : DIAL_READS),
     }))
-    return ranked.sort((a, b) => a.rank - b.rank || a.inFlight - b.inFlight).map(({ peer }) => peer)
+    return ranked.sort((a, b) => a.rank - b.rank || a.load - b.load).map(({ peer }) => peer)
   }
 
   /** The best-ranked live holder that `mayAsk` accepts. */

@@ -1,10 +1,10 @@
-import { ShoalError, timerMs, untilAborted } from '../../base/index.ts'
+import { adaptiveTimeout, ShoalError, untilAborted, type AdaptiveTimeout } from '../../base/index.ts'
 
 /** An idle timeout for a stream. Time spent in the consumer does not count. */
 export class IdleTimeout {
   readonly #what: string
   readonly #idleMs: number
-  #timer: NodeJS.Timeout | undefined
+  #timer: AdaptiveTimeout | undefined
 
   constructor(what: string, idleMs: number) {
     this.#what = what
@@ -26,10 +26,11 @@ export class IdleTimeout {
     // One timer and one signal serve all chunks, of which a block has hundreds.
     const idle = new AbortController()
     let isWaiting = true
-    using timer = setTimeout(() => {
+    const timer = adaptiveTimeout(() => {
       if (isWaiting)
         idle.abort(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} stalled for ${timeoutMs} ms`))
-    }, timerMs(timeoutMs))
+    }, timeoutMs)
+    using _ = { [Symbol.dispose]: () => timer.clear() }
     this.#timer = timer
     for await (const chunk of untilAborted(source, AbortSignal.any([signal, idle.signal]))) {
       isWaiting = false

@@ -5,7 +5,7 @@ import type { FileServicePorts } from '../file-ports.ts'
 const SLOW_FACTOR = 3
 
 /**
- * The order in which other owners pass a block on. The last one sends nothing, so slow, relayed and unconnected peers come
+ * The order in which other owners pass a block on. The last one sends nothing, so slow, relayed and unreachable peers come
  * last. Peers of one zone and one host are neighbours, the writer's own first, so that the bytes enter each only once.
  */
 export function pipelineOrder(
@@ -24,7 +24,7 @@ export function pipelineOrder(
   const best = Math.max(...links.values().map(link => link?.bytesPerSecond ?? 0))
   const rank = (peer: PeerId): number => {
     const link = links.get(peer)
-    if (link === undefined) return 2
+    if (link === undefined) return transport.isUnreachable?.(peer) === false ? 0 : 2
     return link.relay !== undefined || (link.bytesPerSecond ?? best) * SLOW_FACTOR < best ? 1 : 0
   }
   return near.sort((a, b) => rank(a) - rank(b))

@@ -1,8 +1,9 @@
 import {
+  adaptiveTimeout,
   asFileId,
   collect,
   ShoalError,
-  timerMs,
+  type AdaptiveTimeout,
   type BlockId,
   type Incoming,
   type Transport,
@@ -33,7 +34,7 @@ export class ReplicaService implements Disposable {
   readonly #options: FileOptions
   readonly #hops = new Map<BlockId, PipelineHop>()
   /** Hops that have lost their predecessor, oldest first. */
-  readonly #waiting = new Map<PipelineHop, NodeJS.Timeout>()
+  readonly #waiting = new Map<PipelineHop, AdaptiveTimeout>()
   /** By block and successor. */
   readonly #onAcks = new Map<string, (bytes: number) => void>()
 
@@ -120,7 +121,7 @@ export class ReplicaService implements Disposable {
     this.#endWait(hop)
     this.#waiting.set(
       hop,
-      setTimeout(() => hop.abort(), timerMs(this.#options.ackTimeoutMs)),
+      adaptiveTimeout(() => hop.abort(), this.#options.ackTimeoutMs),
     )
     const [oldest] = this.#waiting.keys()
     if (oldest === undefined || this.#waiting.size <= WAITING_MAX) return
@@ -129,7 +130,7 @@ export class ReplicaService implements Disposable {
   }
 
   #endWait(hop: PipelineHop): void {
-    clearTimeout(this.#waiting.get(hop))
+    this.#waiting.get(hop)?.clear()
     this.#waiting.delete(hop)
   }
 

@@ -1,4 +1,4 @@
-import { invariant, ShoalError, toWire, type BlockId, type PeerId } from '../../base/index.ts'
+import { invariant, ShoalError, slowdown, toWire, type BlockId, type PeerId } from '../../base/index.ts'
 import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { ACK_BYTES, type ReplicaOutcome } from '../messages/block-messages.ts'
 import { Tee } from './tee.ts'
@@ -153,7 +153,7 @@ export class Replicator {
       (error: unknown) => this.#onEnded(route, [failureOf(to, error)]),
     )
     const everyMs = Math.min(options.replicaStallMs, options.lateReplicaMs, options.ackTimeoutMs) / CHECKS
-    this.#timer ??= setInterval(() => this.#dropStalled(everyMs), everyMs)
+    this.#timer ??= setInterval(() => this.#dropStalled(everyMs / slowdown()), everyMs)
   }
 
   /** Resolves when the buffer can accept more (backpressure). The chunk must not be modified afterwards. */
@@ -218,7 +218,7 @@ export class Replicator {
     else this.#onAcked()
   }
 
-  /** Counts timer ticks rather than elapsed time, so that a local pause is not blamed on other peers. */
+  /** Counts timer ticks rather than elapsed time, so that a local pause or overload is not blamed on other peers. */
   #dropStalled(elapsedMs: number): void {
     for (const route of this.#routes) {
       const dueBytes = route.isPipeline ? this.bytes - (this.bytes % ACK_BYTES) : this.bytes

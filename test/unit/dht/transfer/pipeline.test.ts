@@ -208,7 +208,7 @@ describe('a pipeline', () => {
     }
   })
 
-  it('has slow and unconnected peers last, and those of one host together', async () => {
+  it('has slow and unreachable peers last, and those of one host together', async () => {
     await start()
     const { transport } = mesh.peer('dan')
     const hosts = { dan: 'x', a: 'y', b: 'z', c: 'y', d: 'x', slow: 'x', gone: 'x' }
@@ -223,5 +223,7 @@ describe('a pipeline', () => {
     )
     const owners = ['gone', 'slow', 'a', 'b', 'c', 'd'].map(name => asPeerId(name))
     expect(pipelineOrder({ transport, peers: () => peers }, owners).join(' ')).toBe('d a c b slow gone')
+    Object.assign(transport, { isUnreachable: () => false })
+    expect(pipelineOrder({ transport, peers: () => peers }, owners).join(' ')).toBe('gone d a c b slow')
   })
 })
