@@ -1,5 +1,6 @@
 import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
+import { disableHelperThreads } from '../base/helper-thread.ts'
 
 let isTuned = false
 
@@ -24,6 +25,8 @@ export function tuneForStreams(memoryBytes = Infinity): void {
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString(`--min-semi-space-size=${WORKER_SEMI_SPACE_MIB}`)
   growHeaps(memoryBytes)
+  // Each has a heap of its own.
+  if (memoryBytes < SMALL_BYTES) disableHelperThreads()
 }
 
 /** Raises only the heap growth factor, for a process that runs tasks. @param memoryBytes Its peer's memory budget. */

@@ -2,9 +2,9 @@ import { constants } from 'node:fs'
 import { ShoalError, untilAborted, type BlockId } from '../../base/index.ts'
 import { CHECKSUMS_SUFFIX, corruptReplica, encodeChecksums, type BlockChecksums } from './block-file.ts'
 import type { BlockWriteOptions } from './block-store.ts'
-import { RunningChecksums } from './running-checksums.ts'
 import { writeAll, type StoreDisk } from './store-disk.ts'
 import { WRITE_THROUGH, type OpenFlags, type StoreFile } from './store-fs.ts'
+import { DeferredChecksums } from './stream-checksums.ts'
 
 export interface BlockFileOptions {
   expect: BlockWriteOptions['expect']
@@ -84,7 +84,7 @@ async function fill(
   { sizeBytesMax, signal }: BlockFileOptions,
   write: (batch: Uint8Array[]) => Promise<void>,
 ): Promise<{ checksums: BlockChecksums; rest: Uint8Array[] }> {
-  const sums = new RunningChecksums()
+  using sums = new DeferredChecksums({ withCrcs: true })
   let batch: Uint8Array[] = []
   let batchBytes = 0
   let spaceCheckedAt = 0
@@ -108,11 +108,12 @@ async function fill(
           limitBytes: sizeBytesMax,
         })
       }
-      sums.add(chunk)
+      sums.push(chunk)
       batch.push(chunk)
       batchBytes += chunk.length
       if (batchBytes < WRITE_BYTES) continue
       await flush()
+      await sums.drain()
       if (sums.sizeBytes - spaceCheckedAt < SPACE_CHECK_BYTES) continue
       spaceCheckedAt = sums.sizeBytes
       await disk.do('write', blockId, () => disk.checkSpace(0))
@@ -123,7 +124,7 @@ async function fill(
     await inFlight.catch(() => undefined)
   }
   await inFlight
-  return { checksums: sums.finish(), rest: batch }
+  return { checksums: await sums.finish(), rest: batch }
 }
 
 function check(

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError } from '../../base/errors.ts'
 
 /**
  * A block on disk is two files: the data, byte for byte, and its checksums beside it. This file knows their format and

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { asBlockId, ShoalError, type AbortOptions, type BlockId, inParallel } from '../../base/index.ts'
 import { loadChecksums, readBlockFiles, readSmallBlocks } from './block-file-reader.ts'
@@ -21,6 +20,7 @@ import type {
 import { BLOCK_STORE_DEFAULTS, type BlockStoreOptions } from '../config.ts'
 import type { PackEntry } from './pack-file.ts'
 import { PROBE_PREFIX, StoreDisk } from './store-disk.ts'
+import { DeferredChecksums } from './stream-checksums.ts'
 import type { StoreFs } from './store-fs.ts'
 
 export interface DiskBlockStoreOptions extends Partial<BlockStoreOptions> {
@@ -264,9 +264,10 @@ export class DiskBlockStore implements BlockStore {
   }
 
   async verify(blockId: BlockId, { signal, pace }: BlockVerifyOptions = {}): Promise<StoredBlock> {
-    const hash = createHash('sha256')
+    using sums = new DeferredChecksums({ withCrcs: false })
     for await (const chunk of this.#read(blockId, { signal })) {
-      hash.update(chunk)
+      sums.push(chunk)
+      await sums.drain()
       await pace?.(chunk.length)
     }
     const { sizeBytes, sha256 } = await this.#checksums(blockId)
@@ -275,7 +276,7 @@ export class DiskBlockStore implements BlockStore {
     const { size } = isPacked
       ? { size: sizeBytes }
       : await this.#disk.do('stat', blockId, () => this.#disk.fs.stat(path))
-    if (hash.digest('hex') !== sha256 || size !== sizeBytes) {
+    if ((await sums.finish()).sha256 !== sha256 || size !== sizeBytes) {
       throw corruptReplica(blockId, this.#disk.peer, 'its size or SHA-256 is not that of the write')
     }
     // The block may have been deleted while it was read: then this peer must not say that it has it.

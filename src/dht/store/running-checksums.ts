@@ -7,10 +7,20 @@ export class RunningChecksums {
   readonly #hash = createHash('sha256')
   readonly #crcs: number[] = []
   #crc = 0
+  readonly #withCrcs: boolean
   sizeBytes = 0
+
+  /** Without CRCs, `finish` gives only the size and the SHA-256. */
+  constructor({ withCrcs } = { withCrcs: true }) {
+    this.#withCrcs = withCrcs
+  }
 
   add(bytes: Uint8Array): void {
     this.#hash.update(bytes)
+    if (!this.#withCrcs) {
+      this.sizeBytes += bytes.length
+      return
+    }
     for (let at = 0; at < bytes.length;) {
       const remaining = CHUNK_BYTES - (this.sizeBytes % CHUNK_BYTES)
       const part = bytes.subarray(at, at + remaining)
@@ -22,7 +32,7 @@ export class RunningChecksums {
   }
 
   finish(): BlockChecksums {
-    if (this.sizeBytes % CHUNK_BYTES !== 0) this.#endChunk()
+    if (this.#withCrcs && this.sizeBytes % CHUNK_BYTES !== 0) this.#endChunk()
     const { sizeBytes } = this
     return {
       sizeBytes,

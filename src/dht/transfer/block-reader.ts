@@ -1,5 +1,4 @@
-import { createHash, type Hash } from 'node:crypto'
-import { hasCode, ShoalError, sleep, type AbortOptions, type PeerId } from '../../base/index.ts'
+import { Backoff, hasCode, ShoalError, type AbortOptions, type PeerId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import { HedgePolicy, type ReadCounts } from './hedge-policy.ts'
@@ -10,6 +9,7 @@ import { SmallBlockReader, type BadReplicaListener } from './small-block-reader.
 import { blockRead } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { isBadReplica } from '../store/block-store.ts'
+import { streamChecksums, type StreamChecksums } from '../store/stream-checksums.ts'
 
 export interface BlockRange extends AbortOptions {
   /** First byte. @default 0 */
@@ -59,10 +59,14 @@ export class BlockReader {
       bad: new Set(),
       failures: new Map(),
     }
+    using _ = { [Symbol.dispose]: () => endHash(progress) }
+    // Jitter shortens a delay by up to half.
+    const retryMs = 2 * this.#options.readRetryMs
+    const backoff = new Backoff({ minMs: retryMs, maxMs: retryMs })
     let round = 0
     while (progress.at < end) {
       if (round === this.#options.readRounds) throw this.#unavailable(path, block, progress.failures)
-      if (round > 0) await sleep(this.#options.readRetryMs, signal === undefined ? {} : { signal })
+      if (round > 0) await backoff.wait({ signal })
       round++
       for (const peer of this.#ranking.order(block)) {
         if (progress.bad.has(peer) || progress.at >= end) continue
@@ -111,18 +115,18 @@ export class BlockReader {
           throw corrupt(block, stream.peer, 'it has too many bytes')
       } catch (error) {
         // The holder has verified the buffered chunk, so yield it, unless it is the last, which needs the hash check.
-        if (held !== undefined && at < progress.end) yield deliver(progress, held)
+        if (held !== undefined && at < progress.end) yield await deliver(progress, held)
         throw error
       }
       if (chunk === undefined) break
-      if (held !== undefined) yield deliver(progress, held)
+      if (held !== undefined) yield await deliver(progress, held)
       // Local reads are already verified on this machine, and a range cannot be checked against the block's hash.
       else if (progress.at === 0 && progress.whole && stream.peer !== this.#ports.transport.self)
-        progress.hash = createHash('sha256')
+        progress.hash ??= streamChecksums(block.sizeBytes, { withCrcs: false })
       held = chunk
     }
     if (held === undefined) return
-    if (typeof progress.hash === 'object' && progress.hash.update(held).digest('hex') !== block.sha256) {
+    if (typeof progress.hash === 'object' && (await digest(progress.hash, held)) !== block.sha256) {
       // Failing over is possible only if nothing has been yielded yet.
       progress.hash = progress.at === 0 ? undefined : 'contradicted'
       throw corrupt(block, stream.peer, 'its bytes differ from the SHA-256 that was committed')
@@ -159,7 +163,11 @@ export class BlockReader {
         if (spare !== undefined) tried.add(spare)
         return spare
       },
-      rttMs: (source: PeerId) => this.#ports.transport.linkTo(source)?.rttMs ?? 0,
+      rttMs: (source: PeerId) => {
+        const { transport } = this.#ports
+        const link = source === transport.self ? {} : transport.linkTo(source)
+        return link && (link.rttMs ?? 0)
+      },
       onSlow: (slow: PeerId) => this.#ranking.onSlow(slow),
       onFailed: (failed: PeerId, error: unknown) => this.#onFailed(failed, block, progress, error),
     }
@@ -219,17 +227,26 @@ interface Progress {
   /** True when all bytes of the block are read. */
   whole: boolean
   /** SHA-256 of the bytes yielded so far; undefined if the read is not verified as a whole. */
-  hash: Hash | 'contradicted' | undefined
+  hash: StreamChecksums | 'contradicted' | undefined
   /** Holders with a bad replica. */
   bad: Set<PeerId>
   /** By holder: what went wrong. */
   failures: Map<PeerId, string>
 }
 
-function deliver(progress: Progress, chunk: Uint8Array): Uint8Array {
+async function deliver(progress: Progress, chunk: Uint8Array): Promise<Uint8Array> {
+  if (typeof progress.hash === 'object') await progress.hash.add(chunk)
   progress.at += chunk.length
-  if (typeof progress.hash === 'object') progress.hash.update(chunk)
   return chunk
+}
+
+async function digest(hash: StreamChecksums, last: Uint8Array): Promise<string> {
+  await hash.add(last)
+  return (await hash.finish()).sha256
+}
+
+function endHash({ hash }: Progress): void {
+  if (typeof hash === 'object') hash[Symbol.dispose]()
 }
 
 function corrupt(block: BlockStatus, peer: PeerId, reason: string): ShoalError {

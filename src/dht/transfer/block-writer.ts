@@ -1,4 +1,3 @@
-import { createHash, type Hash } from 'node:crypto'
 import {
   raceAbort,
   ShoalError,
@@ -11,6 +10,7 @@ import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { blockAbort } from '../messages/block-messages.ts'
 import { Rendezvous, slotOf } from '../slots/ring.ts'
+import { DeferredChecksums } from '../store/stream-checksums.ts'
 import type { BlockService } from './block-service.ts'
 import { pipelineOrder } from './pipeline-order.ts'
 import {
@@ -73,7 +73,7 @@ export class BlockWriter {
   #enough: number
   readonly #failures: ReplicaFailure[] = []
   /** Absent when this peer's own store computes the hash of the very same bytes. */
-  #hash: Hash | undefined
+  #hash: DeferredChecksums | undefined
   #isStarted = false
   #pipeline: PeerId[] = []
 
@@ -100,7 +100,7 @@ export class BlockWriter {
     )
     this.#enough = this.#required
     const isHashed = plan.sha256 !== undefined || this.#targets.includes(ports.transport.self)
-    this.#hash = isHashed ? undefined : createHash('sha256')
+    this.#hash = isHashed ? undefined : new DeferredChecksums({ withCrcs: false })
     const { blockId, path, leaseIndex } = plan
     this.#replicator = new Replicator({
       block: { blockId, path, leaseIndex },
@@ -126,12 +126,13 @@ export class BlockWriter {
 
   /** Resolves when every owner can accept more (backpressure). The chunk must not be modified afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
-    this.#hash?.update(chunk)
+    this.#hash?.push(chunk)
     if (this.#replicator.bytes + chunk.length > SMALL_BLOCK_BYTES) this.#start({ isSmall: false })
     await this.#replicator.write(chunk)
     const { live } = this.#replicator
     if (this.#isStarted && (live === 0 || live + this.#spares.length < this.#required))
       throw this.#underReplicated(0)
+    await this.#hash?.drain()
   }
 
   /** Ends the block, and waits for every owner that is making progress. */
@@ -143,7 +144,7 @@ export class BlockWriter {
       this.#start({ isSmall: true })
       if (replicator.live === 0) throw this.#underReplicated(0)
       const outcomes = await raceAbort(replicator.settled, signal)
-      const { sha256, holders } = this.#verified(outcomes.filter(outcome => 'sha256' in outcome))
+      const { sha256, holders } = await this.#verified(outcomes.filter(outcome => 'sha256' in outcome))
       await this.#copyToSpares(sha256, holders, signal)
       if (holders.length < this.#required) throw this.#underReplicated(holders.length)
       const order = new Map(this.#targets.map((peer, position) => [peer, position]))
@@ -159,6 +160,7 @@ export class BlockWriter {
 
   abort(error: Error): void {
     this.#replicator.abort(error)
+    this.#hash?.[Symbol.dispose]()
     // Otherwise the pipeline's peers would wait for its recovery.
     for (const peer of this.#pipeline.splice(0))
       this.#ports.transport.send(peer, blockAbort, { blockId: this.#plan.blockId })
@@ -189,9 +191,9 @@ export class BlockWriter {
 
   /** Replaces the failed local store's hash. Agreement within a pipeline proves little, as all copy its first peer. */
   #hashLocally(): void {
-    if (this.#hash !== undefined || !this.#replicator.isReplayable) return
-    this.#hash = createHash('sha256')
-    for (const chunk of this.#replicator.chunks) this.#hash.update(chunk)
+    if (this.#hash !== undefined || this.#plan.sha256 !== undefined || !this.#replicator.isReplayable) return
+    this.#hash = new DeferredChecksums({ withCrcs: false })
+    for (const chunk of this.#replicator.chunks) this.#hash.push(chunk)
   }
 
   #recordFailure(failure: ReplicaFailure): void {
@@ -238,9 +240,9 @@ export class BlockWriter {
   }
 
   /** The block's hash, and the peers whose replicas match it. */
-  #verified(replicas: readonly StoredReplica[]): { sha256: string; holders: PeerId[] } {
+  async #verified(replicas: readonly StoredReplica[]): Promise<{ sha256: string; holders: PeerId[] }> {
     const own = replicas.find(({ peer }) => peer === this.#ports.transport.self)
-    const truth = this.#plan.sha256?.() ?? this.#hash?.digest('hex') ?? own?.sha256
+    const truth = this.#plan.sha256?.() ?? (await this.#hash?.finish())?.sha256 ?? own?.sha256
     const sha256 = truth ?? replicas[0]?.sha256
     const good = replicas.filter(each => each.sha256 === sha256 && each.bytes === this.#replicator.bytes)
     // Without a local hash, conflicting replies cannot be resolved.

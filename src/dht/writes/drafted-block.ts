@@ -13,7 +13,7 @@ interface DraftedBlockParts {
   sink: ReplicaSink
 }
 
-const READ_BYTES = 512 * 1024
+const READ_BYTES = 2 ** 20
 
 /**
  * A block that a worker writes to a draft. This peer tails the draft and sends it to the other owners, whose hashes

@@ -1,8 +1,8 @@
-import type { TLSSocket } from 'node:tls'
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream } from '@libp2p/utils'
 import { raceAbort } from '../../base/index.ts'
 import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts'
+import type { SecureSocket } from './threaded-tls.ts'
 
 /**
  * Makes an encrypted socket a connection of libp2p. When either it or the TCP connection below ends, the other one
@@ -10,10 +10,10 @@ import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts
  */
 export class SecuredStream extends AbstractMessageStream {
   readonly #below: MessageStream
-  readonly #socket: TLSSocket
+  readonly #socket: SecureSocket
   readonly #ended = Promise.withResolvers<void>()
 
-  constructor(below: MessageStream, socket: TLSSocket) {
+  constructor(below: MessageStream, socket: SecureSocket) {
     super({ log: below.log, direction: below.direction, inactivityTimeout: below.inactivityTimeout })
     this.#below = below
     this.#socket = socket

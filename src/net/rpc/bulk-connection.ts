@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, slowdown } from '../../base/index.ts'
 import type { ChannelLimits } from '../config.ts'
 import { decodeCredit, encodeFrame, FRAME, FrameParser } from './frame-codec.ts'
 import type { FrameKind } from './frame-codec.ts'
@@ -28,12 +28,16 @@ export interface BulkConnectionOptions {
   limits: ChannelLimits
   /** Set by the dialler: the token from the listener's hello on the control connection. */
   token?: string | undefined
+  /** Set by a dialler that asked for TLS threads. @default false */
+  isThreaded?: boolean
   /** The channel of a token; undefined when it has closed. */
   ownerOf(token: string): BulkOwner | undefined
 }
 
 /** An END frame with this id starts a graceful shutdown, like HTTP/2's GOAWAY. Exchange ids start at 1. */
 const GOODBYE = 0
+/** The largest DATA payload of a threaded connection. Its hellos offer this in their ids, which 0.3.0 ignores and leaves 0. */
+const LARGE_DATA_BYTES = 2 ** 20
 
 /**
  * The second connection of a pair. It carries nothing but the bytes of large bodies, in both directions. When it is idle the
@@ -57,11 +61,18 @@ export class BulkConnection {
     this.#options = options
     const onFailure = (error: Error): void => this.#abort(error)
     this.writer = new FrameWriter({ port, remote, outboundBytesMax: limits.outboundBytesMax, onFailure })
-    this.#timer = setTimeout(() => this.#onSilent(limits.helloTimeoutMs), limits.helloTimeoutMs).unref()
-    const parser = new FrameParser(limits, {
-      onFrame: (kind, id, payload) => this.#onFrame(kind, id, payload),
-      onData: (id, bytes) => this.#onFrame(FRAME.data, id, bytes),
-    })
+    this.#timer = setTimeout(
+      () => this.#onSilent(limits.helloTimeoutMs),
+      limits.helloTimeoutMs * slowdown(),
+    ).unref()
+    const dataBytesMax = Math.max(limits.dataBytesMax, LARGE_DATA_BYTES)
+    const parser = new FrameParser(
+      { ...limits, dataBytesMax },
+      {
+        onFrame: (kind, id, payload) => this.#onFrame(kind, id, payload),
+        onData: (id, bytes) => this.#onFrame(FRAME.data, id, bytes),
+      },
+    )
     port.onBytes(bytes => {
       if (this.#state === 'closed') return
       this.#open?.watch.onReceived(bytes.byteLength)
@@ -72,12 +83,17 @@ export class BulkConnection {
       }
     })
     port.onClose(error => this.#shut(error ?? new Error('the bulk connection closed')))
-    if (token !== undefined) this.writer.write(encodeFrame(FRAME.hello, 0, Buffer.from(token)))
+    if (token !== undefined)
+      this.writer.write(encodeFrame(FRAME.hello, this.isThreaded ? LARGE_DATA_BYTES : 0, Buffer.from(token)))
   }
 
   /** True while further bodies may move here. */
   get takesBodies(): boolean {
     return this.#state === 'open'
+  }
+
+  get isThreaded(): boolean {
+    return this.#options.isThreaded ?? false
   }
 
   beginBody(): void {
@@ -108,13 +124,14 @@ export class BulkConnection {
 
   #onFrame(kind: FrameKind, id: number, payload: Uint8Array): void {
     if (this.#state === 'closed') return
-    if (this.#open === undefined) return this.#onHello(kind, payload)
+    if (this.#open === undefined) return this.#onHello(kind, id, payload)
     const { owner } = this.#open
     const { meter } = this.writer
     if (kind === FRAME.ping) {
       meter.rate.onPing(id)
-      this.writer.control(encodeFrame(FRAME.pong, 0))
+      this.writer.control(encodeFrame(FRAME.pong, meter.rate.pongId()))
     } else if (kind === FRAME.pong) {
+      meter.rate.onPong(id)
       // Mere pings do not count, or they would keep a dead control connection alive.
       if (meter.onPong(performance.now())) owner.onProgress(0)
     } else if (kind === FRAME.moved) {
@@ -130,19 +147,21 @@ export class BulkConnection {
     } else throw violation(`a frame of kind ${kind} on the bulk connection`)
   }
 
-  #onHello(kind: FrameKind, payload: Uint8Array): void {
+  #onHello(kind: FrameKind, offeredBytes: number, payload: Uint8Array): void {
     if (kind !== FRAME.hello) throw violation('the first frame is no hello')
     const { limits, token } = this.#options
     const owner = this.#options.ownerOf(token ?? Buffer.from(payload).toString())
     if (owner === undefined) return this.close()
     clearTimeout(this.#timer)
+    this.writer.joinedBytesMax = Math.min(offeredBytes, LARGE_DATA_BYTES)
     if (this.#isDialler) this.#timer = setInterval(() => this.#leaveIfIdle(), limits.bulkIdleMs).unref()
-    else this.writer.write(encodeFrame(FRAME.hello, 0))
+    else this.writer.write(encodeFrame(FRAME.hello, this.writer.joinedBytesMax))
     const watch = new LivenessMonitor({
       limits: { ...limits, idleLimitMs: limits.bulkSilenceLimitMs },
       restLimitMs: limits.bulkSilenceLimitMs,
       isBusy: () => this.#hasUnconfirmedBodies,
       ping: () => this.writer.ping(),
+      slowdown: () => owner.rate.slowdown,
       onSilent: limitMs => this.#onSilent(limitMs),
     })
     this.#open = { owner, watch }

@@ -1,3 +1,4 @@
+import { TrafficWindow } from '../../base/helper-thread.ts'
 import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
 import type { ChannelLimits } from '../config.ts'
 import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'
@@ -19,6 +20,9 @@ export interface BulkLaneOptions {
   /** Bodies were lost with the bulk connection, so the channel cannot go on. */
   onLoss(error: Error): void
 }
+
+/** Opens a bulk connection in the background. A threaded one is encrypted in TLS threads at both ends. */
+type BulkDial = (isThreaded: boolean) => void
 
 /** Frames of a body that have overtaken its beginning on the control connection. */
 interface Held {
@@ -43,6 +47,9 @@ export class BulkLane implements BulkOwner {
   /** Undefined when the remote takes no bulk connection. */
   #ask: (() => void) | undefined
   #askedMs = -Infinity
+  #dial: BulkDial | undefined
+  readonly #traffic = new TrafficWindow()
+  #threadedDialMs = -Infinity
   /** Bytes of large bodies that had to use the control connection. */
   #controlBodyBytes = 0
   #movedOut = 0
@@ -65,8 +72,9 @@ export class BulkLane implements BulkOwner {
    * @param dial Set for the dialler of the control connection, which is known to get through. The other end sends it a
    * request.
    */
-  enable(dial: (() => void) | undefined): void {
-    this.#ask = dial ?? (() => this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
+  enable(dial: BulkDial | undefined): void {
+    this.#dial = dial
+    this.#ask = () => (dial ? dial(false) : this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
   }
 
   /** This end, or the remote, has large bodies to send. */
@@ -91,6 +99,7 @@ export class BulkLane implements BulkOwner {
           bulk = this.#move(id, bytes.byteLength, sentBytes > bytes.byteLength)
           writer = bulk?.writer ?? writer
         }
+        if (bulk !== undefined) this.#onBulkBytes(bytes.byteLength)
         writer.data(id, bytes)
       },
       end: () => writer.control(encodeFrame(FRAME.end, id)),
@@ -132,6 +141,7 @@ export class BulkLane implements BulkOwner {
   }
 
   onProgress(receivedBytes: number): void {
+    this.#onBulkBytes(receivedBytes)
     this.#options.onProgress(receivedBytes)
   }
 
@@ -155,6 +165,17 @@ export class BulkLane implements BulkOwner {
 
   get #usable(): BulkConnection | undefined {
     return this.#connections.findLast(connection => connection.takesBodies)
+  }
+
+  /** Replaces a busy connection with a threaded one. The old one finishes its bodies, and closes when it is idle. */
+  #onBulkBytes(bytes: number): void {
+    if (this.#dial === undefined || this.#connections.length !== 1 || this.#usable?.isThreaded !== false)
+      return
+    const nowMs = performance.now()
+    if (!this.#traffic.add(bytes, nowMs) || nowMs - this.#threadedDialMs < this.#options.limits.bulkIdleMs)
+      return
+    this.#threadedDialMs = nowMs
+    this.#dial(true)
   }
 
   #move(id: number, bytes: number, hasBegun: boolean): BulkConnection | undefined {

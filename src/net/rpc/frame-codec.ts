@@ -25,6 +25,7 @@ export const FRAME = {
   cancel: 9,
   /** Answered by a pong, in order. Its id is the rate that its sender has measured, in KiB/s, or 0. */
   ping: 10,
+  /** Its id is its sender's slowdown in tenths, or 0. */
   pong: 11,
   /** One-way: no reply, no body. */
   note: 12,

@@ -58,6 +58,10 @@ export class FrameWriter {
   #batch: Uint8Array[] = []
   #batchBytes = 0
   #flushing: NodeJS.Immediate | undefined
+  /** Consecutive bytes of one body from this turn, which will share a frame. */
+  #joined: { id: number; parts: Uint8Array[]; bytes: number; turn: NodeJS.Immediate } | undefined
+  /** Above 0, a body's frames are joined up to this size, which the remote must accept. Its cost is per frame. */
+  joinedBytesMax = 0
 
   constructor(options: FrameWriterOptions) {
     this.#options = options
@@ -90,12 +94,14 @@ export class FrameWriter {
 
   /** Writes a whole frame. Called inside `whenWritable`. */
   write(frame: Uint8Array): void {
+    this.#writeJoined()
     this.#put(frame)
     this.#wrote(frame.byteLength)
   }
 
   /** Called inside `whenWritable`. */
   data(id: number, bytes: Uint8Array): void {
+    if (this.joinedBytesMax > 0) return this.#join(id, bytes)
     if (this.#options.paced !== true || bytes.byteLength <= SLICE_BYTES_MIN) return this.#dataFrame(id, bytes)
     const sliceBytes = Math.max(SLICE_BYTES_MIN, Math.floor(this.meter.windowBytes(clock()) / 4))
     for (let at = 0; at < bytes.byteLength && !this.#closed; at += sliceBytes) {
@@ -115,6 +121,7 @@ export class FrameWriter {
 
   /** Asks the remote for a pong, which confirms all that was written before. */
   ping(): void {
+    this.#writeJoined()
     const id = this.meter.ping(clock())
     if (id !== undefined) this.#put(encodeFrame(FRAME.ping, id))
   }
@@ -141,6 +148,36 @@ export class FrameWriter {
     this.#put(encodeHeader(FRAME.data, id, bytes.byteLength))
     this.#put(bytes)
     this.#wrote(bytes.byteLength)
+  }
+
+  #join(id: number, bytes: Uint8Array): void {
+    if (this.#joined?.id !== id || this.#joined.bytes + bytes.byteLength > this.joinedBytesMax)
+      this.#writeJoined()
+    const joined = (this.#joined ??= {
+      id,
+      parts: [],
+      bytes: 0,
+      turn: setImmediate(() => this.#writeJoined()),
+    })
+    const last = joined.parts.at(-1)
+    if (last?.buffer === bytes.buffer && last.byteOffset + last.byteLength === bytes.byteOffset)
+      joined.parts.splice(
+        -1,
+        1,
+        new Uint8Array(last.buffer, last.byteOffset, last.byteLength + bytes.byteLength),
+      )
+    else joined.parts.push(bytes)
+    joined.bytes += bytes.byteLength
+  }
+
+  #writeJoined(): void {
+    if (this.#joined === undefined) return
+    const { id, parts, bytes, turn } = this.#joined
+    this.#joined = undefined
+    clearImmediate(turn)
+    this.#put(encodeHeader(FRAME.data, id, bytes))
+    for (const part of parts) this.#put(part)
+    this.#wrote(bytes)
   }
 
   /** If this returns false, a drain or a pong will follow. */

@@ -2,8 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { bodyOf, collect, message, ShoalError } from '../../../../src/base/index.ts'
+import { HelperThread, TrafficWindow } from '../../../../src/base/helper-thread.ts'
 import { BULK_PROTOCOL } from '../../../../src/net/hello.ts'
 import type { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
+import { BulkLane } from '../../../../src/net/rpc/bulk-lane.ts'
+import { TRANSFERS_SOCKETS } from '../../../support/net/socket-transfer.ts'
 import { LinkedTransports } from '../../../support/net/linked-transports.ts'
 
 const MIB = 1 << 20
@@ -129,4 +132,29 @@ test('a refused peer loses both connections', async () => {
   await opensBulk(a, b)
   b.refuse([a.self])
   await until(() => expect([a, b].flatMap(({ host }) => host.getConnections())).toEqual([]))
+})
+
+test('a busy pair moves to a threaded connection, whose bodies stay whole and fail when it breaks', async () => {
+  await using net = new LinkedTransports()
+  const { a, b, taken } = await pair(net)
+  using serve = vi.spyOn(HelperThread.prototype, 'serve')
+  await opensBulk(a, b)
+  expect(serve).not.toHaveBeenCalled()
+  using _busy = vi.spyOn(TrafficWindow.prototype, 'add').mockReturnValue(true)
+  using attach = vi.spyOn(BulkLane.prototype, 'attach')
+  await fetches(a, b, 4 * MIB)
+  await until(() => expect(attach).toHaveBeenCalledTimes(2))
+  expect(serve).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 2 : 0)
+
+  await Promise.all([70_000, 4 * MIB, 3 * MIB].flatMap(bytes => [fetches(a, b, bytes), fetches(b, a, bytes)]))
+  await a.call(b.self, push, null, { body: bodyOf(DATA) })
+  expect(taken.bytes).toBe(DATA.length)
+  const body = (async function* () {
+    yield DATA
+    bulkOf(b)[1]!.abort(new Error('cut'))
+    yield DATA
+  })()
+  await expect(a.call(b.self, push, null, { body })).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
+  await until(() => expect(net.connectionsTo('b')).toBeLessThanOrEqual(1))
+  await fetches(a, b, MIB)
 })

@@ -1,0 +1,50 @@
+import { once } from 'node:events'
+import { MessageChannel } from 'node:worker_threads'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { HELPER_THREADS, HelperThread, TrafficWindow } from '../../../src/base/helper-thread.ts'
+
+function threadOf(onPort: string): HelperThread {
+  const source = `import { parentPort as p } from 'node:worker_threads'; p.on('message', ${onPort}); p.postMessage(0)`
+  return new HelperThread(new URL(`data:text/javascript,${source}`))
+}
+
+test('slow traffic never adds up to a thread', () => {
+  const { afterBytes, windowMs } = HELPER_THREADS
+  const window = new TrafficWindow()
+  expect([0, 2, 4, 4.5].map(at => window.add(afterBytes / 2, at * windowMs))).toEqual([
+    false,
+    false,
+    false,
+    true,
+  ])
+})
+
+test('a thread ends only when it has no channel, and starts again', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const thread = threadOf("port => port.on('message', () => {})")
+  for (let round = 0; round < 2; round++) {
+    const channel = new MessageChannel()
+    thread.serve(channel)
+    await vi.waitFor(() => expect(thread.state).toBe('ready'), { timeout: 20_000 })
+    vi.advanceTimersByTime(HELPER_THREADS.idleMs)
+    expect(thread.state).toBe('ready')
+    channel.port1.close()
+    await once(channel.port1, 'close')
+    vi.advanceTimersByTime(HELPER_THREADS.idleMs)
+    expect(thread.state).toBe('stopped')
+  }
+})
+
+test('a thread that fails closes its channels, and is not used again', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const thread = threadOf('() => { throw new Error() }')
+  const channel = new MessageChannel()
+  thread.serve(channel)
+  await once(
+    channel.port1.on('message', () => {}),
+    'close',
+  )
+  await vi.waitFor(() => expect(warn).toHaveBeenCalled(), { timeout: 20_000 })
+  expect(thread.state).toBe('unavailable')
+})
