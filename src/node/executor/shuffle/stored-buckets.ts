@@ -25,8 +25,6 @@ export class StoredBuckets {
   readonly sizeBytes: number = 0
   /** With the headers of the wire format. */
   readonly framedBytes: number
-  /** Combines the checksums of the outputs. */
-  readonly checksum: number = 0
   readonly #disk: Disk
   readonly #lost: (map: number) => Error
   /** Bytes are looked up when a bucket's turn comes, so that outputs can spill meanwhile. */
@@ -37,11 +35,15 @@ export class StoredBuckets {
     this.#found = found
     this.#disk = disk
     this.#lost = lost
-    for (const { output, start, end } of found) {
-      this.sizeBytes += end - start
-      this.checksum = (Math.imul(this.checksum, 31) + output.checksum) >>> 0
-    }
+    for (const { start, end } of found) this.sizeBytes += end - start
     this.framedBytes = this.sizeBytes + HEADER_BYTES * found.length
+  }
+
+  /** Combines the checksums of the outputs. */
+  get checksum(): number {
+    let sum = 0
+    for (const { output } of this.#found) sum = (Math.imul(sum, 31) + output.checksum) | 0
+    return sum >>> 0
   }
 
   /** Reads from the file that a piece names. */
