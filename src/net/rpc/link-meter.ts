@@ -22,6 +22,8 @@ const ASSUMED_BYTES_PER_MS = 2_500
 const PINGS_MAX = 1024
 /** From this slowdown of either end on, a sample measures the processors and not the link. */
 const OVERLOADED = 2
+/** A remote's report expires, so that a past spike does not delay the detection of its failure. */
+const SLOWDOWN_EXPIRY_MS = 8_000
 
 interface Ping {
   sentMs: number
@@ -38,11 +40,12 @@ export class LinkRate {
   /** The rate towards this end, as the remote has measured it. */
   #inbound: number | undefined
   /** The remote's slowdown, as its last pong reported it. */
-  #remoteSlowdown = 1
+  #reported = { slowdown: 1, atMs: 0 }
 
   /** The slowdown of the slower end. */
   get slowdown(): number {
-    return Math.max(slowdown(), this.#remoteSlowdown)
+    const isFresh = performance.now() - this.#reported.atMs < SLOWDOWN_EXPIRY_MS
+    return Math.max(slowdown(), isFresh ? this.#reported.slowdown : 1)
   }
 
   /** The rate of the slower direction. */
@@ -68,7 +71,7 @@ export class LinkRate {
 
   /** Reads the slowdown from a pong. Releases before 0.4.0 send 0. */
   onPong(id: number): void {
-    this.#remoteSlowdown = Math.min(id / 10, SLOWDOWN_MAX)
+    this.#reported = { slowdown: Math.min(id / 10, SLOWDOWN_MAX), atMs: performance.now() }
   }
 
   /** Adds a sample. */

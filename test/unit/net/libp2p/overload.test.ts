@@ -121,3 +121,12 @@ test.each(['this end', 'the remote'])('overload of %s is not measured as a slow 
   transfer(3_000, 1)
   expect(meter.link(4_000)).toEqual({ rttMs: 1, bytesPerSecond: 1e9 })
 })
+
+test("a remote's report of overload is bounded, and expires", () => {
+  vi.useFakeTimers()
+  const { rate } = new LinkMeter()
+  rate.onPong(0xffff_ffff)
+  expect(rate.slowdown).toBe(8)
+  vi.advanceTimersByTime(10_000)
+  expect(rate.slowdown).toBe(1)
+})
