@@ -30,8 +30,9 @@ export async function dialBulk(
   transports: TransportManager,
   control: Connection,
   signal: AbortSignal,
+  isThreaded: boolean,
 ): Promise<Stream> {
-  const options = { signal, muxerFactory: bulkMuxer }
+  const options = { signal, muxerFactory: bulkMuxer, isThreaded }
   const [stream] = (await transports.dial(control.remoteAddr, options)).streams
   if (stream === undefined) throw new Error('the bulk connection closed at once')
   return stream

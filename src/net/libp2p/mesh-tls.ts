@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { connect, createSecureContext, TLSSocket } from 'node:tls'
+import { createSecureContext } from 'node:tls'
 import type {
   ConnectionEncrypter,
   MessageStream,
@@ -12,6 +12,7 @@ import type {
 import { peerIdFromString } from '@libp2p/peer-id'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
 import { SecuredStream } from './secured-stream.ts'
+import { openTls, type SecureSocket } from './threaded-tls.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
 import { abortConnection, asError } from './abort-connection.ts'
 import { adaptiveTimeout, withDeadline, type AdaptiveTimeout } from '../../base/index.ts'
@@ -42,7 +43,8 @@ export function limitNegotiation(connection: MessageStream): void {
  * One certificate serves all connections of a process, as in go-libp2p.
  */
 export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
-  const secured = { ...TLS_OPTIONS, secureContext: createSecureContext({ ...certificate, ...TLS_OPTIONS }) }
+  const settings = { ...certificate, ...TLS_OPTIONS }
+  const secured = { ...settings, secureContext: createSecureContext(settings) }
   return () => {
     // Each protocol has its own queue, so that a client does not wait behind a crowd of peers.
     const inbound = new HandshakeQueue()
@@ -57,17 +59,17 @@ export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
       using permit = isServer ? await inbound.acquire() : undefined
       if (inner.destroyed) throw new Error('the connection closed before the TLS handshake')
       permit?.onAnswer()
-      const socket = isServer
-        ? new TLSSocket(inner, { ...secured, isServer, requestCert: true })
-        : connect({ socket: inner, ...secured })
-      inner.on('error', error => socket.destroy(error))
+      const isThreaded = 'isThreaded' in options && options.isThreaded === true
+      let socket: SecureSocket | undefined
+      inner.on('error', error => socket?.destroy(error))
       using signal = withDeadline('TLS handshake', HANDSHAKES.stepTimeoutMs, options.signal)
       try {
+        socket = await openTls(inner, { ...secured, isServer }, { isThreaded, signal })
         const remotePeer = await handshake(socket, options.remotePeer, signal)
         return { remotePeer, connection: new SecuredStream(connection, socket) }
       } catch (error) {
         const failure = asError(error)
-        socket.destroy()
+        socket?.destroy()
         connection.abort(failure)
         throw failure
       }
@@ -81,7 +83,7 @@ export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
 }
 
 async function handshake(
-  socket: TLSSocket,
+  socket: SecureSocket,
   expected: Libp2pPeerId | undefined,
   signal: AbortSignal,
 ): Promise<Libp2pPeerId> {

@@ -275,7 +275,7 @@ export class PeerChannels {
   }
 
   /** Without it, bodies stay on the control connection. */
-  async #dialBulk(path: Path): Promise<void> {
+  async #dialBulk(path: Path, isThreaded: boolean): Promise<void> {
     const { host, limits, closing, logger } = this.#init
     using permit = await this.#bulkDials.acquire()
     if (path.channel.closed) return
@@ -283,19 +283,21 @@ export class PeerChannels {
     using deadline = withDeadline(`bulk connection to ${path.peer}`, limits.bulkDialTimeoutMs, closing)
     try {
       const { transportManager } = host.services.internals()
-      this.#adoptBulk(path.peer, await dialBulk(transportManager, path.connection, deadline), path)
+      const stream = await dialBulk(transportManager, path.connection, deadline, isThreaded)
+      this.#adoptBulk(path.peer, stream, path, isThreaded)
     } catch (error) {
       logger.debug({ peer: path.peer, error }, 'no bulk connection')
     }
   }
 
   /** @param dialled the path that this peer has dialled it for */
-  #adoptBulk(peer: PeerId, stream: Stream, dialled?: Path): BulkConnection {
+  #adoptBulk(peer: PeerId, stream: Stream, dialled?: Path, isThreaded = false): BulkConnection {
     return new BulkConnection({
       port: streamPort(stream),
       remote: peer,
       limits: this.#init.channelLimits,
       token: dialled?.hello.bulk,
+      isThreaded,
       ownerOf: token => (dialled ?? this.paths.of(peer).find(path => path.token === token))?.channel.bulk,
     })
   }
@@ -334,7 +336,9 @@ export class PeerChannels {
     if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
     if (hello.bulk !== undefined)
       channel.bulk.enable(
-        path.connection.direction === 'outbound' ? () => void this.#dialBulk(path) : undefined,
+        path.connection.direction === 'outbound'
+          ? isThreaded => void this.#dialBulk(path, isThreaded)
+          : undefined,
       )
     this.dialler.onOpen(peer, channel, relay !== undefined)
     if (hello.role === 'peer') this.pathManager.onOpen(path)
