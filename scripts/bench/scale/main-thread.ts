@@ -35,15 +35,14 @@ export async function mainThread(figures: Figures, { part, baseline }: Throughpu
   else await compare(figures, text, [CHECKOUT])
 }
 
-/** The builds take turns at each work, so that they meet the same load of the machine. */
+/** The builds do each work at the same time, so that they meet the same load and neither falls idle. */
 async function compare(figures: Figures, text: BenchText, builds: Build[]): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const benches: BenchMesh[] = []
-  for (const build of builds) {
-    const bench = stack.use(await BenchMesh.start({ peers: 3, workers: 1, http: false, build }))
-    for (const work of [WORKS.put, WORKS.copy]) await work.run(bench, text, '/warm-up')
-    benches.push(bench)
-  }
+  for (const build of builds)
+    benches.push(stack.use(await BenchMesh.start({ peers: 3, workers: 1, http: false, build })))
+  for (const work of [WORKS.put, WORKS.copy])
+    await Promise.all(benches.map(bench => work.run(bench, text, '/warm-up')))
   const report = (name: string, unit: string, [ours = 0, theirs]: number[], atMost?: number): void =>
     figures.add({
       name,
@@ -55,13 +54,14 @@ async function compare(figures: Figures, text: BenchText, builds: Build[]): Prom
       ...(atMost !== undefined && { target: { atMost } }),
     })
   for (const [name, work] of Object.entries<Work>(WORKS)) {
-    const costs: Seconds[] = []
-    for (const bench of benches) {
-      const before = secondsOf(bench)
-      await work.run(bench, text, '/text')
-      const after = secondsOf(bench)
-      costs.push({ main: after.main - before.main, all: after.all - before.all })
-    }
+    const costs = await Promise.all(
+      benches.map(async bench => {
+        const before = secondsOf(bench)
+        await work.run(bench, text, '/text')
+        const after = secondsOf(bench)
+        return { main: after.main - before.main, all: after.all - before.all }
+      }),
+    )
     const gib = (work.crossings * text.sizeBytes) / 2 ** 30
     report(
       `${name}: main threads`,
