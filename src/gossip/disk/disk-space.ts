@@ -76,22 +76,23 @@ export class DiskSpace {
    * @param write must have no effect when it fails with ENOSPC
    */
   async use<Result>(write: () => Promise<Result>): Promise<Result> {
-    for (;;) {
-      try {
-        return await write()
-      } catch (error) {
-        if (!isFull(error)) throw error
-      }
-      if (await this.#release()) continue
-      this.#waiting++
-      try {
+    let isWaiting = false
+    try {
+      for (;;) {
+        try {
+          return await write()
+        } catch (error) {
+          if (!isFull(error)) throw error
+        }
+        if (await this.#release()) continue
+        if (!isWaiting) this.#waiting++
+        isWaiting = true
         this.#setState('full')
         await sleep(this.#options.spaceRetryMs, { signal: this.#stopped.signal })
-      } finally {
-        this.#waiting--
       }
-      // The retry shows whether there is space; only `check` returns the state to `ok`.
-      if (this.#waiting === 0) this.#setState('reserve')
+    } finally {
+      // Only `check` returns the state to `ok`.
+      if (isWaiting && --this.#waiting === 0 && !this.#stopped.signal.aborted) this.#setState('reserve')
     }
   }
 
