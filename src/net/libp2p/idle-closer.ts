@@ -30,6 +30,8 @@ export interface IdleCloserInit {
 export class IdleCloser {
   readonly #init: IdleCloserInit
   readonly #retired = new WeakSet<Connection>()
+  /** The process of each peer whose connection was closed as idle. */
+  readonly #processes = new Map<PeerId, string | undefined>()
 
   constructor(init: IdleCloserInit) {
     this.#init = init
@@ -38,6 +40,12 @@ export class IdleCloser {
   /** True for a connection that ends with its channels. */
   isRetired(connection: Connection): boolean {
     return this.#retired.has(connection)
+  }
+
+  /** Call it once for each new path. True if its peer has restarted since an idle close. */
+  noticeRestart({ peer, hello }: Path): boolean {
+    const before = this.#processes.get(peer)
+    return this.#processes.delete(peer) && before !== hello.run?.id
   }
 
   sweep(): void {
@@ -75,7 +83,8 @@ export class IdleCloser {
     await this.#drain(path)
   }
 
-  #retire({ peer, channel, connection }: Path): void {
+  #retire({ peer, hello, channel, connection }: Path): void {
+    this.#processes.set(peer, hello.run?.id)
     this.#retired.add(connection)
     this.#init.paths.remove(peer, channel)
   }

@@ -342,6 +342,8 @@ export class PeerChannels {
       )
     this.dialler.onOpen(peer, channel, relay !== undefined)
     if (hello.role === 'peer') this.pathManager.onOpen(path)
+    // Listeners rely on `closed` to learn that a process has lost its state, such as running tasks.
+    if (this.pathManager.idle.noticeRestart(path) && isFirst) this.#init.onChange(peer, 'closed')
     if (isFirst) this.#init.onChange(peer, 'open')
   }
 

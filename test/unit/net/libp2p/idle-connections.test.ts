@@ -5,6 +5,7 @@ import { asPeerId, message, sleep, type PeerId } from '../../../../src/base/inde
 import { dialsFirst, neighboursOf, surplusOf } from '../../../../src/net/libp2p/connection-policy.ts'
 import { isInGossipMesh } from '../../../../src/net/libp2p/gossip-topics.ts'
 import { LinkedTransports } from '../../../support/net/linked-transports.ts'
+import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 
 const note = message({ name: 'test.note', request: z.number(), reply: z.void(), from: 'peers' })
 const echo = message({ name: 'test.echo', request: z.number(), reply: z.number(), from: 'peers' })
@@ -113,4 +114,19 @@ test("a relay is found among the target's neighbours, though none of them is con
   a.setWantedPeers(() => [b.self, relay.self])
   await a.call(b.self, echo, 1)
   expect(a.linkTo(b.self)?.relay).toBe(relay.self)
+})
+
+test('listeners hear of a restart that happened after an idle close', async () => {
+  await using net = new LinkedTransports(EAGER)
+  const { key } = ephemeralIdentity()
+  const [a, b] = await Promise.all([net.start('a'), net.start('b', { key })])
+  const events = []
+  a.onConnection((_, state) => events.push(state))
+  for (const each of [a, b]) each.setWantedPeers(() => [])
+  await b.dialAddress(a.addresses()[0])
+  await until(() => expect(net.connectionsTo('a')).toBe(0))
+  await b.close()
+  const restarted = await net.start('restarted', { key })
+  await restarted.dialAddress(a.addresses()[0])
+  await until(() => expect(events).toEqual(['open', 'closed', 'open']))
 })
