@@ -74,7 +74,7 @@ test('the processors are overloaded for a minute: nothing fails, and the mesh is
       const logged = cluster.peers.flatMap(({ logFile }, i) =>
         readFileSync(logFile, 'utf8').slice(logLengths[i]).split('\n'),
       )
-      expect(logged.filter(line => /peer-down|relayed/.test(line))).toEqual([])
+      expect(logged.filter(line => /peer-down|through a relay/.test(line))).toEqual([])
       await files.check(mesh)
     },
     async () => {},

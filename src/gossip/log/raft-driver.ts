@@ -8,7 +8,7 @@ import {
   slowdown,
   systemClock,
   systemRandom,
-  withDeadline,
+  withExactDeadline,
 } from '../../base/index.ts'
 import type { AbortOptions, Clock, Logger, MeshId, PeerId, Random, Transport } from '../../base/index.ts'
 import { raftDefaults, replicatedLogDefaults, votersDefaults } from '../config.ts'
@@ -328,7 +328,9 @@ export class ReplicatedLog implements AsyncDisposable {
     const transferee = this.#voters.shutdownTransferee
     if (transferee === undefined) return false
     const over = Promise.withResolvers<void>()
-    using deadline = withDeadline('handing leadership over', options.timeoutMs ?? 1_000, options.signal)
+    // A stopping process has a fixed time, so overload stretches this wait only a little.
+    const timeoutMs = (options.timeoutMs ?? 1_000) * Math.min(slowdown(), 3)
+    using deadline = withExactDeadline('handing leadership over', timeoutMs, options.signal)
     const stop = this.onLeader(({ role }) => {
       if (role !== 'leader') over.resolve()
     })

@@ -30,7 +30,8 @@ export interface ClientOptions {
   /** Shown in the peer's list of clients. @default 'client' */
   name?: string
   /**
-   * How long one peer may take to answer. The next is tried in parallel after 1.5 s.
+   * How long one peer may take to answer. The next is tried in parallel after 1.5 s. Overload stretches both: use
+   * `signal` for a hard limit.
    * @default 5_000, and longer while further peers are tried
    */
   timeoutMs?: number

@@ -1,4 +1,4 @@
-import { slowdown, systemClock, toWire, type Logger } from '../../../base/index.ts'
+import { adaptiveClock, toWire, type Logger } from '../../../base/index.ts'
 import { SCHEDULER } from '../../../rdd/client.ts'
 
 interface SessionLeasePorts {
@@ -12,8 +12,9 @@ interface SessionLeasePorts {
 /** Schedules the renewals of a session's lease. While it holds, executors retain the session's map outputs and cache. */
 export class SessionLease {
   readonly #ports: SessionLeasePorts
+  readonly #clock = adaptiveClock()
   #timer: NodeJS.Timeout | undefined
-  /** When a leader last answered, by the monotonic clock. */
+  /** When a leader last answered. */
   #renewedMs = 0
 
   constructor(ports: SessionLeasePorts) {
@@ -37,7 +38,7 @@ export class SessionLease {
   }
 
   markRenewed(): void {
-    this.#renewedMs = systemClock.nowMs()
+    this.#renewedMs = this.#clock.nowMs()
   }
 
   stop(): void {
@@ -53,8 +54,7 @@ export class SessionLease {
       await this.#ports.renew()
     } catch (error) {
       this.#ports.log.debug({ error: toWire(error) }, 'the lease could not be renewed')
-      if (systemClock.nowMs() - this.#renewedMs >= SCHEDULER.leaseMs * slowdown())
-        this.#ports.onExpired(error)
+      if (this.#clock.nowMs() - this.#renewedMs >= SCHEDULER.leaseMs) this.#ports.onExpired(error)
     }
   }
 }

@@ -6,7 +6,9 @@ const DECAY_WEIGHT = 0.25
 const TASK_MIN_MS = 0.15
 
 interface Lease {
-  renewedMs: number
+  /** The time since the last renewal, as of `checkedMs`. It passes slower under overload. */
+  ageMs: number
+  checkedMs: number
   /** Executors that may hold data of the session. Undefined if any may. */
   holders: Set<string> | undefined
   /** Those whose inventory named the session. They may know its jobs from an earlier leader. */
@@ -31,12 +33,13 @@ export class SessionLeases {
     const known = this.#leases.get(session)
     if (known === undefined)
       this.#leases.set(session, {
-        renewedMs: nowMs,
+        ageMs: 0,
+        checkedMs: nowMs,
         holders: new Set(),
         inherited: new Set(),
         taskMs: undefined,
       })
-    else known.renewedMs = nowMs
+    else Object.assign(known, { ageMs: 0, checkedMs: nowMs })
   }
 
   /**
@@ -68,8 +71,11 @@ export class SessionLeases {
   }
 
   expired(nowMs: number, slowdown: number): string[] {
-    const oldestMs = nowMs - SCHEDULER.leaseMs * slowdown
-    return [...this.#leases].flatMap(([session, { renewedMs }]) => (renewedMs <= oldestMs ? [session] : []))
+    return [...this.#leases].flatMap(([session, lease]) => {
+      lease.ageMs += (nowMs - lease.checkedMs) / slowdown
+      lease.checkedMs = nowMs
+      return lease.ageMs >= SCHEDULER.leaseMs ? [session] : []
+    })
   }
 
   /** The estimate rises at once and decays slowly, so that tasks do not queue behind long ones. */

@@ -46,3 +46,12 @@ test('tasks that read little from many holders go in one batch, and are not stol
   expect(typesOf(scene.wokenAt(SCHEDULER.idleMs))).not.toContain('recall-tasks')
   expect(typesOf(scene.wokenAt(8 * SCHEDULER.refetchHolderMs))).toContain('recall-tasks')
 })
+
+test('the end of an overload does not expire a lease', () => {
+  const scene = overloaded()
+  scene.submit(jobOf({ stages: [1] }))
+  scene.tickAt(2 * SCHEDULER.leaseMs)
+  scene.step({ type: 'slowdown-observed', slowdown: 1 })
+  expect(failureOf(scene.tickAt(2.4 * SCHEDULER.leaseMs))).toBeUndefined()
+  expect(failureOf(scene.tickAt(2.5 * SCHEDULER.leaseMs))?.code).toBe('JOB_CANCELLED')
+})
