@@ -1,4 +1,4 @@
-import { type AbortOptions, inParallel } from '../../base/index.ts'
+import { type AbortOptions, inParallel, hasCode } from '../../base/index.ts'
 import {
   FileClient,
   invalidPath,
@@ -9,6 +9,7 @@ import {
 } from '../../dht/client.ts'
 import { walkTree } from './tree.ts'
 import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
+import { checksumOf } from './checksum.ts'
 
 export interface TreeCopyOptions extends AbortOptions {
   /** Replace existing files. @default false: ALREADY_EXISTS */
@@ -21,6 +22,8 @@ export interface TreeCopyOptions extends AbortOptions {
 
 /** Low, because all bytes pass through this process. */
 const COPIES_PARALLEL = 16
+/** After these errors of a batch, its files are copied through the next peer. */
+const PEER_LOST = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED'] as const
 
 type Copier = FileClient & {
   cp: (
@@ -61,8 +64,11 @@ export async function copyTree(
     }
   }
   const alone = async (copy: Copy, stop: AbortSignal, failed?: unknown): Promise<void> => {
-    if (failed !== undefined) throw failed
-    const reply = await files.cp(copy.from.path, copy.path, { ...rest, parents: true, signal: stop })
+    if (failed !== undefined && !PEER_LOST.some(code => hasCode(failed, code))) throw failed
+    // The lost batch may have been committed. Replacing an identical file does no harm.
+    const isStored = failed !== undefined && (await isCopied(files, copy, stop))
+    const how = { ...rest, ...(isStored && { overwrite: true }), signal: stop }
+    const reply = await files.cp(copy.from.path, copy.path, { ...how, parents: true })
     onFile?.(reply)
   }
   const { onBytes, overwrite = false } = rest
@@ -88,6 +94,16 @@ export async function copyTree(
     alone,
   })
   await inParallel(large, parallel, signal, alone)
+}
+
+async function isCopied(files: Copier, { from, path }: Copy, signal: AbortSignal): Promise<boolean> {
+  try {
+    const target = await checksumOf(files, path, { signal })
+    return target.value === (await checksumOf(files, from.path, { signal })).value
+  } catch (error) {
+    if (hasCode(error, 'NOT_FOUND')) return false
+    throw error
+  }
 }
 
 /** The options that give a copy this file's format, partition size and replication. */

@@ -181,3 +181,14 @@ describe('a folder of small files', () => {
     ).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
   })
 })
+
+it('a copy survives the lost reply of a batch, and still replaces no other file', async () => {
+  await start()
+  for (const path of ['/from/a', '/from/b', '/taken/b']) await files.put(path, path, { parents: true })
+  afterBatch = () => {
+    throw new ShoalError('CONNECTION_LOST', { peer: 'ada' })
+  }
+  await files.cpTree('/from', '/to')
+  expect(String(await bytesOf(files.get('/to/b')))).toBe('/from/b')
+  await expect(files.cpTree('/from', '/taken')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+})
