@@ -84,7 +84,12 @@ export class FileWriter {
         commitsBlocks === true
           ? { type: 'commit-append' as const, ...commit, blocks, ...(seam !== undefined && { seam }) }
           : { type: 'commit-file' as const, ...commit }
-      await commitWrite(this.#ports, command, { path, session: options.attempt?.session, signal })
+      await commitWrite(this.#ports, command, {
+        path,
+        session: options.attempt?.session,
+        sizeBytes: bytes,
+        signal,
+      })
       return { ...this.#result(file), appended: bytes - visibleBytes }
     })
   }

@@ -20,15 +20,31 @@ export function attemptFileId({ clientId, seq }: SessionSeq): FileId {
   return asFileId(hash('sha256', `${clientId}/${seq}`).slice(0, 32))
 }
 
+interface CommitOptions {
+  path: string
+  session: SessionSeq | undefined
+  /** The size that the file has after an append. */
+  sizeBytes?: number
+  signal: AbortSignal
+}
+
 /** Makes a write visible. @throws the refusal, or LEASE_LOST if the attempt was settled first */
 export async function commitWrite(
   ports: FileServicePorts,
   command: CommitFile | CommitAppend | PutFile,
-  { path, session, signal }: { path: string; session: SessionSeq | undefined; signal: AbortSignal },
+  { path, session, sizeBytes, signal }: CommitOptions,
 ): Promise<void> {
   const numbered = { ...command, ...(session && { session }) }
-  if ('abandoned' in accepted(await ports.propose(numbered, { signal, isStoring: true })))
+  const result = accepted(await ports.propose(numbered, { signal, isStoring: true }))
+  if ('abandoned' in result)
     throw new ShoalError('LEASE_LOST', { path }, `the client has given up this attempt to write ${path}`)
+  // The log takes the `commit-file` of an expired append for a duplicate, and answers with the old size.
+  if (sizeBytes !== undefined && 'partitions' in result && result.sizeBytes < sizeBytes)
+    throw new ShoalError(
+      'LEASE_LOST',
+      { path },
+      `the lease of the append to ${path} expired before its commit`,
+    )
 }
 
 /** Tells clients whether an attempt has committed, and otherwise fences it. */

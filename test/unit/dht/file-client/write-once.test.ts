@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { ShoalError } from '../../../../src/base/index.ts'
+import { ShoalError, bodyOf } from '../../../../src/base/index.ts'
 import { FileClient, type DhtCommand } from '../../../../src/dht/index.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
 import { waitFor } from '../../../support/wait-for.ts'
+import { fileAppend } from '../../../../src/dht/messages/file-messages.ts'
 
 const LOST = new ShoalError('CONNECTION_LOST', { peer: 'ada' }, 'peer ada is stopping')
 const LARGE = 'line\n'.repeat(20_000)
@@ -132,4 +133,19 @@ describe('a peer that drains', () => {
     expect(mesh.namespace.openWrites()).toBe(0)
     expect(String(await outcome)).toMatch(/ada is stopping.*its source is a stream/)
   })
+})
+
+test('an append of a 0.2.0 client is not acknowledged if its lease ended just before the commit', async () => {
+  const { ports } = mesh.peer('ada')
+  const propose = ports.propose.bind(ports)
+  ports.propose = (command, options) => {
+    if (command.type === 'commit-file')
+      mesh.apply({ type: 'abandon-file', fileId: command.fileId, lease: command.lease })
+    return propose(command, options)
+  }
+  const appending = mesh
+    .port('ada')
+    .call(fileAppend, { path: '/log' }, { body: bodyOf(Buffer.from('two\n')) })
+  await expect(appending).rejects.toMatchObject({ code: 'LEASE_LOST' })
+  expect(await read('/log')).toBe('one\n')
 })
