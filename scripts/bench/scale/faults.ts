@@ -1,3 +1,6 @@
+import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import type { LocalPeer } from '../../../src/node/disk/mesh-directory.ts'
 import { seededRandom, sleep } from '../../../src/base/index.ts'
 import { connect } from '../../../src/index.ts'
 import { KnownFiles } from '../../../test/support/chaos/known-files.ts'
@@ -19,6 +22,7 @@ const RECOVERY_MS = 600_000
  */
 export async function surviveFaults(figures: Figures, bench: BenchMesh): Promise<void> {
   const { mesh, peers } = bench
+  const starts = peers.map(starterOf)
   const files = new KnownFiles(seededRandom(1))
   for (let i = 0; i < FILES; i++) await files.put(mesh, `/before/${i}`, FILE_BYTES)
 
@@ -34,9 +38,7 @@ export async function surviveFaults(figures: Figures, bench: BenchMesh): Promise
   figures.add({ name: `${peers.length} peers: right through ${KILLS} kills`, value: ms(killsMs) })
 
   await mesh.close()
-  for (const { pid } of await bench.localPeers()) process.kill(pid, 'SIGKILL')
-  await waitFor('the peers to exit', async () => (await bench.localPeers()).length === 0)
-  const restartMs = await timeMs(() => bench.revive())
+  const restartMs = await timeMs(() => restartAtOnce(bench, starts))
   await using restarted = await connect({ from: bench.directory })
   await files.check(restarted)
   await checkedShuffle(restarted, value)
@@ -44,6 +46,28 @@ export async function surviveFaults(figures: Figures, bench: BenchMesh): Promise
     name: `${peers.length} peers: right after a restart of all, which took`,
     value: ms(restartMs),
   })
+}
+
+/** Returns a function that starts the peer again with its command line and port, as a service manager would. */
+function starterOf({ pid, addresses }: LocalPeer): () => void {
+  const read = (file: string): string[] =>
+    readFileSync(`/proc/${pid}/${file}`, 'utf8').split('\0').slice(0, -1)
+  const args = [...read('cmdline').slice(1), '--listen', `127.0.0.1:${addresses[0]?.split('/')[4]}`]
+  const env = Object.fromEntries(read('environ').map(entry => entry.split(/=(.*)/s)))
+  return () => spawn(process.execPath, args, { env, detached: true, stdio: 'ignore' }).unref()
+}
+
+/** As after a power cut. `shoal up` would pace the starts, so it only waits for agreement here. */
+async function restartAtOnce(bench: BenchMesh, starts: readonly (() => void)[]): Promise<void> {
+  for (const { pid } of await bench.localPeers()) process.kill(pid, 'SIGKILL')
+  await waitFor('the peers to exit', async () => (await bench.localPeers()).length === 0)
+  for (const start of starts) start()
+  await waitFor(
+    'the peers to serve',
+    async () => (await bench.localPeers()).length === starts.length,
+    RECOVERY_MS,
+  )
+  await bench.revive()
 }
 
 /** Three replicas and five voters survive two failures at a time, so each kill waits until one more is tolerable. */
