@@ -181,7 +181,9 @@ export class BlockWriter {
     this.#recordFailure(failure)
     if (peer === this.#ports.transport.self) this.#hashLocally()
     // An owner that only its neighbour in the pipeline cannot reach gets the block another way.
-    const isReachable = isReported && code === 'UNREACHABLE' && this.#ports.transport.linkTo(peer)
+    const { transport } = this.#ports
+    const mayConnect = transport.linkTo(peer) !== undefined || transport.isUnreachable?.(peer) === false
+    const isReachable = isReported && code === 'UNREACHABLE' && mayConnect
     if (isReachable) this.#spares.unshift(peer)
     // An owner whose disk refused the block will not get it from repair either.
     if (isReachable || code === 'DISK_FULL' || code === 'DISK_FAILED')
