@@ -37,6 +37,7 @@ import { wideShuffle } from './throughput/wide-shuffle.ts'
 import { thumbnails } from './thumbnails.ts'
 import { tpcds, type TpcdsOptions } from './tpcds/tpcds.ts'
 import { workers } from './workers.ts'
+import { mainThread } from './scale/main-thread.ts'
 import { scale, type ScaleOptions } from './scale/scale.ts'
 
 type BenchOptions = MemoryOptions &
@@ -59,6 +60,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   http,
   webhdfs: webHdfs,
   failover,
+  'main-thread': mainThread,
   membership,
   memory,
   namespace,
@@ -113,7 +115,7 @@ const program = new Command('npm run bench --')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
   .option('--no-faults', 'kills no peers in scale')
-  .option('--no-baseline', 'leaves the last release out of scale, saves, small-files and wide-shuffle')
+  .option('--no-baseline', 'leaves the last release out of scale, main-thread, saves, small-files and wide-shuffle')
   .addOption(
     new Option('--engines <names...>', 'that peers compares with; node always runs')
       .choices(['node', ...RIVALS])

@@ -127,8 +127,10 @@ async function useJobs(): Promise<void> {
   const { jobId: slow } = await run('run --detach', 'surface/job.mjs', '600000')
   await run('cancel', String(slow))
   await run('job result', String(slow))
-  // Only a partitioned save has `merge` among its fields.
   await using mesh = await connect()
+  // Only the job of a query has `query` among its fields, and only a partitioned save has `merge`.
+  await mesh.fs.put('/surface.csv', 'a\n1\n')
+  await mesh.sql("SELECT a FROM '/surface.csv'").collect()
   const partitioned = await mesh
     .parallelize([{ a: 1, b: 2 }], 1)
     .detached()

@@ -68,7 +68,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       namespace: 'namespace-commands namespace.machine',
-      store: 'block-file block-paths block-store disk-block-store running-checksums store-fs system-fs',
+      store: 'block-file block-paths block-store disk-block-store running-checksums store-fs stream-checksums system-fs',
     },
     { messages: '*', slots: '*' },
   ],
