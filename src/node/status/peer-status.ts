@@ -1,4 +1,4 @@
-import { hasLabels, type Clock, type Resources, type Transport } from '../../base/index.ts'
+import { hasLabels, type Clock, type Resources, type Transport, withDeadline } from '../../base/index.ts'
 import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
@@ -6,6 +6,8 @@ import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
 import { advertisable } from '../../net/client.ts'
 import { placementOf } from './placement-of.ts'
+
+const CATCH_UP_MS = 500
 
 export interface StatusParts {
   transport: Transport
@@ -29,10 +31,21 @@ export interface StatusParts {
 /** Serves the status of this peer and of the mesh from local state, so it works without a leader. */
 export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
-  parts.transport.handle(listJobs, () => ({
-    jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job),
-  }))
+  parts.transport.handle(listJobs, async () => {
+    await catchUp(parts.meshLog)
+    return {
+      jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job),
+    }
+  })
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
+}
+
+/** A learner gets the log in batches, and would miss a job that has just begun. Without a leader it lists what it has. */
+async function catchUp(meshLog: MeshLog): Promise<void> {
+  const { role, leader } = meshLog.log.status()
+  if (role !== 'learner' || leader === undefined) return
+  using signal = withDeadline('a fresh list of jobs', CATCH_UP_MS)
+  await meshLog.readBarrier({ signal }).catch(() => undefined)
 }
 
 /** The replication health of all blocks, counting only live holders. */
