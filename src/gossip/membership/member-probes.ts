@@ -169,10 +169,11 @@ export class MemberProbes {
     return { needHelp, failed, nacks }
   }
 
-  /** Restarts the probes' timeouts after a stall of this process, since their acks may be unread. */
-  restart(nowMs: number, factorOf: (target: PeerId) => number): void {
+  /** Restarts the timeouts of probes that have a factor, after a stall of this process: their acks may be unread. */
+  restart(nowMs: number, factorOf: (target: PeerId) => number | undefined): void {
     for (const probe of this.#probes.values()) {
       const factor = factorOf(probe.target)
+      if (factor === undefined) continue
       probe.helpAtMs = nowMs + this.#options.probeTimeoutMs * factor
       probe.failsAtMs = probe.helpAtMs + this.#options.indirectTimeoutMs * factor
     }

@@ -46,7 +46,7 @@ type Via = 'rumour' | 'exchange' | 'bulk'
  * the mesh.
  *
  * Invariants: a member's version (incarnation, state) never decreases; this peer considers itself alive until it
- * leaves; a peer that has just stalled neither accuses a member nor declares one dead; at most `probesMax + 1` probes
+ * leaves; a peer that has just stalled neither accuses a live member nor declares one dead; at most `probesMax + 1` probes
  * are in flight.
  */
 export class Membership {
@@ -301,7 +301,8 @@ export class Membership {
     const passedMs = now - this.#lastTickMs
     this.#lastTickMs = now
     if (this.#self.state === 'left') return
-    const hasStalled = this.stalledMs(lateMs) > options.stallMs
+    // Under overload most ticks are late, and the timeouts already allow for that.
+    const hasStalled = this.stalledMs(lateMs) > options.stallMs * this.#slowdown
     if (hasStalled) this.#onStall()
     this.#delaySuspicions(passedMs, hasStalled ? lateMs : 0)
     const { needHelp, failed, nacks } = this.#probes.due(now)
@@ -328,7 +329,10 @@ export class Membership {
   /** Local stalls are the main source of false positives, so their duration does not count against other members. */
   #onStall(): void {
     this.#health.worsen()
-    this.#probes.restart(this.#nowMs, target => this.timeFactor(target))
+    // Probes of dead members go on, or a busy leader could never confirm a death.
+    this.#probes.restart(this.#nowMs, target =>
+      this.#table.isLive(target) ? this.timeFactor(target) : undefined,
+    )
     this.#extendGrace(this.#options.probeTimeoutMs * this.#health.factor)
   }
 
@@ -373,7 +377,7 @@ export class Membership {
     this.#health.worsen((probe.helpers?.length ?? 0) - probe.nacked.size)
     const entry = this.#table.get(probe.target)
     if (entry === undefined || entry.incarnation !== probe.incarnation || entry.state === 'left') return
-    if (!this.mayAccuse() || entry.accusers.includes(this.#self.peerId)) return
+    if ((entry.state !== 'dead' && !this.mayAccuse()) || entry.accusers.includes(this.#self.peerId)) return
     if (entry.state === 'alive') this.#enter(entry, 'suspect')
     const isConfirmed = entry.accusers.length > this.#options.confirmations
     if (entry.accusers.length >= this.#options.accusersMax) entry.accusers.pop()

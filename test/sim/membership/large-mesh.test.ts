@@ -106,3 +106,18 @@ test('one sync compares a table that takes several messages', () => {
   )
   expect(sizes).toEqual([400, 400, 200])
 })
+
+test.each([
+  ['the leader', 1, 1],
+  ['every peer', LARGE.peers - 1, 8],
+])('a dead member can be marked down although %s stalls again and again', (_, stalling, slowdown) => {
+  const crowd = settled()
+  crowd.overload.slowdown = slowdown
+  crowd.crash(0)
+  for (let second = 0; second < 180 && !crowd.machine(1).mayProposeDown(crowd.peer(0)); second++) {
+    crowd.step(1, { type: 'probe-requested', peer: crowd.peer(0) })
+    for (let place = 1; place <= stalling; place++) crowd.pause(place, 500)
+    crowd.run(1_000)
+  }
+  expect(crowd.machine(1).mayProposeDown(crowd.peer(0))).toBe(true)
+})
