@@ -1,13 +1,9 @@
-import { invariant } from '../../base/index.ts'
+import { invariant, NEIGHBOUR_RINGS, ringKeyOf } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import type { MemberTable } from './member-table.ts'
 
 /** Up to this many members, all are neighbours of each other. */
 export const SMALL_MESH_MAX = 10
-/** Three rings give a member six observers, so two may fail with it and its suspicion is still the shortest. */
-const RINGS = 3
-/** Each further ring sorts the ids by a suffix that is this much longer. Ids are keys, so the orders are independent. */
-const ROTATION_CHARS = 8
 
 interface Place {
   peer: PeerId
@@ -31,7 +27,7 @@ export class Neighbours {
   constructor(table: MemberTable, self: PeerId) {
     this.#table = table
     this.#self = self
-    this.#ownKeys = Array.from({ length: RINGS }, (_, ring) => keyOf(self, ring))
+    this.#ownKeys = Array.from({ length: NEIGHBOUR_RINGS }, (_, ring) => ringKeyOf(self, ring))
   }
 
   /** Whether the mesh is so small that every live member is a neighbour. */
@@ -50,7 +46,7 @@ export class Neighbours {
   /** Call when another member has become live. */
   add(peer: PeerId): void {
     for (const [ring, own] of this.#ownKeys.entries()) {
-      const key = keyOf(peer, ring)
+      const key = ringKeyOf(peer, ring)
       const place = { peer, key, wraps: key < own }
       const [next, previous] = [this.#nearest[2 * ring], this.#nearest[2 * ring + 1]]
       if (next === undefined || isBefore(place, next)) this.#nearest[2 * ring] = place
@@ -68,7 +64,7 @@ export class Neighbours {
   }
 
   assertInvariants(): void {
-    const expected = this.#table.liveCountExcept(this.#self) === 0 ? 0 : 2 * RINGS
+    const expected = this.#table.liveCountExcept(this.#self) === 0 ? 0 : 2 * NEIGHBOUR_RINGS
     invariant(this.#nearest.length === expected, 'every ring has a neighbour on both sides')
     for (const { peer } of this.#nearest) invariant(this.#table.isLive(peer), 'neighbours are live')
   }
@@ -81,9 +77,4 @@ export class Neighbours {
 /** Clockwise from this peer. */
 function isBefore(a: Place, b: Place): boolean {
   return a.wraps === b.wraps ? a.key < b.key : b.wraps
-}
-
-/** All peers must order the rings alike, and as the transport does, whose connections the probes then share. */
-function keyOf(peer: PeerId, ring: number): string {
-  return ring === 0 ? peer : peer.slice(-ring * ROTATION_CHARS) + peer
 }

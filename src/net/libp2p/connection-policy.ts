@@ -1,10 +1,5 @@
 import { hash } from 'node:crypto'
-import type { PeerId } from '../../base/index.ts'
-
-/** Rings in independent orders form an expander graph, whose diameter is logarithmic. */
-const RINGS = 3
-/** Each further ring sorts the ids rotated by this many more characters. Their ends are random. */
-const ROTATION_CHARS = 8
+import { NEIGHBOUR_RINGS, ringKeyOf, type PeerId } from '../../base/index.ts'
 
 /**
  * The peers that `self` keeps connected: all in a small mesh, and otherwise its predecessor and successor on each ring.
@@ -19,9 +14,9 @@ export function neighboursOf(
   const others = [...peers].filter(peer => peer !== self)
   if (others.length < fullMeshMax) return new Set(others)
   const neighbours = new Set<PeerId>()
-  for (let ring = 0; ring < RINGS; ring++) {
+  for (let ring = 0; ring < NEIGHBOUR_RINGS; ring++) {
     const sorted = [self, ...others]
-      .map(peer => ({ peer, key: peer.slice(-ring * ROTATION_CHARS) + peer }))
+      .map(peer => ({ peer, key: ringKeyOf(peer, ring) }))
       .sort((a, b) => (a.key < b.key ? -1 : 1))
     const at = sorted.findIndex(({ peer }) => peer === self)
     const clockwise = [...sorted.slice(at + 1), ...sorted.slice(0, at)]
