@@ -10,17 +10,14 @@ import { RaftLeader } from './raft-leader.ts'
 import { RaftLog } from './raft-log.ts'
 import { RaftOutbox } from './raft-outbox.ts'
 import { hasMajority } from './raft-quorum.ts'
-import type { Read } from './raft-reads.ts'
+import { RaftRouter } from './raft-router.ts'
 import type {
   ElectionReport,
   PeerProgress,
   LogLife,
   LogPosition,
-  MessageOf,
-  Proposal,
   RaftEffect,
   RaftEvent,
-  RaftMessage,
   RaftRole,
   RaftState,
   SnapshotMeta,
@@ -44,8 +41,8 @@ export interface RaftComponents {
  *
  * Its parts share one log: `RaftElection` holds the term, the vote and the leader; `RaftLeader` exists only while this
  * peer leads; `RaftFollower` accepts a leader's entries; `RaftApplied` tracks applied entries and snapshots;
- * `RaftTree` passes committed entries to the learners of a large mesh. The machine dispatches events to the parts
- * and defines their safety rules.
+ * `RaftTree` passes committed entries to the learners of a large mesh; `RaftRouter` finds the part for a request or
+ * a message. The machine dispatches events to the parts and defines their safety rules.
  *
  * The driver performs all effects in order. A `persist` is durable BEFORE any later effect is performed; the driver
  * then reports `persisted`. Several `persist`s may share one flush. A leader sends new entries before it persists them,
@@ -67,6 +64,7 @@ export class RaftMachine {
   /** When a majority of the voters last answered this peer in the last term that it led. */
   #ledUntilMs: number | undefined
   readonly #tree: RaftTree
+  readonly #router: RaftRouter
   #tickedMs = -Infinity
   #tickAtMs: number
   /** Role, term, leader and readiness in the last `role-changed` effect, to suppress duplicates. */
@@ -110,6 +108,10 @@ export class RaftMachine {
       mayKeepLife: () => this.mayKeepLife(),
     })
     this.#tree = new RaftTree(this.#context, this.#election, this.#following, () => this.#leading)
+    this.#router = new RaftRouter(this.#context, this.#election, this.#following, this.#tree, {
+      leading: () => this.#leading,
+      mayCount: life => this.mayCount(life),
+    })
     this.#tickAtMs = this.#nextTickMs()
     this.#reportedRole = this.#roleKey()
   }
@@ -316,16 +318,16 @@ export class RaftMachine {
         this.#tree.subscriber.ticked()
         break
       case 'received':
-        if (event.from !== this.self) this.#onReceived(event.from, event.message)
+        if (event.from !== this.self) this.#router.onReceived(event.from, event.message)
         break
       case 'proposed':
-        this.#onProposed(event.proposals, event.wallMs)
+        this.#router.onProposed(event.proposals, event.wallMs)
         break
       case 'voters-proposed':
-        this.#onVotersProposed([...event.voters], event.settles)
+        this.#router.onVotersProposed([...event.voters], event.settles)
         break
       case 'read-requested':
-        this.#onReadRequested({ id: event.id })
+        this.#router.onReadRequested({ id: event.id })
         break
       case 'persisted':
         this.#out.flushed(event.seq)
@@ -431,7 +433,7 @@ export class RaftMachine {
     const ended = this.#leading
     this.#ledUntilMs = ended?.heardMajorityMs
     this.#leading = undefined
-    ended?.end(read => this.#refuseRead(read))
+    ended?.end(read => this.#router.refuseRead(read))
   }
 
   #onTicked(): void {
@@ -440,150 +442,7 @@ export class RaftMachine {
     else this.#election.becomeFollower(this.term, undefined, 'no majority of the voters answers any more')
   }
 
-  #onProposed(proposals: readonly Proposal[], wallMs: number): void {
-    if (this.#leading?.transfer.pausesProposals === false) return this.#leading.propose(proposals, wallMs)
-    const { term } = this
-    const leader = this.#leading === undefined ? this.leader : undefined
-    for (const { id } of proposals) {
-      this.#out.late({ type: 'proposal-refused', id, code: 'NOT_LEADER', leader, term })
-    }
-  }
-
-  #onVotersProposed(voters: PeerId[], settles: PeerId | undefined): void {
-    if (this.#leading !== undefined) this.#leading.proposeVoters(voters, settles)
-    else this.#out.late({ type: 'voters-refused', voters, reason: 'this peer does not lead' })
-  }
-
-  /** The leader serves reads. Other peers forward their own to it, and refuse remote ones. */
-  #onReadRequested(read: Read): void {
-    if (this.#leading !== undefined) {
-      if (!this.#leading.read(read)) this.#refuseRead(read)
-    } else if (read.from === undefined && this.leader !== undefined) {
-      const confirms = this.mayCount(this.#context.life)
-      const { term, position } = this
-      this.#send(this.leader, {
-        type: 'read-index',
-        term,
-        id: read.id,
-        confirms,
-        ...(position && { position }),
-      })
-    } else {
-      this.#refuseRead(read)
-    }
-  }
-
-  #refuseRead({ id, from }: Read): void {
-    const { leader, term } = this
-    if (from === undefined) this.#out.late({ type: 'read-refused', id, leader, term })
-    else this.#send(from, { type: 'read-index-reply', term, id })
-  }
-
-  // ---- Messages
-
-  #onReceived(from: PeerId, message: RaftMessage): void {
-    switch (message.type) {
-      case 'leader-here':
-        this.#election.hinted(from, message.term)
-        if (message.hasTree === true) this.#tree.subscriber.announced(from, message.term)
-        return
-      case 'read-index':
-        this.#tree.onReader(from, message)
-        this.#onReadRequested({
-          id: message.id,
-          from,
-          confirms: message.confirms === true && message.term === this.term,
-        })
-        return
-      case 'fetch':
-        this.#tree.onFetch(from, message)
-        return
-      case 'batch':
-        this.#tree.onBatch(from, message)
-        return
-      case 'read-index-reply':
-        if (message.index === undefined) this.#refuseRead({ id: message.id })
-        else this.#out.late({ type: 'read-ready', id: message.id, index: message.index })
-        return
-      case 'pre-vote':
-        // A voter that was removed while it was away does not subscribe until it knows.
-        this.#leading?.track([from])
-        this.#election.onPreVote(from, message)
-        return
-      case 'vote':
-        this.#election.onVote(from, message)
-        return
-      case 'append':
-      case 'heartbeat':
-      case 'snapshot':
-        this.#onLeaderMessage(from, message)
-        return
-      case 'pre-vote-reply':
-      case 'vote-reply':
-      case 'append-reply':
-      case 'heartbeat-reply':
-      case 'timeout-now':
-        this.#onTermMessage(from, message)
-    }
-  }
-
-  /** Messages that only leaders send. A stale leader gets a rejection with the current term. */
-  #onLeaderMessage(from: PeerId, message: MessageOf<'append' | 'heartbeat' | 'snapshot'>): void {
-    if (message.term < this.term) {
-      this.#following.refuse(from)
-      return
-    }
-    if (message.term > this.term)
-      this.#election.becomeFollower(message.term, undefined, `${from} leads a later term`)
-    if (this.#leading !== undefined) return
-    this.#election.heardLeader(from)
-    switch (message.type) {
-      case 'append':
-        this.#following.onAppend(from, message)
-        break
-      case 'heartbeat':
-        this.#following.onHeartbeat(from, message)
-        break
-      case 'snapshot':
-        this.#following.onSnapshot(from, message.snapshot)
-        break
-    }
-  }
-
-  /** A higher term makes this peer a follower; messages with a lower term are dropped. */
-  #onTermMessage(
-    from: PeerId,
-    message: MessageOf<'pre-vote-reply' | 'vote-reply' | 'append-reply' | 'heartbeat-reply' | 'timeout-now'>,
-  ): void {
-    if (message.term < this.term) return
-    // A granted pre-vote carries the future term, which no peer has entered yet.
-    const promise = message.type === 'pre-vote-reply' && message.granted
-    if (message.term > this.term && !promise)
-      this.#election.becomeFollower(message.term, undefined, `${from} knows a later term`)
-    switch (message.type) {
-      case 'pre-vote-reply':
-        this.#election.onPreVoteReply(from, message)
-        break
-      case 'vote-reply':
-        this.#election.onVoteReply(from, message)
-        break
-      case 'append-reply':
-        this.#leading?.onAppendReply(from, message)
-        break
-      case 'heartbeat-reply':
-        this.#leading?.onHeartbeatReply(from, message)
-        break
-      case 'timeout-now':
-        this.#election.onTimeoutNow()
-        break
-    }
-  }
-
   // ---- Effects
-
-  #send(to: PeerId, message: RaftMessage): void {
-    this.#out.late({ type: 'send', to, message })
-  }
 
   #takeEffects(): RaftEffect[] {
     const effects = this.#out.take(this.log.lastIndex, this.#applied.takeCommitted(), this.awakeMs)
