@@ -68,7 +68,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     {
       namespace: 'namespace-commands namespace.machine',
-      store: 'block-file block-paths block-store disk-block-store running-checksums store-fs stream-checksums system-fs',
+      store:
+        'block-file block-paths block-store disk-block-store running-checksums store-fs stream-checksums system-fs',
     },
     { messages: '*', slots: '*' },
   ],
@@ -87,6 +88,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { circuit: 'circuits relay-finder' },
     { rpc: '*', security: '*' },
   ],
+  'src/net/libp2p': [{ tls: 'handshake-queue secured-stream threaded-tls' }],
   'src/node': [
     { peer: 'create-peer peer peer-meter' },
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },

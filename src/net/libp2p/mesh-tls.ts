@@ -11,13 +11,13 @@ import type {
 } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
-import { SecuredStream } from './secured-stream.ts'
-import { openTls, type SecureSocket } from './threaded-tls.ts'
+import { SecuredStream } from './tls/secured-stream.ts'
+import { openTls, type SecureSocket } from './tls/threaded-tls.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
 import { abortConnection, asError } from './abort-connection.ts'
 import { adaptiveTimeout, withDeadline, type AdaptiveTimeout } from '../../base/index.ts'
 import { HANDSHAKES } from '../config.ts'
-import { HandshakeQueue } from './handshake-queue.ts'
+import { HandshakeQueue } from './tls/handshake-queue.ts'
 
 /** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
 const PROTOCOL = '/tls/1.0.0'

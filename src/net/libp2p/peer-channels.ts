@@ -36,7 +36,7 @@ import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
 import { resolveIdentityConflict, conflictingPaths } from './identity-conflict.ts'
 import { encodeError } from '../rpc/wire-error.ts'
-import { HandshakeQueue } from './handshake-queue.ts'
+import { HandshakeQueue } from './tls/handshake-queue.ts'
 import { CLOSE_IDLE } from './idle-closer.ts'
 
 /** A remote with an open channel. */

@@ -19,7 +19,7 @@ import { dialError } from '../dial-error.ts'
 import { dialFirst } from '../dial-first.ts'
 import type { FrameChannel } from '../rpc/frame-channel.ts'
 import type { Host } from './libp2p-host.ts'
-import { HandshakeQueue, type HandshakePermit } from './handshake-queue.ts'
+import { HandshakeQueue, type HandshakePermit } from './tls/handshake-queue.ts'
 import { ANSWERED } from './mesh-tls.ts'
 import { dialsFirst } from './connection-policy.ts'
 

@@ -1,5 +1,5 @@
-import { slowdown } from '../../base/index.ts'
-import { HANDSHAKES } from '../config.ts'
+import { slowdown } from '../../../base/index.ts'
+import { HANDSHAKES } from '../../config.ts'
 
 /** Permission to run one handshake. */
 export interface HandshakePermit extends Disposable {

@@ -1,7 +1,7 @@
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream } from '@libp2p/utils'
-import { raceAbort } from '../../base/index.ts'
-import { flushAndDestroy, readRecords, writeCorked } from '../rpc/tls-records.ts'
+import { raceAbort } from '../../../base/index.ts'
+import { flushAndDestroy, readRecords, writeCorked } from '../../rpc/tls-records.ts'
 import type { SecureSocket } from './threaded-tls.ts'
 
 /**
