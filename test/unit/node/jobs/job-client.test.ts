@@ -15,10 +15,10 @@ import {
   renewLease,
   SCHEDULER,
   submitJob,
-  type Plan,
   type PartialResult,
 } from '../../../../src/rdd/index.ts'
 import { stillHeld } from '../../../support/garbage.ts'
+import { SMALLEST_PLAN } from './smallest-plan.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const WAIT = { timeout: 10_000 }
@@ -30,24 +30,6 @@ beforeEach(() => {
 afterEach(() => {
   vi.useRealTimers()
 })
-
-const PLAN: Plan = {
-  version: 1,
-  nodes: [
-    {
-      op: 'range',
-      partitions: 1,
-      fingerprint: 'f',
-      cached: false,
-      label: 'range',
-      start: 0,
-      step: 1,
-      count: 1,
-    },
-  ],
-  closures: [],
-  action: { kind: 'collect' },
-}
 
 /** A mesh in which the test answers for the leader. */
 class FakeMesh {
@@ -82,7 +64,7 @@ function started(mesh: FakeMesh): {
 } {
   const client = new JobClient(mesh.access, silentLogger)
   client.start()
-  const results = client.run(PLAN, { ordered: true })[Symbol.asyncIterator]()
+  const results = client.run(SMALLEST_PLAN, { ordered: true })[Symbol.asyncIterator]()
   const first = results.next()
   first.catch(() => {})
   return { client, first }
@@ -112,7 +94,7 @@ test('a job that begins at the end of an outage does not fail with the lease of 
   await expect(first).rejects.toBe(noQuorum)
 
   const second = client
-    .run(PLAN, { ordered: true })
+    .run(SMALLEST_PLAN, { ordered: true })
     .next()
     .catch(error => error.code)
   await vi.advanceTimersByTimeAsync(SCHEDULER.leaseMs / 3)
@@ -136,7 +118,7 @@ test('a job fails when the next leader refuses it as part of a cancelled query',
 test('the first job of a client asks nothing before it is submitted', async () => {
   const mesh = new FakeMesh()
   const client = new JobClient(mesh.access, silentLogger)
-  void client.run({ ...PLAN, version: 2 }, { ordered: true }).next()
+  void client.run({ ...SMALLEST_PLAN, version: 2 }, { ordered: true }).next()
   await submitted(mesh)
   expect(mesh.asked).toEqual([submitJob.name])
   expect(mesh.heads).toMatchObject([{ meshVersion: 2 }])
@@ -199,7 +181,8 @@ function answeredWhole(type: string): unknown {
 }
 
 async function runWhole(client: JobClient): Promise<void> {
-  for await (const { bytes } of client.run(PLAN, { ordered: true })) expect([...bytes]).toEqual([1, 2, 3])
+  for await (const { bytes } of client.run(SMALLEST_PLAN, { ordered: true }))
+    expect([...bytes]).toEqual([1, 2, 3])
 }
 
 test('a small job costs one request, and the next submission closes it', async () => {
@@ -236,7 +219,7 @@ test('results that were handed over do not stay in memory while their job goes o
   mesh.leader = () => ({ term: 1, unknown: [], ready: { executor: 'leader', results } })
   const client = new JobClient(mesh.access, silentLogger)
   client.start()
-  const plan = { ...PLAN, nodes: [{ ...PLAN.nodes[0], partitions: 21 }] }
+  const plan = { ...SMALLEST_PLAN, nodes: [{ ...SMALLEST_PLAN.nodes[0], partitions: 21 }] }
   const job = client.run(plan, { ordered: true })[Symbol.asyncIterator]()
   const taken = []
   while (taken.length < 20) taken.push(new WeakRef((await job.next()).value))

@@ -17,27 +17,12 @@ import {
 } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../../support/net/memory-transport.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
+import { SMALLEST_PLAN } from './smallest-plan.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const WAIT = { timeout: 10_000 }
 
-const PLAN = encodePlan({
-  version: 1,
-  nodes: [
-    {
-      op: 'range',
-      partitions: 1,
-      fingerprint: 'f',
-      cached: false,
-      label: 'range',
-      start: 0,
-      step: 1,
-      count: 1,
-    },
-  ],
-  closures: [],
-  action: { kind: 'collect' },
-})
+const PLAN = encodePlan(SMALLEST_PLAN)
 
 let nowMs: number
 let meshVersion: number

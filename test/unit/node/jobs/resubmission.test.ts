@@ -2,25 +2,8 @@ import { expect, test, vi } from 'vitest'
 import { ShoalError, silentLogger } from '../../../../src/base/index.ts'
 import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 import { JobClient } from '../../../../src/node/jobs/requester/job-client.ts'
-import { SCHEDULER, submitJob, type Plan } from '../../../../src/rdd/index.ts'
-
-const PLAN: Plan = {
-  version: 1,
-  nodes: [
-    {
-      op: 'range',
-      partitions: 1,
-      fingerprint: 'f',
-      cached: false,
-      label: 'range',
-      start: 0,
-      step: 1,
-      count: 1,
-    },
-  ],
-  closures: [],
-  action: { kind: 'collect' },
-}
+import { SCHEDULER, submitJob } from '../../../../src/rdd/index.ts'
+import { SMALLEST_PLAN } from './smallest-plan.ts'
 
 test('a job whose resubmission finds no leader is submitted again with the next renewal', async ({
   onTestFinished,
@@ -46,7 +29,7 @@ test('a job whose resubmission finds no leader is submitted again with the next 
   client.start()
   const errors: unknown[] = []
   client
-    .run(PLAN, { ordered: true })
+    .run(SMALLEST_PLAN, { ordered: true })
     .next()
     .catch(error => errors.push(error))
   await vi.advanceTimersByTimeAsync(1)
