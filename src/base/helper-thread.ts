@@ -18,22 +18,6 @@ export function disableHelperThreads(): void {
   isDisabled = true
 }
 
-/** Detects traffic that is worth a helper thread. */
-export class TrafficWindow {
-  #bytes = 0
-  #startMs = -Infinity
-
-  /** Counts bytes. @returns true once the current window has `afterBytes` */
-  add(bytes: number, nowMs = performance.now()): boolean {
-    if (nowMs - this.#startMs > HELPER_THREADS.windowMs) {
-      this.#startMs = nowMs
-      this.#bytes = 0
-    }
-    this.#bytes += bytes
-    return this.#bytes >= HELPER_THREADS.afterBytes
-  }
-}
-
 /**
  * A worker thread that starts on demand and ends when it is idle. Each user talks to it through a channel of its own,
  * which closes if the thread fails. The thread's module calls `serveChannels`.

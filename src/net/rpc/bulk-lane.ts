@@ -1,4 +1,4 @@
-import { TrafficWindow } from '../../base/helper-thread.ts'
+import { TrafficWindow } from '../../base/traffic-window.ts'
 import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
 import type { ChannelLimits } from '../config.ts'
 import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'
