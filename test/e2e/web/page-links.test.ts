@@ -41,7 +41,8 @@ async function seesCells(page: Page, name: string | RegExp, count: number): Prom
 }
 
 test.runIf(isFull && hasBrowser)('a pair is shown as direct, then relayed, then slow', async () => {
-  await using cluster = await LocalCluster.start(3, { throughProxies: true })
+  // Peers that lack processor time report no slow links, and other tests may overload this machine.
+  await using cluster = await LocalCluster.start(3, { throughProxies: true, slowdown: 1 })
   await using watching = await watch(cluster)
   const { page } = watching
   await sees(page, 'One peer may fail')

@@ -1,6 +1,6 @@
 import { flushCompileCache } from 'node:module'
 import pino from 'pino'
-import { hasCode, toWire } from '../../../src/base/index.ts'
+import { hasCode, pinSlowdown, toWire } from '../../../src/base/index.ts'
 import { createPeer, type Peer } from '../../../src/node/index.ts'
 import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
@@ -9,10 +9,11 @@ import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
  * One peer as a process of its own, for tests: settings in the first argument, log on standard error, reports over the
  * IPC channel. It ends with its parent, however that ended.
  */
-const { meshKeyHex, logLevel, clockOffsetMs, ...options } = JSON.parse(
+const { meshKeyHex, logLevel, clockOffsetMs, slowdown, ...options } = JSON.parse(
   process.argv[2] ?? '{}',
 ) as PeerSettings
 
+pinSlowdown(slowdown)
 enableFaultInjection()
 setClock(clockOffsetMs ?? 0)
 

@@ -8,6 +8,8 @@ export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'mesh
   logLevel?: string
   /** The offset of its wall clock from the machine's. @default 0 */
   clockOffsetMs?: number
+  /** A fixed result for `slowdown()`. @default measured */
+  slowdown?: number
 }
 
 /** A message from a peer process to its parent. */
