@@ -5,9 +5,6 @@ import {
   type Logger,
   type MessageType,
   type Transport,
-  adaptiveTimeout,
-  ShoalError,
-  type PeerId,
 } from '../../../base/index.ts'
 import { forgetJob, runTasks, type SchedulerEffect, type SchedulerEvent } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
@@ -15,9 +12,6 @@ import type { ActiveJob } from './active-job.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 import type { ExecutorRegistry } from './executor-registry.ts'
 import { runRequest } from './run-request.ts'
-
-/** How long tasks wait for a connection to their executor, whose host may have died unnoticed. Then others get them. */
-const CONNECT_TIMEOUT_MS = 3_000
 
 export interface SchedulerBackendPorts {
   transport: Transport
@@ -48,9 +42,7 @@ export class SchedulerBackend {
     job.sentTo.add(peer)
     try {
       const request = runRequest(job, effect, { term, cache, isFirst })
-      using connecting = this.#connectTimeout(asPeerId(peer))
-      const options = { timeoutMs: JOB_LEADER.runTimeoutMs, signal: connecting?.signal }
-      await transport.call(asPeerId(peer), runTasks, request, options)
+      await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
       job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {
       log.warn({ peer, jobId, error: toWire(error) }, 'could not send tasks to an executor')
@@ -66,17 +58,6 @@ export class SchedulerBackend {
         executors.remove(asPeerId(peer))
       }
     }
-  }
-
-  /** Undefined if the executor is connected. */
-  #connectTimeout(peer: PeerId): (Disposable & { signal: AbortSignal }) | undefined {
-    const { transport } = this.#ports
-    if (transport.linkTo(peer) !== undefined) return undefined
-    const late = new AbortController()
-    const timer = adaptiveTimeout(() => {
-      if (transport.linkTo(peer) === undefined) late.abort(new ShoalError('UNREACHABLE', { peer }))
-    }, CONNECT_TIMEOUT_MS)
-    return { signal: late.signal, [Symbol.dispose]: () => timer.clear() }
   }
 
   /** Sends a command without waiting for its reply. @param peers @default all executors */
