@@ -215,7 +215,7 @@ export class VotersMachine {
     if (lostLogVoter !== undefined && voters.length > 1)
       return without(lostLogVoter, `${lostLogVoter} lost its log, and cannot vote before that is settled`)
     if (best === undefined) return undefined
-    const dead = this.#deadVoter(nowMs)
+    const dead = this.#deadVoter(view, nowMs)
     if (dead !== undefined && voters.length > 1)
       return without(dead, `${dead} is gone and ${best} stands ready`)
     if (draining !== undefined) return propose([...voters, best], `${best} takes the place of ${draining}`)
@@ -240,8 +240,11 @@ export class VotersMachine {
   }
 
   /** The voter that has been down longest, if for at least `replaceAfterMs`. */
-  #deadVoter(nowMs: number): PeerId | undefined {
-    const due = [...this.#goneSinceMs].filter(([, since]) => nowMs - since >= this.#options.replaceAfterMs)
+  #deadVoter({ live, slowdown = 1 }: VotersView, nowMs: number): PeerId | undefined {
+    // Overload excuses silence, but not a death that the log has recorded.
+    const graceMs = (voter: PeerId): number =>
+      this.#options.replaceAfterMs / (live.some(({ peerId }) => peerId === voter) ? 1 : slowdown)
+    const due = [...this.#goneSinceMs].filter(([voter, since]) => nowMs - since >= graceMs(voter))
     return due.sort((a, b) => a[1] - b[1])[0]?.[0]
   }
 

@@ -23,6 +23,7 @@ class Leader {
   mayChange = true
   lastIndex = 1_000
   nowMs = 0
+  slowdown = 1
   history: string[] = []
 
   constructor(live: string, voters = 'a') {
@@ -35,6 +36,7 @@ class Leader {
     return {
       self: asPeerId('a'),
       mayChange: this.mayChange,
+      slowdown: this.slowdown,
       voters: this.voters,
       lastIndex: this.lastIndex,
       progress: progress.map(peer => ({
@@ -131,6 +133,12 @@ describe('voters', () => {
     leader.live = ['a', 'b', 'd']
     expect(leader.run(votersDefaults.replaceAfterMs - 100)).toEqual([])
     expect(leader.run(500)).toEqual(['ab', 'abd'])
+  })
+
+  test('overload does not delay the replacement of a dead voter', () => {
+    const leader = new Leader('abd', 'abc')
+    leader.slowdown = 8
+    expect(leader.run(votersDefaults.replaceAfterMs / 8 + 500)).toEqual(['ab', 'abd'])
   })
 
   test('without a learner a dead voter stays, however long', () => {
