@@ -1,5 +1,5 @@
 import type { Connection } from '@libp2p/interface'
-import { sleep } from '../../base/index.ts'
+import { sleep, slowdown } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import type { TransportLimits } from '../config.ts'
 import { ECHO } from '../rpc/call-timer.ts'
@@ -53,7 +53,9 @@ export class IdleCloser {
     const nowMs = performance.now()
     const closable = paths.all().filter(path => this.#isClosable(path))
     for (const path of closable) if (path.channel.exchanges > 0) path.usedMs = nowMs
-    for (const path of surplusOf(closable, nowMs, limits)) {
+    // Overload lengthens the pauses between the stages of a job, and new handshakes would add to it.
+    const idleAfterMs = limits.idleAfterMs * slowdown()
+    for (const path of surplusOf(closable, nowMs, { ...limits, idleAfterMs })) {
       // A refused proposal is repeated only after another idle period.
       path.usedMs = nowMs
       this.#propose(path).catch(() => undefined)
