@@ -11,9 +11,12 @@ import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
+import { pinSlowdown } from '../../../src/base/index.ts'
 
 const own = useUniquePaths()
-const cluster = useCluster(3)
+// The times of refusals are checked, and the load of other tests would stretch them.
+pinSlowdown(1)
+const cluster = useCluster(3, { slowdown: 1 })
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
