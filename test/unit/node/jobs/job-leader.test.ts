@@ -327,7 +327,7 @@ test('an idle leader has no timer, until it gets a job or a member', async () =>
   await vi.waitFor(() => expect([leader.executors.has('late'), vi.getTimerCount()]).toEqual([true, 0]), WAIT)
 })
 
-test('tasks for an executor that cannot be dialled go to another after three seconds', async () => {
+test('tasks wait for a slow dial, and go to another executor when it fails', async () => {
   vi.useRealTimers()
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
   executor('dead', {})
@@ -336,12 +336,14 @@ test('tasks for an executor that cannot be dialled go to another after three sec
   leader = leaderOf(transport, ['dead', 'other'])
   await leader.executors.refresh()
   vi.spyOn(transport, 'linkTo').mockReturnValue(undefined)
+  const dial = Promise.withResolvers<never>()
   vi.spyOn(transport, 'call').mockImplementationOnce((_peer, _type, _head, options) =>
-    raceAbort(Promise.withResolvers<never>().promise, options!.signal!),
+    options?.signal === undefined ? dial.promise : raceAbort(dial.promise, options.signal),
   )
   submit()
-  await pass(2_500)
+  await pass(4_000)
   expect(other.handed).toEqual([])
+  dial.reject(new Error('no answer'))
   await pass(1_000)
   expect(other.handed).toEqual([0])
 })
