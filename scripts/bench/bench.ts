@@ -115,7 +115,10 @@ const program = new Command('npm run bench --')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
   .option('--no-faults', 'kills no peers in scale')
-  .option('--no-baseline', 'leaves the last release out of scale, main-thread, saves, small-files and wide-shuffle')
+  .option(
+    '--no-baseline',
+    'leaves the last release out of scale, main-thread, saves, small-files and wide-shuffle',
+  )
   .addOption(
     new Option('--engines <names...>', 'that peers compares with; node always runs')
       .choices(['node', ...RIVALS])
