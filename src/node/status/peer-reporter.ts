@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { asPeerId, hasLabels, type PeerId, type Resources, inParallel, slowdown } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'

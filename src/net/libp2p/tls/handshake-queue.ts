@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { slowdown } from '../../../base/index.ts'
 import { HANDSHAKES } from '../../config.ts'
 
