@@ -18,7 +18,7 @@ const FILES = [
   'src/node/status/config.ts',
   'src/node/executor/shuffle/config.ts',
   'src/net/config.ts',
-  'src/base/helper-thread.ts',
+  'src/base/process/helper-thread.ts',
   'src/node/packages/config.ts',
   'src/web/config.ts',
   'src/web/api/config.ts',

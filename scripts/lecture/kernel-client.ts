@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Dealer, Request, Subscriber } from 'zeromq'
-import { raceAbort, withDeadline } from '../../src/base/deadline.ts'
+import { raceAbort, withDeadline } from '../../src/base/time/deadline.ts'
 import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
 import { Wire, type Content, type Message } from '../../src/cli/notebook/protocol/wire.ts'
 

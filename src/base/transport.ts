@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { AbortOptions } from './deadline.ts'
+import type { AbortOptions } from './time/deadline.ts'
 import type { PeerId } from './ids.ts'
 
 /**

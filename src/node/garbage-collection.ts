@@ -1,6 +1,6 @@
 import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
-import { disableHelperThreads } from '../base/helper-thread.ts'
+import { disableHelperThreads } from '../base/process/helper-thread.ts'
 
 let isTuned = false
 

@@ -1,7 +1,7 @@
 import { flushCompileCache } from 'node:module'
 import * as fc from 'fast-check'
 import { beforeAll, expect } from 'vitest'
-import { pinSlowdown } from '../../src/base/overload.ts'
+import { pinSlowdown } from '../../src/base/time/overload.ts'
 import { isFull } from './test-mode.ts'
 
 // `npm test` always runs the same cases. The full run draws new ones, and prints the seed of a failure.

@@ -28,7 +28,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { rows: '*' },
     { base: '*' },
   ],
-  'src/base': [{ content: '*' }],
+  'src/base': [{ content: '*', process: '*', time: '*' }],
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
@@ -82,6 +82,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     },
     { raft: 'raft-types raft.machine voters.machine' },
   ],
+  'src/gossip/raft': [{ tree: '*' }],
   'src/net': [
     { lan: 'lan-discovery' },
     { client: 'client-dial client-transport invitation-dial', libp2p: 'peer-transport' },
@@ -89,6 +90,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { rpc: '*', security: '*' },
   ],
   'src/net/libp2p': [{ tls: 'handshake-queue secured-stream threaded-tls' }],
+  'src/net/rpc': [{ bodies: '*' }],
   'src/node': [
     { peer: 'create-peer peer peer-meter' },
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },

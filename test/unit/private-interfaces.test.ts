@@ -11,7 +11,7 @@ const source = path => readFileSync(new URL(`../../src/${path}`, import.meta.url
 
 test('V8 knows the flags that we set while it runs', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
-  const text = source('node/garbage-collection.ts') + source('base/garbage.ts')
+  const text = source('node/garbage-collection.ts') + source('base/process/garbage.ts')
   const flags = Array.from(text.matchAll(/setFlagsFromString\(.--(?:no-)?([a-z-]+)/g), ([, flag]) => flag)
   expect(flags.length).toBeGreaterThan(3)
   expect(flags.filter(flag => !known.includes(`  --${flag} `))).toEqual([])

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { withDeadline } from '../../base/deadline.ts'
+import { withDeadline } from '../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import {
   attachControl,

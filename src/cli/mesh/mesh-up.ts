@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
-import { sleep } from '../../base/deadline.ts'
+import { sleep } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
   attachControl,

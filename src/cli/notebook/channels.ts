@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { moduleBeside } from '../../base/module-url.ts'
+import { moduleBeside } from '../../base/process/module-url.ts'
 import type { SendToGuard } from './children/blocking-child.ts'
 import type { FromGuard, GuardData, ToGuard } from './guard-thread.ts'
 import { Wire, type Content } from './protocol/wire.ts'

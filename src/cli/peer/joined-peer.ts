@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { lstat, mkdir, realpath, symlink } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { sleep } from '../../base/deadline.ts'
+import { sleep } from '../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { adaptiveClock } from '../../base/overload.ts'
+import { adaptiveClock } from '../../base/time/overload.ts'
 import {
   attachControl,
   thisMachine,

@@ -5,7 +5,7 @@ import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { ShoalError } from '../../base/errors.ts'
-import { collectGarbage } from '../../base/garbage.ts'
+import { collectGarbage } from '../../base/process/garbage.ts'
 import type { Resources } from '../../base/resources.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
 import {

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
-import { moduleBeside } from '../../base/module-url.ts'
+import { moduleBeside } from '../../base/process/module-url.ts'
 import { recordCellImport } from '../../rdd/index.ts'
 import { hookUserModules } from '../job/user-modules.ts'
 import { exportsOf } from './exports-of.ts'

@@ -1,5 +1,5 @@
 // The entry point of the checksum thread (stream-checksums.ts). A channel serves one stream, and answers in order.
-import { serveChannels } from '../../base/helper-worker.ts'
+import { serveChannels } from '../../base/process/helper-worker.ts'
 import { RunningChecksums } from './running-checksums.ts'
 
 /** The next bytes of the stream. The answer is the checksums after the last ones, and otherwise null. */

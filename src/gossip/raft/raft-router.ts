@@ -4,7 +4,7 @@ import type { RaftElection } from './raft-election.ts'
 import type { RaftFollower } from './raft-follower.ts'
 import type { RaftLeader } from './raft-leader.ts'
 import type { Read } from './raft-reads.ts'
-import type { RaftTree } from './raft-tree.ts'
+import type { RaftTree } from './tree/raft-tree.ts'
 import type { LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 
 /** What the router needs from its `RaftMachine`. */

@@ -22,7 +22,7 @@ import type {
   RaftState,
   SnapshotMeta,
 } from './raft-types.ts'
-import { RaftTree } from './raft-tree.ts'
+import { RaftTree } from './tree/raft-tree.ts'
 
 export interface RaftComponents {
   self: PeerId

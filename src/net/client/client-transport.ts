@@ -12,7 +12,7 @@ import type {
   PeerId,
   Reply,
 } from '../../base/index.ts'
-import { newBudgets } from '../rpc/body-budget.ts'
+import { newBudgets } from '../rpc/bodies/body-budget.ts'
 import { dialAsClient } from './client-dial.ts'
 import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
 import { dialError } from '../dial-error.ts'

@@ -1,11 +1,11 @@
-import { TrafficWindow } from '../../base/traffic-window.ts'
+import { TrafficWindow } from '../../base/time/traffic-window.ts'
 import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
 import type { ChannelLimits } from '../config.ts'
 import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'
 import type { FrameKind } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import type { LinkRate } from './link-meter.ts'
-import type { BodyCarrier } from './outbound-body.ts'
+import type { BodyCarrier } from './bodies/outbound-body.ts'
 import { violation } from './rpc-errors.ts'
 import { encodeError } from './wire-error.ts'
 

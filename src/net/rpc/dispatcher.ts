@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { bodyOf, pack, raceAbort, ShoalError, unpack, withDeadline } from '../../base/index.ts'
 import type { BodyClass, Handler, Incoming, MessageType, PeerId, Reply } from '../../base/index.ts'
-import { discard } from './body-streams.ts'
+import { discard } from './bodies/body-streams.ts'
 import type { ChannelReply } from './outbound-requests.ts'
 import { watchedBody, type RequestWatch, type RequestWatcher } from './request-watch.ts'
 

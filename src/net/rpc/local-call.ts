@@ -3,8 +3,8 @@ import type { CallOptions, PeerId } from '../../base/index.ts'
 import { CHANNEL_LIMITS } from '../config.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { ChannelReply } from './outbound-requests.ts'
-import type { InboundBody } from './inbound-body.ts'
-import { pipedBody } from './piped-body.ts'
+import type { InboundBody } from './bodies/inbound-body.ts'
+import { pipedBody } from './bodies/piped-body.ts'
 import { abortReason, connectionLost } from './rpc-errors.ts'
 
 export interface LocalCall {

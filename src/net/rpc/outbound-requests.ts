@@ -1,13 +1,13 @@
 import { ShoalError } from '../../base/index.ts'
 import type { BodyClass } from '../../base/index.ts'
-import { inlineBody } from './body-streams.ts'
-import type { BodyStreams } from './body-streams.ts'
+import { inlineBody } from './bodies/body-streams.ts'
+import type { BodyStreams } from './bodies/body-streams.ts'
 import { CallTimer, ECHO, type TimedLink } from './call-timer.ts'
 import { encodeFrame, encodeRequest, FRAME } from './frame-codec.ts'
 import type { FrameMessage } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
-import type { IncomingBody } from './incoming-bodies.ts'
-import type { OutboundBody } from './outbound-body.ts'
+import type { IncomingBody } from './bodies/incoming-bodies.ts'
+import type { OutboundBody } from './bodies/outbound-body.ts'
 import { abortReason, busy, violation } from './rpc-errors.ts'
 
 export interface ChannelCallOptions {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFile, stat, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { statfsBlockBytes } from '../../base/disk-stats.ts'
+import { statfsBlockBytes } from '../../base/process/disk-stats.ts'
 
 /** Identifies the host across its containers. Systems other than Linux use the host name. */
 const BOOT_ID = '/proc/sys/kernel/random/boot_id'

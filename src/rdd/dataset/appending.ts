@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { peekStream } from '../../base/content/peek-stream.ts'
 import { cannotAppend } from '../../base/output-layout.ts'
 import { decompressStream } from '../../base/content/decompress-stream.ts'

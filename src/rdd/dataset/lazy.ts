@@ -1,4 +1,4 @@
-import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 
 /**
  * A lazily computed async value. Concurrent callers share one attempt; if it fails, the next retries with its own

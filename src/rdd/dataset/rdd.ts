@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'

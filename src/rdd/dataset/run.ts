@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { freeze } from '../lineage/freeze.ts'
 import type { LineageAction } from '../lineage/lineage.ts'

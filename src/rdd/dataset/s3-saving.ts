@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { SaveMode } from '../../base/output-layout.ts'
 import { AS_KEYS, combined, steps, VALUES } from '../lineage/builders.ts'

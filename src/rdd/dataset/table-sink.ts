@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { ParquetType } from '../io/formats/parquet/parquet-types.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { Dataset } from './dataset.ts'

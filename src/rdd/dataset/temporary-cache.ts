@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { sleep, type AbortOptions } from '../../base/deadline.ts'
+import { sleep, type AbortOptions } from '../../base/time/deadline.ts'
 import { steps } from '../lineage/builders.ts'
 import { builtin } from '../lineage/lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'

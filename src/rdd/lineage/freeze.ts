@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { hasCode, toWire } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import type { ClosureLinks, PackageDependency, TracedClosure } from '../../closure/index.ts'

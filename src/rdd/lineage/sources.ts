@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { isWideEncoding, type TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import { encodeRows } from '../../rows/index.ts'
 import {

@@ -1,4 +1,4 @@
-import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 import { encodeRows, estimateBytes } from '../../rows/index.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'

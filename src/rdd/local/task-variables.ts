@@ -1,4 +1,4 @@
-import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+import { raceAbort, type AbortOptions } from '../../base/time/deadline.ts'
 
 interface Replaced {
   original: string | undefined

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { humanTime } from '../../base/units.ts'
 import type { Plan, PlanNode } from './plan.ts'
 import type { detachedTerms } from './schema/detached-schema.ts'

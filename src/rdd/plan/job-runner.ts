@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
 import type { FileStore } from './file-store.ts'
 import type { FoundFile } from './inputs/file-layout.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { QUERIES } from '../config.ts'
 import type { Plan } from './plan.ts'
 import { shownPath } from './remote-access.ts'

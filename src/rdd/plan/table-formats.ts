@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { isPattern } from '../../base/glob.ts'
 import type { FileResolver } from './job-runner.ts'
 

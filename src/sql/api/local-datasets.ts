@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { directCaller } from '../../rdd/call-site.ts'
 import type { DatasetOptions } from '../../rdd/dataset/context.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'

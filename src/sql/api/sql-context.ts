@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { DatasetContext, environmentOf, type DatasetOptions } from '../../rdd/dataset/context.ts'
 import { RDD } from '../../rdd/dataset/rdd.ts'
 import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-reader.ts'

@@ -1,4 +1,4 @@
-import { collectGarbage } from '../../base/garbage.ts'
+import { collectGarbage } from '../../base/process/garbage.ts'
 import { origin } from '../../rdd/lineage/builders.ts'
 import { builtin, type Lineage } from '../../rdd/lineage/lineage.ts'
 import { objectSink } from '../../rdd/lineage/saved-lineage.ts'

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
 import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import type { CsvSaveOptions } from '../../rdd/io/formats/csv/csv-text.ts'

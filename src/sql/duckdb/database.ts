@@ -12,7 +12,7 @@ import type {
   DuckDBType,
   JS,
 } from '@duckdb/node-api'
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { invariant } from '../../base/errors.ts'
 import { decodeRows } from '../../rows/index.ts'
 import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'

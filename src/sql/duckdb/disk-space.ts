@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs'
-import { freeBytesOf } from '../../base/disk-stats.ts'
+import { freeBytesOf } from '../../base/process/disk-stats.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
 

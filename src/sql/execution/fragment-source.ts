@@ -1,4 +1,4 @@
-import { collectGarbage } from '../../base/garbage.ts'
+import { collectGarbage } from '../../base/process/garbage.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
 import { PIECE_BYTES } from '../../rdd/plan/fragment.ts'

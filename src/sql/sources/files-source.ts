@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { tableOrFiles } from '../delta/read/delta-path.ts'
 import type { Database } from '../duckdb/database.ts'

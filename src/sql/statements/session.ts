@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
 import { extname } from 'node:path'
-import { moduleBeside } from '../../base/module-url.ts'
+import { moduleBeside } from '../../base/process/module-url.ts'
 import { editorLibraries } from './page-libraries.ts'
 
 export interface PageFile {

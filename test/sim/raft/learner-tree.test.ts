@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { asPeerId } from '../../../src/base/index.ts'
-import { parentsOf } from '../../../src/gossip/raft/parents-of.ts'
+import { parentsOf } from '../../../src/gossip/raft/tree/parents-of.ts'
 import { isFull, runs } from '../../support/test-mode.ts'
 import { CLEAN_LINK } from '../fake-network.ts'
 import { runSeed } from '../run-seed.ts'

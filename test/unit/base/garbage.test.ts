@@ -17,7 +17,7 @@ const THREAD = `
   }))`
 
 test.runIf(isFull)('threads may begin to collect at the same time', async () => {
-  const url = new URL('../../../src/base/garbage.ts', import.meta.url).href
+  const url = new URL('../../../src/base/process/garbage.ts', import.meta.url).href
   for (let round = 0; round < 20; round++) {
     const workerData = { arrived: new Int32Array(new SharedArrayBuffer(4)), url }
     const threads = Array.from({ length: THREADS }, () => new Worker(THREAD, { eval: true, workerData }))

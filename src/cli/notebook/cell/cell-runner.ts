@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { raceAbort } from '../../../base/deadline.ts'
+import { raceAbort } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { Evaluator, INTERRUPTED, type Prepared } from '../../repl/evaluator.ts'
 import { quoted } from '../../terminal/shell-quote.ts'

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import type { Readable, Writable } from 'node:stream'
 import type * as JsonRpc from 'vscode-jsonrpc/node'
 import { z } from 'zod'
-import { raceAbort } from '../../../base/deadline.ts'
+import { raceAbort } from '../../../base/time/deadline.ts'
 
 const manifest = z.object({ version: z.string() })
 

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { z } from 'zod'
-import { raceAbort, withDeadline } from '../../../base/deadline.ts'
-import { moduleBeside } from '../../../base/module-url.ts'
+import { raceAbort, withDeadline } from '../../../base/time/deadline.ts'
+import { moduleBeside } from '../../../base/process/module-url.ts'
 import { NOTEBOOK } from '../config.ts'
 import { LanguageServer } from './language-server.ts'
 

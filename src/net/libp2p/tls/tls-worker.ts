@@ -1,7 +1,7 @@
 // The entry point of a TLS thread (threaded-tls.ts). It only encrypts: the main thread checks certificates and admission.
 import { Socket } from 'node:net'
 import type { MessagePort } from 'node:worker_threads'
-import { serveChannels } from '../../../base/helper-worker.ts'
+import { serveChannels } from '../../../base/process/helper-worker.ts'
 import { markSingleWrite, writeAndFree } from '../../../base/single-write.ts'
 import { readRecords } from '../../rpc/tls-records.ts'
 import { PortStream } from './port-stream.ts'

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { ancestry, parentsOf, type Lineage } from '../../lineage/lineage.ts'
 import type { JobLabels } from '../../plan/job-runner.ts'

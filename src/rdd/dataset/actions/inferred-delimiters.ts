@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { CsvOptions } from '../../io/formats/csv/csv-options.ts'
 import { csvDelimiter } from '../../io/formats/csv/csv-files.ts'
 import { requesterInput } from '../../io/formats/file-input.ts'

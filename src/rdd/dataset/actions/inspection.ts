@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import * as plans from '../../plan/explain.ts'
 import type { CacheReport } from '../../plan/job-runner.ts'
 import type { Plan } from '../../plan/plan.ts'

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { sleep } from '../../../base/deadline.ts'
+import { sleep } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** The longest wait before the first retry: enough for a dropped connection. It doubles with each retry. */

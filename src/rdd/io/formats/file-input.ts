@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, StoredFile } from '../../plan/plan.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { isRemoteBlock, isS3Path, REMOTE_BLOCK, type RemoteAccess } from '../../plan/remote-access.ts'
 import type { TaskPorts } from '../../plan/task.ts'

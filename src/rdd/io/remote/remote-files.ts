@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FoundFile } from '../../plan/inputs/file-layout.ts'
 import type {
   CheckOptions,

@@ -1,6 +1,6 @@
 import { hash, randomUUID } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { isUnsplittable } from '../../../base/content/text-bytes.ts'
 import { sizeOf, type FoundFile } from '../../plan/inputs/file-layout.ts'

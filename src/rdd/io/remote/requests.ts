@@ -1,4 +1,4 @@
-import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { inParallel } from '../../../base/parallel.ts'
 import { REMOTE } from './config.ts'

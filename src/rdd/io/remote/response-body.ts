@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import { raceAbort, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { raceAbort, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { REMOTE } from './config.ts'
 import { Backoff, changed, networkFailure, remoteFailure, TransientError } from './requests.ts'
 

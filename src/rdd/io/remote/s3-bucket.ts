@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, invalidPath } from '../../../base/errors.ts'
 import { shownPath } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'

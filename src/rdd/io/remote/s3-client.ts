@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { LRUCache } from 'lru-cache'
-import { raceAbort, type AbortOptions } from '../../../base/deadline.ts'
+import { raceAbort, type AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, invalidPath, ShoalError } from '../../../base/errors.ts'
 import { isHidden } from '../../../base/glob.ts'
 import { checkAppend, FileNames, SUCCESS_NAME, type SaveMode } from '../../../base/output-layout.ts'

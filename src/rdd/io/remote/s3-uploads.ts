@@ -1,4 +1,4 @@
-import { withDeadline } from '../../../base/deadline.ts'
+import { withDeadline } from '../../../base/time/deadline.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests, remoteFailure } from './requests.ts'

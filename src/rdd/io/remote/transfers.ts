@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import { isS3Path, shownPath } from '../../plan/remote-access.ts'

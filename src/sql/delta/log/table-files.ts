@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { escapeGlob } from '../../../base/glob.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'

@@ -1,5 +1,5 @@
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { isPattern, unescapeGlob } from '../../../base/glob.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'

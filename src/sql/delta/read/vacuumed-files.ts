@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { isMissing } from '../log/table-files.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { actionsOf } from '../log/actions.ts'

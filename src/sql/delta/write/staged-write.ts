@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { sleep, type AbortOptions } from '../../../base/deadline.ts'
+import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
 import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { MANIFESTS, type WrittenFile } from '../../../rdd/plan/inputs/file-pieces.ts'

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'

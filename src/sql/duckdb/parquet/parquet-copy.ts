@@ -1,7 +1,7 @@
 import { closeSync, linkSync, mkdirSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs'
 import { readdir, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { sleep } from '../../../base/deadline.ts'
+import { sleep } from '../../../base/time/deadline.ts'
 import { PARQUET_MAGIC } from './parquet-footer.ts'
 
 /** A copy has no checksums, so it expires this long after its last write. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { isDeltaTable } from '../../delta/read/delta-path.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'

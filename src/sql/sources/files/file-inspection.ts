@@ -1,5 +1,5 @@
 import { bodyOf } from '../../../base/body.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { unreadable } from './file-errors.ts'
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'

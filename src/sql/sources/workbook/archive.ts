@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import { parser } from 'sax'
 import { fromBufferPromise, type Entry, type ZipFile } from 'yauzl'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { mebibytes, tooLarge, WORKBOOK_LIMITS } from './limits.ts'
 

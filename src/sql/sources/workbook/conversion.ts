@@ -1,7 +1,7 @@
 import { appendFile, readFile, rm } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { AbortOptions } from '../../../base/deadline.ts'
+import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { SPREADSHEET_ADVICE, spreadsheetOf } from '../../../base/content/office-files.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { asBlockId, asPeerId, systemRandom } from '../../../../src/base/index.ts'
-import { pinSlowdown } from '../../../../src/base/overload.ts'
+import { pinSlowdown } from '../../../../src/base/time/overload.ts'
 import { FILE_DEFAULTS } from '../../../../src/dht/config.ts'
 import type { FileServicePorts } from '../../../../src/dht/file-ports.ts'
 import type { BlockStatus } from '../../../../src/dht/namespace-types.ts'

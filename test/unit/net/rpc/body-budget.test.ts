@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { BodyBudget } from '../../../../src/net/rpc/body-budget.ts'
+import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import { BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../../../../src/net/config.ts'
 
 test('body budget: any order of admissions and releases stays inside both limits and leaks nothing', () => {

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { pipedBody } from '../../../../src/net/rpc/piped-body.ts'
+import { pipedBody } from '../../../../src/net/rpc/bodies/piped-body.ts'
 import { stillHeld } from '../../../support/garbage.ts'
 
 test('a body whose reader never catches up holds its window, and not what was read', async () => {

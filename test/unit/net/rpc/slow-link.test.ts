@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { bodyOf, collect, ShoalError, sleep } from '../../../../src/base/index.ts'
 import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
-import { BodyBudget } from '../../../../src/net/rpc/body-budget.ts'
+import { BodyBudget } from '../../../../src/net/rpc/bodies/body-budget.ts'
 import type { RawAnswer } from '../../../../src/net/rpc/dispatcher.ts'
 import { FrameChannel } from '../../../../src/net/rpc/frame-channel.ts'
 import { decodeRequest, encodeFrame, FRAME, FrameParser } from '../../../../src/net/rpc/frame-codec.ts'

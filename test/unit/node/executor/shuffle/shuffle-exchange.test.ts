@@ -12,7 +12,7 @@ import { encodeRows, fetchBuckets } from '../../../../../src/rdd/index.ts'
 import { gather } from '../../../../support/gather.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../../../support/net/memory-transport.ts'
 import { tempFolder } from '../../../../support/temp-folder.ts'
-import { pinSlowdown } from '../../../../../src/base/overload.ts'
+import { pinSlowdown } from '../../../../../src/base/time/overload.ts'
 
 const SHUFFLE = 's/f'
 /** Well compressible, as columns of text are. */

@@ -1,11 +1,11 @@
-import type { BodyClass } from '../../base/index.ts'
-import { BODY_WINDOW_BYTES_MIN, type ChannelLimits } from '../config.ts'
+import type { BodyClass } from '../../../base/index.ts'
+import { BODY_WINDOW_BYTES_MIN, type ChannelLimits } from '../../config.ts'
 import type { BodyBudget } from './body-budget.ts'
-import { encodeCredit } from './frame-codec.ts'
-import type { FrameWriter } from './frame-writer.ts'
+import { encodeCredit } from '../frame-codec.ts'
+import type { FrameWriter } from '../frame-writer.ts'
 import { InboundBody } from './inbound-body.ts'
-import { violation } from './rpc-errors.ts'
-import { compacted } from './tls-records.ts'
+import { violation } from '../rpc-errors.ts'
+import { compacted } from '../tls-records.ts'
 
 export interface IncomingBodiesOptions {
   writer: FrameWriter

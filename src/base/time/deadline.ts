@@ -1,4 +1,4 @@
-import { ShoalError } from './errors.ts'
+import { ShoalError } from '../errors.ts'
 import { slowdown } from './overload.ts'
 
 export interface AbortOptions {

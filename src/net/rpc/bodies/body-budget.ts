@@ -1,7 +1,7 @@
-import { invariant } from '../../base/index.ts'
-import type { BodyClass } from '../../base/index.ts'
-import { BODY_BUDGETS, BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../config.ts'
-import type { BodyBudgetLimits } from '../config.ts'
+import { invariant } from '../../../base/index.ts'
+import type { BodyClass } from '../../../base/index.ts'
+import { BODY_BUDGETS, BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../../config.ts'
+import type { BodyBudgetLimits } from '../../config.ts'
 
 /** Monotonic timestamps of one body, updated by its receiver. */
 export interface BodyActivity {

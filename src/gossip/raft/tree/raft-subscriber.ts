@@ -1,10 +1,10 @@
-import { invariant, type PeerId } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../../base/index.ts'
 import { parentsOf } from './parents-of.ts'
-import { realTimeOf, type RaftContext } from './raft-context.ts'
-import type { RaftElection } from './raft-election.ts'
-import type { RaftFollower } from './raft-follower.ts'
+import { realTimeOf, type RaftContext } from '../raft-context.ts'
+import type { RaftElection } from '../raft-election.ts'
+import type { RaftFollower } from '../raft-follower.ts'
 import { RENEWAL_HEARTBEATS } from './raft-forwarder.ts'
-import type { LogPosition, MessageOf } from './raft-types.ts'
+import type { LogPosition, MessageOf } from '../raft-types.ts'
 
 /** Cap on the backoff of a learner that has tried all its parents in vain. */
 const BACKOFF_FACTOR_MAX = 4

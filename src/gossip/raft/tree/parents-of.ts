@@ -1,4 +1,4 @@
-import { seededRandom, type PeerId } from '../../base/index.ts'
+import { seededRandom, type PeerId } from '../../../base/index.ts'
 
 /** Learners of the level above that a learner tries before it turns to the voters. */
 const PARENTS_MAX = 3

@@ -1,4 +1,4 @@
-import { ShoalError, adaptiveTimeout, type AdaptiveTimeout } from '../../base/index.ts'
+import { ShoalError, adaptiveTimeout, type AdaptiveTimeout } from '../../../base/index.ts'
 
 export interface InboundBodyOptions {
   /** Names the body in errors. */

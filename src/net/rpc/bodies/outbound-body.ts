@@ -1,4 +1,4 @@
-import { ShoalError, adaptiveTimeout } from '../../base/index.ts'
+import { ShoalError, adaptiveTimeout } from '../../../base/index.ts'
 
 /** What a body needs of the channel that carries it. */
 export interface BodyCarrier {

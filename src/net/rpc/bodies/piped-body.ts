@@ -1,4 +1,4 @@
-import { fromWire, toWire } from '../../base/index.ts'
+import { fromWire, toWire } from '../../../base/index.ts'
 import { InboundBody } from './inbound-body.ts'
 
 export interface PipedBodyOptions {

@@ -1,7 +1,7 @@
-import { invariant, type PeerId } from '../../base/index.ts'
-import type { RaftContext } from './raft-context.ts'
-import { entrySizeBytes } from './raft-log.ts'
-import type { LogPosition, MessageOf, RaftEntry } from './raft-types.ts'
+import { invariant, type PeerId } from '../../../base/index.ts'
+import type { RaftContext } from '../raft-context.ts'
+import { entrySizeBytes } from '../raft-log.ts'
+import type { LogPosition, MessageOf, RaftEntry } from '../raft-types.ts'
 
 /** A learner renews its subscription after this many heartbeats. It lapses after three times as many. */
 export const RENEWAL_HEARTBEATS = 10

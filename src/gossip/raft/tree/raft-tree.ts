@@ -1,11 +1,11 @@
-import type { PeerId } from '../../base/index.ts'
-import type { RaftContext } from './raft-context.ts'
-import type { RaftElection } from './raft-election.ts'
-import type { RaftFollower } from './raft-follower.ts'
+import type { PeerId } from '../../../base/index.ts'
+import type { RaftContext } from '../raft-context.ts'
+import type { RaftElection } from '../raft-election.ts'
+import type { RaftFollower } from '../raft-follower.ts'
 import { RaftForwarder, type LeaderNews } from './raft-forwarder.ts'
-import type { RaftLeader } from './raft-leader.ts'
+import type { RaftLeader } from '../raft-leader.ts'
 import { RaftSubscriber } from './raft-subscriber.ts'
-import type { LogPosition, MessageOf } from './raft-types.ts'
+import type { LogPosition, MessageOf } from '../raft-types.ts'
 
 /**
  * One peer's part in the tree through which the learners of a large mesh get committed entries: as a child
