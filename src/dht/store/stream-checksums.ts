@@ -1,6 +1,6 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { HelperThread } from '../../base/process/helper-thread.ts'
-import { TrafficWindow } from '../../base/time/traffic-window.ts'
+import { TrafficWindow } from '../../base/process/traffic-window.ts'
 import { moduleBeside, ShoalError } from '../../base/index.ts'
 import type { BlockChecksums } from './block-file.ts'
 import type { ChecksumRequest } from './checksum-worker.ts'

@@ -1,4 +1,4 @@
-import { TrafficWindow } from '../../base/time/traffic-window.ts'
+import { TrafficWindow } from '../../base/process/traffic-window.ts'
 import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
 import type { ChannelLimits } from '../config.ts'
 import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { MessageChannel } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { HELPER_THREADS, HelperThread } from '../../../src/base/process/helper-thread.ts'
-import { TrafficWindow } from '../../../src/base/time/traffic-window.ts'
+import { TrafficWindow } from '../../../src/base/process/traffic-window.ts'
 
 function threadOf(onPort: string): HelperThread {
   const source = `import { parentPort as p } from 'node:worker_threads'; p.on('message', ${onPort}); p.postMessage(0)`

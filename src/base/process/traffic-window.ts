@@ -1,4 +1,4 @@
-import { HELPER_THREADS } from '../process/helper-thread.ts'
+import { HELPER_THREADS } from './helper-thread.ts'
 
 /** Detects traffic that is worth a helper thread. */
 export class TrafficWindow {
