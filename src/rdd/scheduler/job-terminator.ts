@@ -28,7 +28,9 @@ export class JobTerminator {
     return true
   }
 
+  /** Also cancels the attempts whose results have arrived from elsewhere. */
   finishIfDone(job: JobState): void {
+    this.#state.cancelAttempts(job, job.takeRedundant())
     if (!job.finished && job.allAccepted) this.#finish(job)
   }
 

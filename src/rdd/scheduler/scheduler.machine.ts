@@ -2,22 +2,22 @@ import { invariant } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import { ChangedOutputs } from './changed-outputs.ts'
 import { ExecutorCapacity } from './state/executor-capacity.ts'
-import { fatalError, type TaskFailure } from './fatal-error.ts'
+import { ExecutorReports } from './executor-reports.ts'
 import { TaskAssigner } from './task-assigner.ts'
 import { JobTerminator } from './job-terminator.ts'
 import { JobState, type PendingTask } from './state/job-state.ts'
 import { LinkRates } from './state/link-rates.ts'
 import { MissingResources } from './missing-resources.ts'
 import { LeaderLocalJobs } from './leader-local-jobs.ts'
-import { Orphans, type TaskEnded } from './orphans.ts'
-import { MapOutputTracker, type MapOutput } from './state/map-output-tracker.ts'
+import { Orphans } from './orphans.ts'
+import { MapOutputTracker } from './state/map-output-tracker.ts'
 import type { SchedulerState } from './state/scheduler-state.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
 import { SessionLeases } from './state/session-leases.ts'
 import { speculate } from './speculate.ts'
-import type { Attempt, Task } from './state/task-state.ts'
+import type { Attempt } from './state/task-state.ts'
 import { WorkStealer } from './work-stealer.ts'
-import { attemptKey, type TaskId, sessionOf } from '../plan/task.ts'
+import { attemptKey } from '../plan/task.ts'
 
 /**
  * The leader's job scheduler (Spark's DAGScheduler and TaskScheduler in one). It is pure: events in, effects out.
@@ -42,6 +42,7 @@ export class Scheduler {
   readonly #orphans = new Orphans()
   readonly #terminator: JobTerminator
   readonly #changed: ChangedOutputs
+  readonly #reports: ExecutorReports
   readonly #missing: MissingResources
   readonly #leaderLocal: LeaderLocalJobs
   readonly #assigner: TaskAssigner
@@ -64,6 +65,13 @@ export class Scheduler {
     this.#changed = new ChangedOutputs(this.#state, this.#terminator)
     this.#missing = new MissingResources(this.#state, this.#terminator)
     this.#leaderLocal = new LeaderLocalJobs(this.#state)
+    this.#reports = new ExecutorReports(this.#state, {
+      orphans: this.#orphans,
+      terminator: this.#terminator,
+      leaderLocal: this.#leaderLocal,
+      isStale: (jobId, id) => this.#changed.isStale(jobId, id),
+      restartReaders: shuffle => this.restartReaders(shuffle),
+    })
     this.#stealer = new WorkStealer(this.#state)
     this.#assigner = new TaskAssigner({
       ...this.#state,
@@ -105,13 +113,13 @@ export class Scheduler {
         this.#onExecutorGone(event.peer)
         break
       case 'inventory-received':
-        this.#onInventory(event, nowMs)
+        this.#reports.onInventory(event, nowMs)
         break
       case 'job-submitted':
         this.#onSubmitted(event, nowMs)
         break
       case 'task-ended':
-        this.#onTaskEnded(event, nowMs)
+        this.#reports.onTaskEnded(event, nowMs)
         break
       case 'rates-observed': {
         const rates = event.rates.filter(({ peer }) => executors.has(peer))
@@ -123,7 +131,7 @@ export class Scheduler {
           event.roundTripMs < SCHEDULER.roundTripMinMs * executors.slowdown ? 0 : event.roundTripMs
         break
       case 'result-accepted':
-        this.#onAccepted(event.jobId, event.partitions)
+        this.#reports.onAccepted(event.jobId, event.partitions)
         break
       case 'result-lost':
         this.#state.jobs.get(event.jobId)?.loseResult(event.partition)
@@ -224,50 +232,6 @@ export class Scheduler {
     outputs.dropPeer(peer)
   }
 
-  #onInventory(event: Extract<SchedulerEvent, { type: 'inventory-received' }>, nowMs: number): void {
-    const { executors, jobs, outputs } = this.#state
-    if (!executors.has(event.peer)) return
-    const over = new Set<string>()
-    for (const output of event.outputs) {
-      if (output.shuffle !== undefined) {
-        const { shuffle, checksum, sizeBytes } = output
-        if (!this.#changed.isStale(output.jobId, output.id))
-          this.#addOutput(shuffle.key, shuffle.map, { peer: event.peer, checksum, sizeBytes })
-        continue
-      }
-      const job = jobs.get(output.jobId)
-      if (this.#terminator.has(output.jobId)) over.add(output.jobId)
-      else if (job === undefined) this.#orphans.addSealed(output.jobId, output.id, event.peer, nowMs)
-      else job.sealResult(output.id.partition, event.peer)
-    }
-    for (const { jobId, id } of event.running) {
-      const job = jobs.get(jobId)
-      if (this.#terminator.has(jobId)) over.add(jobId)
-      else if (job === undefined) this.#orphans.addRunning(jobId, id, event.peer, nowMs)
-      else this.#adopt(job, id, event.peer, nowMs)
-    }
-    for (const job of jobs.values()) {
-      job.dropDone(outputs)
-      this.#cancelRedundant(job)
-    }
-    // The executor was disconnected when these jobs ended.
-    for (const jobId of over) this.#state.emit({ type: 'forget-job', jobId, peers: [event.peer] })
-    for (const report of this.#orphans.takeEarly(event.peer)) this.#onTaskEnded(report, nowMs)
-  }
-
-  /** Takes over an attempt that an earlier leader launched. */
-  #adopt(job: JobState, id: TaskId, peer: string, nowMs: number): void {
-    const { executors, outputs } = this.#state
-    const task = job.task(id)
-    if (!executors.has(peer) || task === undefined) return
-    const attempt = { id, peer, startedMs: nowMs }
-    if (job.finished || job.isDone(task, outputs)) this.cancelAttempts(job, [attempt])
-    else {
-      job.begin(task, attempt)
-      executors.assign(peer, { jobId: job.spec.jobId, id, resources: task.resources, isAdopted: true })
-    }
-  }
-
   #onSubmitted(
     { job: spec, isResumed = false }: Extract<SchedulerEvent, { type: 'job-submitted' }>,
     nowMs: number,
@@ -278,7 +242,6 @@ export class Scheduler {
     const known = jobs.get(jobId)
     if (known !== undefined) {
       known.resubmit(spec)
-      this.#cancelRedundant(known)
       this.#terminator.finishIfDone(known)
       return
     }
@@ -289,115 +252,12 @@ export class Scheduler {
     job.reportedMs = nowMs
     jobs.set(jobId, job)
     this.#effects.push(...this.#leaderLocal.begin(job, nowMs))
-    for (const { id, peer } of this.#orphans.takeRunning(jobId)) this.#adopt(job, id, peer, nowMs)
-    for (const { partition, peer } of this.#orphans.takeSealed(jobId)) job.sealResult(partition, peer)
-    this.#cancelRedundant(job)
+    this.#reports.adoptOrphans(job, nowMs)
     this.#terminator.finishIfDone(job)
-  }
-
-  #onTaskEnded(event: TaskEnded, nowMs: number): void {
-    const { executors, sessions, jobs, term } = this.#state
-    const { peer, jobId, id, outcome } = event
-    const executor = executors.get(peer)
-    if (executor === undefined) {
-      this.#orphans.addEarly(event, nowMs)
-      // An acceptance holds even if an unregistered executor reports it.
-      if (outcome.type === 'result' && outcome.accepted) this.#onAccepted(jobId, [id.partition])
-      return
-    }
-    this.#orphans.end(jobId, id)
-    executors.release(peer, { jobId, id })
-    if (outcome.type !== 'returned') executor.progressMs = nowMs
-    // A map output is worth keeping even when its job is over: it belongs to the session.
-    if (outcome.type === 'map-output') {
-      const { shuffle, checksum, sizeBytes } = outcome
-      sessions.ensure(sessionOf(shuffle), peer, nowMs)
-      if (this.#changed.isStale(jobId, id)) this.#onStaleOutput(shuffle, id.partition, peer)
-      else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes })
-    }
-    const job = jobs.get(jobId)
-    if (job === undefined) {
-      // An earlier leader launched it, and the job is not resubmitted yet.
-      if (outcome.type === 'result' && !this.#terminator.has(jobId))
-        this.#orphans.addSealed(jobId, id, peer, nowMs)
-      return
-    }
-    const task = job.task(id)
-    if (task === undefined) return
-    const attempt = job.end(task, attemptKey(id))
-    if (job.leaderLocal !== undefined) job.leaderLocal.ended += 1
-    if (attempt !== undefined && (outcome.type === 'map-output' || outcome.type === 'result')) {
-      job.recordDuration(id.stage, nowMs - attempt.startedMs)
-      sessions.recordDuration(job.spec.session, outcome.metrics.durationMs)
-    }
-    switch (outcome.type) {
-      case 'map-output':
-        if (job.isDone(task, this.#state.outputs)) this.cancelAttempts(job, job.endAll(task))
-        else if (attempt !== undefined) job.requeue(task)
-        break
-      case 'result':
-        job.sealResult(id.partition, peer)
-        if (outcome.accepted) job.accept([id.partition])
-        this.#cancelRedundant(job)
-        this.#terminator.finishIfDone(job)
-        break
-      // Only failures of running attempts count. Reports are resent when their reply is lost, and cancelled attempts
-      // may fail.
-      case 'failed':
-      case 'worker-died':
-        if (attempt !== undefined) this.#onFailed(job, task, { id, peer, outcome })
-        break
-      case 'returned':
-        if (attempt === undefined) break
-        executor.recallBackoffMs = 0
-        // This leader's counters exclude attempts of earlier terms.
-        if (id.term === term) job.countReturn(task, peer)
-        job.requeue(task)
-        break
-    }
-  }
-
-  /** Registers a map output. If it differs from an earlier version, its readers restart. */
-  #addOutput(shuffle: string, map: number, output: MapOutput): void {
-    if (this.#state.outputs.add(shuffle, map, output)) this.restartReaders(shuffle)
-  }
-
-  /** The stale output may have overwritten that of a later attempt on the same peer. */
-  #onStaleOutput(shuffle: string, map: number, peer: string): void {
-    const { outputs } = this.#state
-    if (!outputs.isAt(shuffle, map, peer)) return
-    outputs.drop(shuffle, map, peer)
-    this.restartReaders(shuffle)
   }
 
   protected restartReaders(shuffle: string): void {
     this.#changed.restartReaders(shuffle)
-  }
-
-  #onFailed(job: JobState, task: Task, failure: TaskFailure): void {
-    const { outputs, executors } = this.#state
-    const { outcome } = failure
-    if (job.leaderLocal !== undefined) this.#effects.push(...this.#leaderLocal.spread(job))
-    job.requeue(task)
-    if (outcome.type === 'failed' && outcome.fetch !== undefined) {
-      const { node, map, peer } = outcome.fetch
-      const shuffle = job.spec.shuffles[node]
-      if (shuffle !== undefined) outputs.drop(shuffle.key, map, peer)
-    }
-    const fatal = fatalError(task, failure, executors)
-    if (fatal !== undefined) this.#terminator.fail(job, fatal)
-  }
-
-  #onAccepted(jobId: string, partitions: number[]): void {
-    const job = this.#state.jobs.get(jobId)
-    if (job === undefined) return
-    job.accept(partitions)
-    this.#cancelRedundant(job)
-    this.#terminator.finishIfDone(job)
-  }
-
-  #cancelRedundant(job: JobState): void {
-    this.cancelAttempts(job, job.takeRedundant())
   }
 
   protected cancelAttempts(job: JobState, attempts: readonly Attempt[]): void {

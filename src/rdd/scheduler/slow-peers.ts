@@ -6,9 +6,9 @@ import type { SchedulerState } from './state/scheduler-state.ts'
 type State = Pick<SchedulerState, 'executors' | 'outputs' | 'rates'>
 
 /**
- * Returns a filter that rejects slow peers that have had their share of the stage. Shuffle data crosses the executor's link, and the job
- * waits for the slowest link. So a slow peer's share of the bytes is proportional to its bandwidth. The share grows
- * with time, so that CPU-bound stages use the peer like any other.
+ * Returns a filter that rejects slow peers that have had their share of the stage. Shuffle data crosses the executor's
+ * link, and the job waits for the slowest link. So a slow peer's share of the bytes is proportional to its bandwidth.
+ * The share grows with time, so that CPU-bound stages use the peer like any other.
  */
 export function slowPeerFilter(
   state: State,

@@ -1,16 +1,12 @@
 import { asPeerId, ShoalError, slowdown, type PeerId } from '../../../base/index.ts'
 import {
-  cancelTasks,
   dropCached,
   forgetSession,
   isQueryId,
   moveRequester,
   NAME_MAX,
-  QUERIES,
   REASON_MAX,
-  recallTasks,
   Scheduler,
-  type GateEvent,
   type Inventory,
   type JobChange,
   type JobEvent,
@@ -20,14 +16,14 @@ import {
   type PrintedBatch,
   type SchedulerEffect,
   type SchedulerEvent,
-  type TaskCommand,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { DetachedPorts } from '../detached/detached-ports.ts'
 import { RunHistory } from '../detached/run-history.ts'
-import { ActiveJobs, type ActiveJob, type ActiveJobsPorts, type Submission } from './active-job.ts'
+import { ActiveJobs, type ActiveJobsPorts, type Submission } from './active-job.ts'
 import { CacheTracker } from './cache-tracker.ts'
+import { CancelledQueries } from './cancelled-queries.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { driveDetached } from './drive-detached.ts'
 import { ExecutorRegistry, type ExecutorJoined, type ExecutorRegistryPorts } from './executor-registry.ts'
@@ -65,8 +61,7 @@ export class JobLeader {
   readonly #scheduler: Scheduler
   /** Jobs that were running when this term began, until their plans arrive or they end. */
   readonly #orphans: Set<string>
-  /** Query id → why it was cancelled. */
-  readonly #cancelledQueries = new Map<string, string>()
+  readonly #cancelledQueries = new CancelledQueries()
   readonly #events: JobEvents
   readonly #history = new RunHistory()
   readonly #recorder: JobRecorder
@@ -99,7 +94,15 @@ export class JobLeader {
       releaseJobs: () => ports.events.releaseJobs(),
     }
     this.#events = new JobEvents({ ...ports, events, executors, jobs: this.jobs, scheduler: this.#scheduler })
-    this.backend = new SchedulerBackend({ ...ports, executors, cache, step: events => this.#stepAll(events) })
+    this.backend = new SchedulerBackend({
+      ...ports,
+      executors,
+      cache,
+      jobs: this.jobs,
+      admit: async (jobId, reads) =>
+        (await this.detached?.admit(jobId, this.term, reads)) === true && !this.#stopped,
+      step: events => this.#stepAll(events),
+    })
     this.detached =
       ports.detached &&
       driveDetached(ports.detached, {
@@ -146,7 +149,7 @@ export class JobLeader {
     const { jobId, requester, planHash, accepted, earlier, query, over = [] } = submission
     for (const other of over) this.#onClosed(other)
     const known = this.jobs.get(jobId)
-    if (known === undefined && query !== undefined) this.#refuseIfCancelled(query.id)
+    if (known === undefined && query !== undefined) this.#cancelledQueries.refuse(query.id)
     const job = known ?? this.jobs.addAttached(submission, planBytes)
     // A delayed submission may come through the client's previous peer. Its lower epoch leaves the route unchanged.
     const hasMoved = requester.epoch > (known?.requester.epoch ?? 0)
@@ -202,23 +205,10 @@ export class JobLeader {
   #endQuery(queryId: string, reason: string, hasFailed: boolean): void {
     this.#record({ type: 'job-end', jobId: queryId, status: hasFailed ? 'failed' : 'cancelled', reason })
     if (hasFailed) return
-    const cancelled = this.#cancelledQueries.set(queryId, reason)
-    const [oldest] = cancelled.keys()
-    if (cancelled.size > QUERIES.cancelledMax && oldest !== undefined) cancelled.delete(oldest)
+    this.#cancelledQueries.add(queryId, reason)
     const jobIds = [...this.jobs].filter(({ query }) => query?.id === queryId).map(({ spec }) => spec.jobId)
     for (const jobId of jobIds)
       if (this.#scheduler.hasJob(jobId)) this.step({ type: 'job-cancelled', jobId, reason })
-  }
-
-  /** No job runs while the requester plans the next step, so a cancellation has to wait for that step. */
-  #refuseIfCancelled(queryId: string): void {
-    const reason = this.#cancelledQueries.get(queryId)
-    if (reason === undefined) return
-    throw new ShoalError(
-      'JOB_CANCELLED',
-      { job: queryId, reason },
-      `query ${queryId} was cancelled: ${reason}`,
-    )
   }
 
   /** The requester needs no more results. @returns the events that it has not been sent */
@@ -320,7 +310,7 @@ export class JobLeader {
     this.cache.dropPeer(peer)
     for (const job of this.jobs) {
       job.locations.forget(peer)
-      this.#stepGate(job, { type: 'executor-gone', peer })
+      this.backend.stepGate(job, { type: 'executor-gone', peer })
     }
     // Part files that it finished but did not report are durable, and need not be computed again.
     this.detached?.countParts()
@@ -345,12 +335,9 @@ export class JobLeader {
     switch (effect.type) {
       case 'run-tasks':
       case 'cancel-tasks':
-      case 'recall-tasks': {
-        const job = this.jobs.get(effect.jobId)
-        if (job?.gate === undefined) this.#send(effect)
-        else this.#stepGate(job, effect)
+      case 'recall-tasks':
+        backend.command(effect)
         break
-      }
       case 'wake':
         this.#timers.wakeAfter(effect.afterMs)
         break
@@ -374,29 +361,6 @@ export class JobLeader {
       case 'nondeterministic':
         // Only traced.
         break
-    }
-  }
-
-  #stepGate(job: ActiveJob, event: GateEvent): void {
-    for (const effect of job.gate?.step(event) ?? []) {
-      if (effect.type !== 'ask-log') this.#send(effect)
-      else
-        void this.detached?.admit(job.spec.jobId, this.term, effect.reads).then(isAdmitted => {
-          const isActive = !this.#stopped && this.jobs.get(job.spec.jobId) === job
-          if (isAdmitted && isActive) this.#stepGate(job, { type: 'admitted' })
-        })
-    }
-  }
-
-  #send(command: TaskCommand): void {
-    const { term, backend } = this
-    const { jobId, peer } = command
-    if (command.type === 'run-tasks') {
-      const job = this.jobs.get(jobId)
-      if (job !== undefined) void backend.launchTasks(job, command)
-    } else {
-      const type = command.type === 'cancel-tasks' ? cancelTasks : recallTasks
-      backend.send(type, { term, jobId, ids: command.ids }, [peer])
     }
   }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 
 /** The job leader's clock, its tick, which runs only while something may fall due, and the scheduler's wake-up. */
-export class LeaderTimers implements Clock {
+export class LeaderTimers {
   readonly #clock: Clock
   readonly #events: { onTick(): void; onWake(): void }
   #readMs: number
@@ -25,16 +25,12 @@ export class LeaderTimers implements Clock {
     const nowMs = this.#clock.nowMs()
     const lateMs = nowMs - this.#readMs - JOB_LEADER.tickMs
     this.#readMs = nowMs
-    if (this.isTicking && lateMs > JOB_LEADER.stallMs) this.#pausedMs += lateMs
+    if (this.#tickTimer !== undefined && lateMs > JOB_LEADER.stallMs) this.#pausedMs += lateMs
     return nowMs - this.#pausedMs
   }
 
-  get isTicking(): boolean {
-    return this.#tickTimer !== undefined
-  }
-
   startTicking(): void {
-    if (this.isTicking || this.#isStopped) return
+    if (this.#tickTimer !== undefined || this.#isStopped) return
     this.#readMs = this.#clock.nowMs()
     this.#tickTimer = setInterval(() => this.#events.onTick(), JOB_LEADER.tickMs).unref()
   }

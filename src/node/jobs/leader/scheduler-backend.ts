@@ -6,9 +6,18 @@ import {
   type MessageType,
   type Transport,
 } from '../../../base/index.ts'
-import { forgetJob, runTasks, type SchedulerEffect, type SchedulerEvent } from '../../../rdd/index.ts'
+import {
+  cancelTasks,
+  forgetJob,
+  recallTasks,
+  runTasks,
+  type GateEvent,
+  type SchedulerEvent,
+  type ShuffleReads,
+  type TaskCommand,
+} from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
-import type { ActiveJob } from './active-job.ts'
+import type { ActiveJob, ActiveJobs } from './active-job.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 import type { ExecutorRegistry } from './executor-registry.ts'
 import { runRequest } from './run-request.ts'
@@ -18,6 +27,9 @@ export interface SchedulerBackendPorts {
   term: number
   executors: ExecutorRegistry
   cache: CacheTracker
+  jobs: ActiveJobs
+  /** Whether the log lets a detached job read these shuffles. False once the term has ended. */
+  admit(jobId: string, reads: ShuffleReads): Promise<boolean>
   step(events: readonly SchedulerEvent[]): void
   log: Logger
 }
@@ -32,7 +44,37 @@ export class SchedulerBackend {
     this.#ports = ports
   }
 
-  async launchTasks(job: ActiveJob, effect: Extract<SchedulerEffect, { type: 'run-tasks' }>): Promise<void> {
+  /** Launches, cancels or recalls tasks. The commands of a detached job pass its shuffle gate first. */
+  command(command: TaskCommand): void {
+    const job = this.#ports.jobs.get(command.jobId)
+    if (job?.gate === undefined) this.#sendCommand(command)
+    else this.stepGate(job, command)
+  }
+
+  stepGate(job: ActiveJob, event: GateEvent): void {
+    const { jobId } = job.spec
+    for (const effect of job.gate?.step(event) ?? []) {
+      if (effect.type !== 'ask-log') this.#sendCommand(effect)
+      else
+        void this.#ports.admit(jobId, effect.reads).then(isAdmitted => {
+          if (isAdmitted && this.#ports.jobs.get(jobId) === job) this.stepGate(job, { type: 'admitted' })
+        })
+    }
+  }
+
+  #sendCommand(command: TaskCommand): void {
+    const { term, jobs } = this.#ports
+    const { jobId, peer } = command
+    if (command.type === 'run-tasks') {
+      const job = jobs.get(jobId)
+      if (job !== undefined) void this.#launchTasks(job, command)
+    } else {
+      const type = command.type === 'cancel-tasks' ? cancelTasks : recallTasks
+      this.send(type, { term, jobId, ids: command.ids }, [peer])
+    }
+  }
+
+  async #launchTasks(job: ActiveJob, effect: Extract<TaskCommand, { type: 'run-tasks' }>): Promise<void> {
     const { transport, term, cache, executors, log } = this.#ports
     const { peer, jobId } = effect
     // A command to forget this job would end the new tasks if it arrived after them.
