@@ -53,6 +53,10 @@ export class RepairMembers {
     return this.#members.get(peer)?.state === 'alive'
   }
 
+  isDraining(peer: PeerId): boolean {
+    return this.#members.get(peer)?.weight === 0
+  }
+
   liveCountOf(peers: readonly PeerId[]): number {
     return peers.filter(peer => this.isAlive(peer)).length
   }

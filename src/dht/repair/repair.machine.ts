@@ -352,7 +352,7 @@ export class Repair {
   #wantedHolders(slot: number, { owners, pending }: SlotRow, replication: number): PeerId[] {
     const wanted = new Set(replicaOwners(slot, owners, replication, this.#eligible))
     // The pending owners of a move that is about to be cancelled need no blocks.
-    if (pending.length > 0 && !this.#goals.has(slot)) {
+    if (pending.length > 0 && !this.#moves.isObsolete(slot)) {
       for (const peer of replicaOwners(slot, pending, replication, this.#eligible)) wanted.add(peer)
     }
     return [...wanted]

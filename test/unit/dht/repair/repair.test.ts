@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { asPeerId, below, seededRandom } from '../../../../src/base/index.ts'
+import { asPeerId, below, seededRandom, type PeerId } from '../../../../src/base/index.ts'
 import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../support/dht/repair-mesh.ts'
 import { runs } from '../../../support/test-mode.ts'
 
@@ -88,6 +88,45 @@ describe('repair', () => {
     mesh.settle()
     expect(mesh.disks.get(asPeerId('peer2'))).toEqual(new Set())
     for (let slot = 0; slot < SLOTS; slot++) expect(mesh.slots.row(slot).owners).not.toContain('peer2')
+  })
+
+  it('ends each drain although peers join and drain faster than slots move', () => {
+    const mesh = settledMesh()
+    const drainedAt = new Map<PeerId, number>()
+    for (let change = 0; change < 14; change++) {
+      const oldest = mesh.members.find(({ weight }) => weight > 0)!
+      if (change % 2 === 0) mesh.setMembers([...mesh.members, member(mesh.members.length)])
+      else {
+        drainedAt.set(oldest.peerId, change)
+        mesh.setMembers(mesh.members.map(each => (each === oldest ? { ...each, weight: 0 } : each)))
+      }
+      for (let roundTrip = 0; roundTrip < 10; roundTrip++) {
+        mesh.nowMs += 400
+        mesh.step({ type: 'tick' })
+        for (let left = mesh.waiting; left > 0; left--) mesh.perform()
+      }
+      for (const [peer, since] of drainedAt) {
+        if (change - since >= 4) expect(mesh.disks.get(peer)!.size).toBe(0)
+      }
+    }
+  })
+
+  it('does not promote a move without its copies when the command that was to cancel it is lost', () => {
+    const mesh = settledMesh({ scanBlocksMax: 1, effectTimeoutMs: 500 })
+    const [first, ...others] = members(5)
+    mesh.broken = new Set(mesh.alive())
+    mesh.setMembers([{ ...first!, weight: 0.2 }, ...others])
+    mesh.settle(5_000)
+    const grown = [...mesh.members, member(5), member(6)]
+    const lost = mesh.repair.step({ type: 'members-changed', members: grown }, mesh.nowMs)
+    expect(lost).toContainEqual(
+      expect.objectContaining({ command: expect.objectContaining({ type: 'slot-move-cancel' }) }),
+    )
+    for (let slot = 0; slot < 2 * SLOTS; slot++) mesh.step({ type: 'tick' })
+    mesh.commands.length = 0
+    mesh.setMembers([{ ...first!, weight: 0 }, ...others])
+    mesh.settle(2_000)
+    expect(mesh.commands).not.toContain('slot-move-promote')
   })
 
   it('lets a draining peer go when one that was to take its data dies permanently and two are left', () => {
