@@ -17,9 +17,7 @@ export interface PlanInput {
 export class RepairGoals {
   readonly #slots: SlotView
   #goals = new Map<number, PeerId[]>()
-  #planning:
-    | { steps: Generator<void, Plan>; cancelled: ReadonlySet<number>; eligible: readonly RingPeer[] }
-    | undefined
+  #planning: { steps: Generator<void, Plan>; cancelled: ReadonlySet<number> } | undefined
   lastPlan: { added: number; ideal: number } | undefined
 
   constructor(slots: SlotView) {
@@ -67,21 +65,21 @@ export class RepairGoals {
       cancelled.add(slot)
       return owners
     })
-    this.#planning = { steps: planSteps(table, eligible, replication), cancelled, eligible }
+    this.#planning = { steps: planSteps(table, eligible, replication), cancelled }
   }
 
-  /** Computes a few slices. Once the plan is complete, returns the peers that it was made for. */
-  proceed(): readonly RingPeer[] | undefined {
+  /** Computes a few slices. Returns true if they completed a plan. */
+  proceed(): boolean {
     const planning = this.#planning
-    if (planning === undefined) return undefined
+    if (planning === undefined) return false
     for (let slice = 0; slice < SLICES_MAX; slice++) {
       const { done, value } = planning.steps.next()
       if (done !== true) continue
       this.#planning = undefined
       this.#adopt(value, planning.cancelled)
-      return planning.eligible
+      return true
     }
-    return undefined
+    return false
   }
 
   #adopt({ moves, added, ideal }: Plan, cancelled: ReadonlySet<number>): void {

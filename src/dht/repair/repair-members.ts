@@ -1,6 +1,6 @@
 import type { PeerId } from '../../base/index.ts'
 import type { RepairMember } from './repair-types.ts'
-import { Rendezvous } from '../slots/ring.ts'
+import { Rendezvous, type RingPeer } from '../slots/ring.ts'
 
 const PLACED_BY = ['state', 'weight', 'host', 'zone', 'quarantined'] as const
 
@@ -13,6 +13,8 @@ export class RepairMembers {
   #returned = new Set<PeerId>()
   readonly #rendezvous = new Rendezvous()
   #owningCount = 0
+  /** Members that may own slots, as of the last plan: alive, or dead for less than the grace. */
+  eligible: readonly RingPeer[] = []
 
   update(members: readonly RepairMember[], nowMs: number): void {
     this.#members.clear()
@@ -51,6 +53,10 @@ export class RepairMembers {
 
   isAlive(peer: PeerId): boolean {
     return this.#members.get(peer)?.state === 'alive'
+  }
+
+  isEligible(peer: PeerId): boolean {
+    return this.eligible.some(({ peerId }) => peerId === peer)
   }
 
   isDraining(peer: PeerId): boolean {

@@ -1,6 +1,5 @@
 import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { REPAIR_DEFAULTS, type RepairOptions } from '../config.ts'
-import type { SlotBlock } from '../namespace-types.ts'
 import { RepairChecks } from './repair-checks.ts'
 import { RepairCopies } from './repair-copies.ts'
 import { RepairGoals } from './repair-goals.ts'
@@ -8,9 +7,9 @@ import { RepairMembers } from './repair-members.ts'
 import { RepairMoves } from './repair-moves.ts'
 import { RepairQueue } from './repair-queue.ts'
 import { RepairReports } from './repair-reports.ts'
+import { RepairScanner } from './repair-scanner.ts'
 import type { HolderChange, RepairEffect, RepairEvent, RepairMember, RepairViews } from './repair-types.ts'
-import { replicaOwners, type RingPeer } from '../slots/ring.ts'
-import type { SlotRow } from '../slots/slot-table.machine.ts'
+import type { RingPeer } from '../slots/ring.ts'
 
 export type { RepairEffect, RepairEvent, RepairMember, RepairViews } from './repair-types.ts'
 
@@ -52,14 +51,13 @@ export class Repair {
   readonly #copies: RepairCopies
   readonly #checks: RepairChecks
   readonly #reports = new RepairReports()
-  /** Members that may own slots, as of the last plan: alive, or dead for less than the grace. */
-  #eligible: readonly RingPeer[] = []
   #planStale = true
   #plannedMs = -Infinity
   /** No plan begins before this time, unless a member changes other than by joining. */
   #planAtMs = -Infinity
   readonly #queue = new RepairQueue()
   readonly #moves: RepairMoves
+  readonly #scanner: RepairScanner
   #table: TableProposal | undefined
   #report: { id: number; sinceMs: number } | undefined
   #lastId = 0
@@ -77,6 +75,20 @@ export class Repair {
     this.#moves = new RepairMoves(views, this.#members, this.#goals)
     this.#copies = new RepairCopies(this.#options)
     this.#checks = new RepairChecks(this.#options)
+    this.#scanner = new RepairScanner({
+      slots: views.slots,
+      members: this.#members,
+      moves: this.#moves,
+      copies: this.#copies,
+      checks: this.#checks,
+      reports: this.#reports,
+      emit: effect => this.#effects.push(effect),
+      mayPromote: verified => this.mayPromote(verified),
+      mayRetire: safe => this.mayRetire(safe),
+      mayDropExcess: (held, wanted) => this.mayDropExcess(held, wanted),
+      mustCheck: peer => this.mustCheck(peer),
+      isUrgent: live => this.isUrgent(live),
+    })
     this.#queue.add(views.blocks.slotsWithData())
     this.#queue.add(views.slots.moving())
   }
@@ -140,7 +152,7 @@ export class Repair {
       (this.#table ?? this.#report) !== undefined ||
       this.#queue.size + this.#goals.size > 0 ||
       this.#copies.running().length + this.#checks.running().length > 0 ||
-      this.#eligible.some(({ peerId }) => !this.#members.isAlive(peerId))
+      this.#members.eligible.some(({ peerId }) => !this.#members.isAlive(peerId))
     return isWaiting ? 0 : (this.#rescannedMs ?? nowMs) + this.#options.rescanMs - nowMs
   }
 
@@ -253,7 +265,7 @@ export class Repair {
     this.#reports.expire(oldestMs)
   }
 
-  // ---- Planning owners
+  // ---- Planning and scanning
 
   #rescan(nowMs: number): void {
     this.#rescannedMs ??= nowMs
@@ -268,152 +280,26 @@ export class Repair {
     const eligible = this.#members
       .all()
       .filter(member => this.keepsSlots(member, this.#members.deadForMs(member.peerId, nowMs)))
-    if (eligible.length !== this.#eligible.length && !this.#goals.planning) this.#planStale = true
+    if (eligible.length !== this.#members.eligible.length && !this.#goals.planning) this.#planStale = true
     const { slots, blocks } = this.#views
     if (this.#planStale && nowMs >= this.#planAtMs && this.#table === undefined && this.#members.size > 0) {
       const { replication } = this.#options
       const returned = this.#members.takeReturned()
       this.#goals.begin({ eligible: this.placed(eligible), replication, returned })
-      this.#eligible = eligible
+      this.#members.eligible = eligible
       this.#planStale = false
       this.#plannedMs = nowMs
     }
-    if (this.#goals.proceed() === undefined) return
+    if (!this.#goals.proceed()) return
     this.#queue.add(slots.moving())
     this.#queue.add(blocks.slotsWithData())
   }
 
-  // ---- Scanning replicas
-
   #scan(nowMs: number): void {
     this.#queue.scan(this.#options.scanBlocksMax, slot => {
       const blocks = this.#views.blocks.blocksInSlot(slot)
-      return { cost: blocks.length + 1, again: !this.#scanSlot(slot, blocks, nowMs) }
+      return { cost: blocks.length + 1, again: !this.#scanner.scan(slot, blocks, nowMs) }
     })
-  }
-
-  /** Returns false if a copy or check had to wait, so that the slot is requeued. */
-  #scanSlot(slot: number, blocks: readonly SlotBlock[], nowMs: number): boolean {
-    const row = this.#views.slots.row(slot)
-    const added = row.pending.filter(peer => !row.owners.includes(peer))
-    let allStarted = true
-    // A pending owner that is permanently gone and has no replacement must not block the others' promotion.
-    const isGone = (peer: PeerId): boolean =>
-      !this.#members.isAlive(peer) &&
-      this.#members.owningCount < row.pending.length &&
-      !this.#eligible.some(member => member.peerId === peer)
-    let verified = added.every(peer => this.#members.isAlive(peer) || isGone(peer))
-    let safe = true
-    for (const block of blocks) {
-      // A replica that is being deleted no longer counts, even if its peer is to become an owner again.
-      const holders = block.holders.filter(peer => !this.#reports.isRemoving(block.blockId, peer))
-      const sources = holders.filter(peer => this.#members.isAlive(peer))
-      const [source] = sources
-      // A block with no live holder cannot be repaired, and must not block the others.
-      if (source === undefined) continue
-      const wanted = this.#wantedHolders(slot, row, block.replication)
-      const missing = wanted.filter(peer => !holders.includes(peer))
-      const takers = missing.filter(peer => this.#members.isAlive(peer) && !this.#members.isQuarantined(peer))
-      if (missing.some(peer => added.includes(peer) && !isGone(peer))) verified = false
-      const urgent = this.isUrgent(sources.length) && block.replication > 1
-      // If no live owner can take the replica, use a substitute.
-      if (urgent && takers.every(peer => this.#copies.isUnfit(block.blockId, peer))) {
-        const { blockId } = block
-        const substitute = this.#members.substitute(
-          slot,
-          source,
-          peer => holders.includes(peer) || this.#copies.isUnfit(blockId, peer),
-        )
-        if (substitute !== undefined) takers.push(substitute)
-      }
-      for (const peer of takers) {
-        if (!this.#startCopy(slot, row, block, peer, sources, urgent, nowMs)) allStarted = false
-      }
-      const held = wanted.filter(peer => sources.includes(peer)).length
-      const enough = Math.min(block.replication, this.#members.owningCount)
-      if (held < enough) safe = false
-      if (row.pending.length > 0 || !this.mayDropExcess(held, enough)) continue
-      const surplus = this.#surplus(holders, row, wanted)
-      const stay = wanted.filter(peer => sources.includes(peer))
-      if (surplus.length === 0) continue
-      if (!surplus.some(peer => this.mustCheck(peer)) || this.#areVerified(block.blockId, stay, nowMs)) {
-        for (const peer of surplus) this.#reports.remove(slot, block.blockId, peer, nowMs)
-      } else if (!this.#startChecks(slot, row, block, stay, sources, nowMs)) allStarted = false
-    }
-    const moving = row.pending.length > 0
-    this.#moves.setReadiness(slot, {
-      promotable: moving && this.mayPromote(verified || blocks.length === 0),
-      retirable: !moving && row.retiring.length > 0 && this.mayRetire(safe),
-    })
-    return allStarted
-  }
-
-  /** The peers that should hold a block: the current and pending owners, and further ones for higher replication. */
-  #wantedHolders(slot: number, { owners, pending }: SlotRow, replication: number): PeerId[] {
-    const wanted = new Set(replicaOwners(slot, owners, replication, this.#eligible))
-    // The pending owners of a move that is about to be cancelled need no blocks.
-    if (pending.length > 0 && !this.#moves.isObsolete(slot)) {
-      for (const peer of replicaOwners(slot, pending, replication, this.#eligible)) wanted.add(peer)
-    }
-    return [...wanted]
-  }
-
-  /** False when the copy has to wait. */
-  #startCopy(
-    slot: number,
-    { epoch }: SlotRow,
-    { blockId, sizeBytes, sha256 }: SlotBlock,
-    to: PeerId,
-    sources: readonly PeerId[],
-    urgent: boolean,
-    nowMs: number,
-  ): boolean {
-    if (this.#copies.get(blockId, to) !== undefined) return true
-    // A pending deletion of the peer's old replica could hit the new one.
-    if (this.#reports.isRemoving(blockId, to)) return false
-    if (!this.#copies.hasCapacity(urgent)) return false
-    const from = this.#copies.sourcesByLoad(sources, slot)
-    const source = from[0]!
-    if (this.#copies.mustWait(blockId, to, source, urgent, nowMs)) return false
-    this.#copies.begin({ slot, blockId, to, source, sizeBytes, urgent, sinceMs: nowMs, running: true })
-    this.#effects.push({ type: 'copy', slot, epoch, blockId, sizeBytes, sha256, to, from, urgent })
-    return true
-  }
-
-  /** Holders of excess replicas. Retiring owners, and dead peers within their grace period, are exempt. */
-  #surplus(holders: readonly PeerId[], row: SlotRow, wanted: readonly PeerId[]): PeerId[] {
-    return holders.filter(
-      peer =>
-        !wanted.includes(peer) &&
-        !row.retiring.includes(peer) &&
-        (this.#members.isAlive(peer) || !this.#eligible.some(member => member.peerId === peer)),
-    )
-  }
-
-  #areVerified(blockId: BlockId, peers: readonly PeerId[], nowMs: number): boolean {
-    return peers.every(peer => this.#checks.isVerified(blockId, peer, nowMs))
-  }
-
-  /** False when one of the checks has to wait. */
-  #startChecks(
-    slot: number,
-    { epoch }: SlotRow,
-    { blockId, sizeBytes, sha256 }: SlotBlock,
-    stay: readonly PeerId[],
-    sources: readonly PeerId[],
-    nowMs: number,
-  ): boolean {
-    let allStarted = true
-    for (const peer of stay) {
-      if (this.#checks.isVerified(blockId, peer, nowMs) || this.#checks.isRunning(blockId, peer)) continue
-      if (!this.#checks.begin({ slot, blockId, peer, sizeBytes, sinceMs: nowMs }, nowMs)) {
-        allStarted = false
-        continue
-      }
-      const from = sources.filter(source => source !== peer)
-      this.#effects.push({ type: 'check', slot, epoch, blockId, sizeBytes, sha256, peer, from })
-    }
-    return allStarted
   }
 
   // ---- Commands
@@ -442,7 +328,7 @@ export class Repair {
     if (lastPlan !== undefined) {
       const { added, ideal } = lastPlan
       invariant(
-        added <= MOVES_MAX * ideal + this.#eligible.length,
+        added <= MOVES_MAX * ideal + this.#members.eligible.length,
         `a plan adds ${added} owners where ${ideal} would do`,
       )
     }

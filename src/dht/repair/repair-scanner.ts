@@ -1,0 +1,165 @@
+import type { BlockId, PeerId } from '../../base/index.ts'
+import type { SlotBlock } from '../namespace-types.ts'
+import type { RepairChecks } from './repair-checks.ts'
+import type { RepairCopies } from './repair-copies.ts'
+import type { RepairMembers } from './repair-members.ts'
+import type { RepairMoves } from './repair-moves.ts'
+import type { RepairReports } from './repair-reports.ts'
+import type { RepairEffect } from './repair-types.ts'
+import { replicaOwners } from '../slots/ring.ts'
+import type { SlotRow, SlotView } from '../slots/slot-table.machine.ts'
+
+/** The state and the safety rules that `Repair` shares with its scanner. */
+export interface ScannerParts {
+  slots: SlotView
+  members: RepairMembers
+  moves: RepairMoves
+  copies: RepairCopies
+  checks: RepairChecks
+  reports: RepairReports
+  emit(effect: RepairEffect): void
+  mayPromote(verified: boolean): boolean
+  mayRetire(safe: boolean): boolean
+  mayDropExcess(held: number, wanted: number): boolean
+  mustCheck(peer: PeerId): boolean
+  isUrgent(live: number): boolean
+}
+
+/** Compares the holders of a slot's blocks with its owners, and starts the copies, checks and removals that are due. */
+export class RepairScanner {
+  readonly #parts: ScannerParts
+
+  constructor(parts: ScannerParts) {
+    this.#parts = parts
+  }
+
+  /** Returns false if a copy or check had to wait, so that the slot is requeued. */
+  scan(slot: number, blocks: readonly SlotBlock[], nowMs: number): boolean {
+    const { slots, members, moves, copies, reports } = this.#parts
+    const row = slots.row(slot)
+    const added = row.pending.filter(peer => !row.owners.includes(peer))
+    let allStarted = true
+    // A pending owner that is permanently gone and has no replacement must not block the others' promotion.
+    const isGone = (peer: PeerId): boolean =>
+      !members.isAlive(peer) && members.owningCount < row.pending.length && !members.isEligible(peer)
+    let verified = added.every(peer => members.isAlive(peer) || isGone(peer))
+    let safe = true
+    for (const block of blocks) {
+      // A replica that is being deleted no longer counts, even if its peer is to become an owner again.
+      const holders = block.holders.filter(peer => !reports.isRemoving(block.blockId, peer))
+      const sources = holders.filter(peer => members.isAlive(peer))
+      const [source] = sources
+      // A block with no live holder cannot be repaired, and must not block the others.
+      if (source === undefined) continue
+      const wanted = this.#wantedHolders(slot, row, block.replication)
+      const missing = wanted.filter(peer => !holders.includes(peer))
+      const takers = missing.filter(peer => members.isAlive(peer) && !members.isQuarantined(peer))
+      if (missing.some(peer => added.includes(peer) && !isGone(peer))) verified = false
+      const urgent = this.#parts.isUrgent(sources.length) && block.replication > 1
+      // If no live owner can take the replica, use a substitute.
+      if (urgent && takers.every(peer => copies.isUnfit(block.blockId, peer))) {
+        const { blockId } = block
+        const substitute = members.substitute(
+          slot,
+          source,
+          peer => holders.includes(peer) || copies.isUnfit(blockId, peer),
+        )
+        if (substitute !== undefined) takers.push(substitute)
+      }
+      for (const peer of takers) {
+        if (!this.#startCopy(slot, row, block, peer, sources, urgent, nowMs)) allStarted = false
+      }
+      const held = wanted.filter(peer => sources.includes(peer)).length
+      const enough = Math.min(block.replication, members.owningCount)
+      if (held < enough) safe = false
+      if (row.pending.length > 0 || !this.#parts.mayDropExcess(held, enough)) continue
+      const surplus = this.#surplus(holders, row, wanted)
+      const stay = wanted.filter(peer => sources.includes(peer))
+      if (surplus.length === 0) continue
+      if (
+        !surplus.some(peer => this.#parts.mustCheck(peer)) ||
+        this.#areVerified(block.blockId, stay, nowMs)
+      ) {
+        for (const peer of surplus) reports.remove(slot, block.blockId, peer, nowMs)
+      } else if (!this.#startChecks(slot, row, block, stay, sources, nowMs)) allStarted = false
+    }
+    const moving = row.pending.length > 0
+    moves.setReadiness(slot, {
+      promotable: moving && this.#parts.mayPromote(verified || blocks.length === 0),
+      retirable: !moving && row.retiring.length > 0 && this.#parts.mayRetire(safe),
+    })
+    return allStarted
+  }
+
+  /** The peers that should hold a block: the current and pending owners, and further ones for higher replication. */
+  #wantedHolders(slot: number, { owners, pending }: SlotRow, replication: number): PeerId[] {
+    const { members, moves } = this.#parts
+    const wanted = new Set(replicaOwners(slot, owners, replication, members.eligible))
+    // The pending owners of a move that is about to be cancelled need no blocks.
+    if (pending.length > 0 && !moves.isObsolete(slot)) {
+      for (const peer of replicaOwners(slot, pending, replication, members.eligible)) wanted.add(peer)
+    }
+    return [...wanted]
+  }
+
+  /** False when the copy has to wait. */
+  #startCopy(
+    slot: number,
+    { epoch }: SlotRow,
+    { blockId, sizeBytes, sha256 }: SlotBlock,
+    to: PeerId,
+    sources: readonly PeerId[],
+    urgent: boolean,
+    nowMs: number,
+  ): boolean {
+    const { copies, reports } = this.#parts
+    if (copies.get(blockId, to) !== undefined) return true
+    // A pending deletion of the peer's old replica could hit the new one.
+    if (reports.isRemoving(blockId, to)) return false
+    if (!copies.hasCapacity(urgent)) return false
+    const from = copies.sourcesByLoad(sources, slot)
+    const source = from[0]!
+    if (copies.mustWait(blockId, to, source, urgent, nowMs)) return false
+    copies.begin({ slot, blockId, to, source, sizeBytes, urgent, sinceMs: nowMs, running: true })
+    this.#parts.emit({ type: 'copy', slot, epoch, blockId, sizeBytes, sha256, to, from, urgent })
+    return true
+  }
+
+  /** Holders of excess replicas. Retiring owners, and dead peers within their grace period, are exempt. */
+  #surplus(holders: readonly PeerId[], row: SlotRow, wanted: readonly PeerId[]): PeerId[] {
+    const { members } = this.#parts
+    return holders.filter(
+      peer =>
+        !wanted.includes(peer) &&
+        !row.retiring.includes(peer) &&
+        (members.isAlive(peer) || !members.isEligible(peer)),
+    )
+  }
+
+  #areVerified(blockId: BlockId, peers: readonly PeerId[], nowMs: number): boolean {
+    return peers.every(peer => this.#parts.checks.isVerified(blockId, peer, nowMs))
+  }
+
+  /** False when one of the checks has to wait. */
+  #startChecks(
+    slot: number,
+    { epoch }: SlotRow,
+    { blockId, sizeBytes, sha256 }: SlotBlock,
+    stay: readonly PeerId[],
+    sources: readonly PeerId[],
+    nowMs: number,
+  ): boolean {
+    const { checks } = this.#parts
+    let allStarted = true
+    for (const peer of stay) {
+      if (checks.isVerified(blockId, peer, nowMs) || checks.isRunning(blockId, peer)) continue
+      if (!checks.begin({ slot, blockId, peer, sizeBytes, sinceMs: nowMs }, nowMs)) {
+        allStarted = false
+        continue
+      }
+      const from = sources.filter(source => source !== peer)
+      this.#parts.emit({ type: 'check', slot, epoch, blockId, sizeBytes, sha256, peer, from })
+    }
+    return allStarted
+  }
+}
