@@ -75,7 +75,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/dht/namespace': [{ commands: '*' }, { tree: '*' }],
   'src/gossip': [
-    { log: 'log-status raft-driver' },
+    { log: 'log-status replicated-log' },
     {
       disk: 'disk-log-store disk-space log-damage log-salvage log-store',
       membership: 'member-table members.machine membership-driver',

@@ -6,7 +6,7 @@ import { asMeshId, asPeerId, hasCode, pack, ShoalError, sleep, unpack } from '..
 import type { PeerId } from '../../../src/base/index.ts'
 import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
 import type { StateMachine } from '../../../src/gossip/log/log-applier.ts'
-import { ReplicatedLog } from '../../../src/gossip/log/raft-driver.ts'
+import { ReplicatedLog } from '../../../src/gossip/log/replicated-log.ts'
 import type { ReplicatedLogInit } from '../../../src/gossip/log/raft-driver.ts'
 import { LEADER_TOPIC, VOTE_TOPIC } from '../../../src/gossip/messages.ts'
 import { MemoryNetwork } from '../../support/net/memory-transport.ts'

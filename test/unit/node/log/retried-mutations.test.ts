@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { asMeshId, asPeerId, pack, unpack } from '../../../../src/base/index.ts'
 import type { NamespaceCommand } from '../../../../src/dht/index.ts'
-import { ReplicatedLog } from '../../../../src/gossip/log/raft-driver.ts'
+import { ReplicatedLog } from '../../../../src/gossip/log/replicated-log.ts'
 import { ReplicatedState, type LogCommand } from '../../../../src/node/log/replicated-state.machine.ts'
 import { packParts, unpackParts } from '../../../../src/node/log/state-bytes.ts'
 import { MemoryNetwork } from '../../../support/net/memory-transport.ts'
