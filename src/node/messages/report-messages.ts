@@ -38,7 +38,7 @@ const peerVitals = z.object({
   resourcesInUse: resourcesSchema.optional(),
   /** CPU usage over the last few seconds, in cores. */
   cpuCores: z.number().nonnegative(),
-  /** The share of that time in which its main thread was busy. */
+  /** The part of it that its main thread used. */
   mainThreadUtilization: z.number().min(0).max(1).optional(),
   /** The factor by which it stretches its timeouts: above 1 while it lacks processor time. */
   slowdown: z.number().min(1).optional(),

@@ -33,8 +33,7 @@ export class CpuMeter {
   }
 }
 
-/** Processor time of all threads of this process. */
-export function processorMs(): number {
-  const { user, system } = process.cpuUsage()
+/** Processor time, by default of all threads of this process. */
+export function processorMs({ user, system } = process.cpuUsage()): number {
   return (user + system) / 1_000
 }

@@ -1,4 +1,3 @@
-import { performance } from 'node:perf_hooks'
 import { asPeerId, hasLabels, type PeerId, type Resources, inParallel, slowdown } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
@@ -43,7 +42,8 @@ export class PeerReporter implements Disposable {
   constructor(parts: ReporterParts) {
     this.#parts = parts
     this.#history = new HistoryRecorder(parts, () => this.#sample())
-    this.#mainThread = new CpuMeter(parts.clock, () => performance.eventLoopUtilization().active)
+    // Not event loop utilization, which also counts the wait for a core.
+    this.#mainThread = new CpuMeter(parts.clock, () => processorMs(process.threadCpuUsage()))
     this.#cpu = new CpuMeter(parts.clock, () => processorMs() + parts.workerUsage().processorMs)
   }
 

@@ -35,7 +35,7 @@ const PEER = {
     () => performance.eventLoopUtilization().active / 1000,
   ),
   shoal_main_thread_utilization_ratio: one(
-    'Share of the last seconds in which that thread was busy, from 0 to 1.',
+    'Share of a core that this thread used in the last seconds, from 0 to 1.',
     ({ vitals }) => vitals.mainThreadUtilization ?? 0,
   ),
   shoal_slowdown_ratio: one(
