@@ -1,6 +1,7 @@
 import { someNames, type JobView } from '../../node/control.ts'
+import { humanMs } from '../terminal/units.ts'
 
-/** A peer is named if its tasks waited for this share of their time, and for this long in all. */
+/** A peer is named if its tasks waited for this share of their run time, and for this long in all. */
 const WAIT_SHARE_MIN = 0.25
 const WAIT_MIN_MS = 1_000
 
@@ -10,12 +11,10 @@ export function mainThreadLines({ peers }: JobView, nameOf: (peer: string) => st
     ({ mainThreadWaitMs, taskMs }) => mainThreadWaitMs >= Math.max(WAIT_MIN_MS, WAIT_SHARE_MIN * taskMs),
   )
   if (limited.length === 0) return []
-  const sum = (key: 'mainThreadWaitMs' | 'taskMs'): number =>
-    limited.reduce((total, peer) => total + peer[key], 0)
   const names = someNames(limited.map(({ peer }) => nameOf(peer)))
-  const percent = Math.round((100 * sum('mainThreadWaitMs')) / sum('taskMs'))
+  const waitMs = limited.reduce((sum, { mainThreadWaitMs }) => sum + mainThreadWaitMs, 0)
   return [
-    `  on ${names}, tasks waited for ${percent} % of their time while the peer's main thread was saturated`,
+    `  on ${names}, tasks waited for ${humanMs(waitMs)} in all while the peer's main thread was saturated`,
     '  all data between peers passes that thread: run more peers on each machine (--peers of `shoal join` or `shoal up`)',
   ]
 }

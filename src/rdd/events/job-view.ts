@@ -67,7 +67,7 @@ export interface PeerView {
   lost: number
   /** Total duration of its finished attempts. */
   taskMs: number
-  /** The part of it in which they did not compute, while the peer's main thread was saturated. */
+  /** The time from their start to their report in which they did not compute, while its main thread was saturated. */
   mainThreadWaitMs: number
   inBytes: number
   inRecords: number
@@ -357,8 +357,10 @@ export class JobViewer {
     this.#countDone(id, partition)
     counts.done += 1
     counts.taskMs += figures.durationMs
+    // The wait lasts until the report, because the peer replicates a part file after its worker has written it.
+    const spanMs = Math.max(figures.durationMs, event.timeMs - (figures.startedMs ?? event.timeMs))
     if ((figures.mainThreadLoad ?? 0) >= SATURATED_LOAD)
-      counts.mainThreadWaitMs += Math.max(0, figures.durationMs - figures.cpuMs)
+      counts.mainThreadWaitMs += Math.max(0, spanMs - figures.cpuMs)
     counts.inBytes += figures.inBytes + figures.shuffleReadBytes
     counts.inRecords += figures.inRecords
     counts.spilledBytes += figures.spilledBytes

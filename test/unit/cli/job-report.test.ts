@@ -255,6 +255,16 @@ test('the main thread is named only where it was saturated while tasks waited', 
   ])
   const text = (of: JobEvent[]): string =>
     plain(describeJob(viewJob('abc/7', of), { nameOf, nowMs: 0, width: 100, timeline: false, silent: [] }))
-  expect(text(events)).toMatch(/limited by the main thread\n {2}on p1, tasks waited for 75 %.*\n.*--peers/)
+  expect(text(events)).toMatch(/limited by the main thread\n {2}on p1, tasks waited for 3\.0 s.*\n.*--peers/)
   expect(text(events.slice(1))).not.toContain('main thread')
+})
+
+test('a task that waits for the replication of its part file waits for the main thread', () => {
+  const figures = { startedMs: 2_000, durationMs: 1_000, cpuMs: 950, mainThreadLoad: 0.95 }
+  const { peers } = viewJob(
+    'abc/7',
+    numbered([ends(0, 0, 'A', 6_000, figures), ends(0, 1, 'B', 3_000, figures)]),
+  )
+  // The two seconds before the start were spent in the queue.
+  expect(peers.map(({ mainThreadWaitMs }) => mainThreadWaitMs)).toEqual([3_050, 50])
 })
