@@ -11,10 +11,17 @@ import {
 } from './block-file.ts'
 import { blockDataPath } from './block-paths.ts'
 import type { BlockReadOptions, SmallReadProgress, StoredBlock } from './block-store.ts'
+import { BATCH_BYTES, ChecksumChannel, countChecksummed, hasChecksumThread } from './checksum-channel.ts'
+import type { VerifyRequest } from './checksum-worker.ts'
 import { readFully, type StoreDisk } from './store-disk.ts'
 import type { StoreFile } from './store-fs.ts'
 
-/** Streams a block's verified bytes, about READ_BYTES at a time, with one piece of read-ahead. */
+type Verifier = ChecksumChannel<VerifyRequest, Uint8Array | null>
+
+/**
+ * Streams a block's verified bytes, with one piece of read-ahead. A piece has about READ_BYTES, or BATCH_BYTES while the
+ * checksum thread verifies them.
+ */
 export async function* readBlockFiles(
   disk: StoreDisk,
   blockId: BlockId,
@@ -23,15 +30,25 @@ export async function* readBlockFiles(
 ): AsyncGenerator<Uint8Array, void> {
   disk.throwIfFailed()
   const file = await disk.do('open', blockId, () => disk.fs.open(path, 'r'))
-  let ahead: Promise<Buffer> | undefined
+  let ahead: Promise<Uint8Array> | undefined
   try {
     const checksums = await loadChecksums(disk, blockId, path)
     const span = chunkSpan(checksums, start, end)
+    const spanBytes = span.alignedEnd - span.alignedStart
+    using verifier: Verifier | undefined = hasChecksumThread(spanBytes) ? new ChecksumChannel() : undefined
+    const pieceBytes = verifier === undefined ? READ_BYTES : BATCH_BYTES
     // The block's chunk size may differ from the default, and only whole chunks can be verified.
-    const stepBytes = Math.max(1, Math.floor(READ_BYTES / checksums.chunkBytes)) * checksums.chunkBytes
-    const piece = (at: number): Promise<Buffer> | undefined => {
+    const stepBytes = Math.max(1, Math.floor(pieceBytes / checksums.chunkBytes)) * checksums.chunkBytes
+    const readVerified = async (at: number): Promise<Uint8Array> => {
+      const bytes = await readPiece(disk, blockId, file, at, Math.min(stepBytes, span.alignedEnd - at))
+      if (verifier === undefined) countChecksummed(bytes.length, spanBytes)
+      const verified = await verify(checksums, bytes, at, verifier)
+      if (verified !== null) return verified
+      throw corruptReplica(blockId, disk.peer, `bytes from ${at} differ from their checksums`)
+    }
+    const piece = (at: number): Promise<Uint8Array> | undefined => {
       if (at >= span.alignedEnd) return undefined
-      const reading = readPiece(disk, blockId, file, at, Math.min(stepBytes, span.alignedEnd - at))
+      const reading = readVerified(at)
       // A rejection surfaces when the piece is awaited, which may never happen.
       reading.catch(() => undefined)
       return reading
@@ -41,9 +58,6 @@ export async function* readBlockFiles(
       signal?.throwIfAborted()
       const bytes = await ahead
       ahead = piece(at + stepBytes)
-      if (!chunksAgree(checksums, bytes, at)) {
-        throw corruptReplica(blockId, disk.peer, `bytes from ${at} differ from their checksums`)
-      }
       yield bytes.subarray(Math.max(span.start - at, 0), Math.min(span.end - at, bytes.length))
     }
   } finally {
@@ -51,6 +65,20 @@ export async function* readBlockFiles(
     await ahead?.catch(() => undefined)
     await file.close()
   }
+}
+
+/** Resolves to the bytes, or to null if they are corrupt. Their buffer moves to the thread and back without a copy. */
+async function verify(
+  checksums: BlockChecksums,
+  bytes: Buffer<ArrayBuffer>,
+  offset: number,
+  verifier: Verifier | undefined,
+): Promise<Uint8Array | null> {
+  if (verifier === undefined) return chunksAgree(checksums, bytes, offset) ? bytes : null
+  const { chunkBytes } = checksums
+  const crcs = checksums.crcs.slice(offset / chunkBytes, Math.ceil((offset + bytes.length) / chunkBytes))
+  const verified = await verifier.ask({ bytes, expected: { chunkBytes, crcs } })
+  return verified && Buffer.from(verified.buffer)
 }
 
 /** Files that one call of `readSmallBlocks` has open at a time. */
@@ -111,7 +139,7 @@ async function readPiece(
   file: StoreFile,
   at: number,
   sizeBytes: number,
-): Promise<Buffer> {
+): Promise<Buffer<ArrayBuffer>> {
   // The buffer is either filled or discarded; zeroing it would cost as much as verifying it.
   const bytes = Buffer.allocUnsafeSlow(sizeBytes)
   const count = await disk.do('read', blockId, () => readFully(file, bytes, at))

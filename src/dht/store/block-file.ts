@@ -79,7 +79,11 @@ export function chunkSpan(checksums: BlockChecksums, start = 0, end = checksums.
 }
 
 /** True when the whole chunks in `bytes`, which begin at `offset` of the block, agree with their checksums. */
-export function chunksAgree(checksums: BlockChecksums, bytes: Uint8Array, offset: number): boolean {
+export function chunksAgree(
+  checksums: Pick<BlockChecksums, 'chunkBytes' | 'crcs'>,
+  bytes: Uint8Array,
+  offset: number,
+): boolean {
   const { chunkBytes, crcs } = checksums
   for (let at = 0; at < bytes.length; at += chunkBytes) {
     if (crc32(bytes.subarray(at, at + chunkBytes)) !== crcs[(offset + at) / chunkBytes]) return false

@@ -1,20 +1,11 @@
-import { MessageChannel, type MessagePort } from 'node:worker_threads'
-import { HelperThread } from '../../base/process/helper-thread.ts'
-import { TrafficWindow } from '../../base/process/traffic-window.ts'
-import { moduleBeside, ShoalError } from '../../base/index.ts'
+import { invariant } from '../../base/index.ts'
 import type { BlockChecksums } from './block-file.ts'
+import { BATCH_BYTES, ChecksumChannel, countChecksummed, hasChecksumThread } from './checksum-channel.ts'
 import type { ChecksumRequest } from './checksum-worker.ts'
 import { RunningChecksums } from './running-checksums.ts'
 
-/** Bytes of one message to the thread. A smaller stream is not worth the round trip. */
-const BATCH_BYTES = 2 ** 20
 /** Unanswered batches of one stream at which `add` waits. */
 const BATCHES_MAX = 3
-/** Streams in the thread, which bounds the memory of batches. The calling thread hashes further ones. */
-const STREAMS_MAX = 16
-
-const thread = new HelperThread(moduleBeside(import.meta.url, 'checksum-worker'))
-const traffic = new TrafficWindow()
 
 /** The checksums of one stream. Await each call before the next. The bytes may change once `add` has resolved. */
 export interface StreamChecksums extends Disposable {
@@ -27,13 +18,11 @@ export interface StreamChecksums extends Disposable {
  * @param knownBytes The stream has at least this size.
  */
 export function streamChecksums(knownBytes: number, options: { withCrcs: boolean }): StreamChecksums {
-  const isLarge = knownBytes >= BATCH_BYTES
-  if (isLarge && thread.state === 'ready' && thread.channels < STREAMS_MAX)
-    return new ThreadChecksums(options.withCrcs)
+  if (hasChecksumThread(knownBytes)) return new ThreadChecksums(options.withCrcs)
   const sums = new RunningChecksums(options)
   return {
     async add(bytes) {
-      if (isLarge && traffic.add(bytes.length)) thread.start()
+      countChecksummed(bytes.length, knownBytes)
       sums.add(bytes)
     },
     finish: async () => sums.finish(),
@@ -81,33 +70,16 @@ export class DeferredChecksums implements Disposable {
   }
 }
 
-/** Its waits need no deadline: the thread does no I/O, and the channel closes if it ends. */
 class ThreadChecksums implements StreamChecksums {
   readonly #withCrcs: boolean
-  readonly #port: MessagePort
+  readonly #channel = new ChecksumChannel<ChecksumRequest, BlockChecksums | null>()
+  /** Answers that nobody has awaited yet. */
+  readonly #answers: Promise<unknown>[] = []
   #batch: Uint8Array<ArrayBuffer> | undefined
   #batchBytes = 0
-  #unanswered = 0
-  #result: BlockChecksums | null = null
-  #isClosed = false
-  #wake: (() => void) | undefined
 
   constructor(withCrcs: boolean) {
     this.#withCrcs = withCrcs
-    const channel = new MessageChannel()
-    this.#port = channel.port1
-    this.#port.on('message', (answer: BlockChecksums | null) => {
-      this.#unanswered--
-      this.#result = answer
-      this.#wake?.()
-    })
-    this.#port.once('close', () => {
-      this.#isClosed = true
-      this.#wake?.()
-    })
-    // A stream that was abandoned must not keep the process alive.
-    this.#port.unref()
-    thread.serve(channel)
   }
 
   async add(bytes: Uint8Array): Promise<void> {
@@ -117,36 +89,26 @@ class ThreadChecksums implements StreamChecksums {
       this.#batch.set(part, this.#batchBytes)
       this.#batchBytes += part.length
       at += part.length
-      if (this.#batchBytes === BATCH_BYTES) this.#post({ isLast: false })
-      while (this.#unanswered >= BATCHES_MAX) await this.#nextAnswer()
+      if (this.#batchBytes === BATCH_BYTES) this.#answers.push(this.#post({ isLast: false }))
+      if (this.#answers.length === BATCHES_MAX) await this.#answers.shift()
     }
   }
 
   async finish(): Promise<BlockChecksums> {
-    this.#post({ isLast: true })
-    while (this.#result === null) await this.#nextAnswer()
-    this.#port.close()
-    return this.#result
+    using _ = this.#channel
+    const checksums = await this.#post({ isLast: true })
+    invariant(checksums !== null, 'the last batch is answered with the checksums')
+    return checksums
   }
 
   [Symbol.dispose](): void {
-    this.#port.close()
+    this.#channel[Symbol.dispose]()
   }
 
-  #post({ isLast }: { isLast: boolean }): void {
+  #post({ isLast }: { isLast: boolean }): Promise<BlockChecksums | null> {
     const bytes = this.#batch?.subarray(0, this.#batchBytes) ?? new Uint8Array(0)
     this.#batch = undefined
     this.#batchBytes = 0
-    this.#unanswered++
-    this.#port.postMessage({ bytes, withCrcs: this.#withCrcs, isLast } satisfies ChecksumRequest, [
-      bytes.buffer,
-    ])
-  }
-
-  async #nextAnswer(): Promise<void> {
-    if (this.#isClosed) throw new ShoalError('CANCELLED', { what: 'hashing a block in the checksum thread' })
-    this.#port.ref()
-    await new Promise<void>(resolve => (this.#wake = resolve))
-    this.#port.unref()
+    return this.#channel.ask({ bytes, withCrcs: this.#withCrcs, isLast })
   }
 }

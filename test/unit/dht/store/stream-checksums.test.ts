@@ -4,6 +4,7 @@ import { beforeAll, expect, test, vi } from 'vitest'
 import { HelperThread } from '../../../../src/base/process/helper-thread.ts'
 import { TrafficWindow } from '../../../../src/base/process/traffic-window.ts'
 import { collect } from '../../../../src/base/index.ts'
+import { ChecksumChannel } from '../../../../src/dht/store/checksum-channel.ts'
 import { RunningChecksums } from '../../../../src/dht/store/running-checksums.ts'
 import { DeferredChecksums, streamChecksums } from '../../../../src/dht/store/stream-checksums.ts'
 import { chunked, DhtMesh } from '../../../support/dht/dht-mesh.ts'
@@ -65,4 +66,24 @@ test('writes, reads and verification use the thread, and release it also when th
   await expect(service.put('/g', broken, { format: 'binary' })).rejects.toThrow('broke')
   expect(inline).not.toHaveBeenCalled()
   await vi.waitFor(() => expect(thread.channels).toBeLessThanOrEqual(channels), { timeout: 10_000 })
+})
+
+test('the thread verifies large reads, and no corrupt byte is yielded', async () => {
+  await using mesh = await DhtMesh.start(['ada'])
+  const { service, store } = mesh.peer('ada')
+  await service.put('/f', chunked(BYTES, 200_000), { format: 'binary', replication: 1 })
+  const { blockId } = mesh.namespace.blocksOf('/f')[0]!
+  using asked = vi.spyOn(ChecksumChannel.prototype, 'ask')
+  const [start, end] = [70_001, BYTES.length - 3]
+  const range = await collect(store.read(blockId, { start, end }), Infinity)
+  expect(BYTES.subarray(start, end).equals(range)).toBe(true)
+  expect(asked).toHaveBeenCalledTimes(5)
+
+  await mesh.flip('ada', blockId, 3 * MIB + 5)
+  let yieldedBytes = 0
+  const read = async () => {
+    for await (const { length } of store.read(blockId)) yieldedBytes += length
+  }
+  await expect(read()).rejects.toMatchObject({ code: 'CORRUPT_REPLICA' })
+  expect(yieldedBytes).toBe(3 * MIB)
 })
