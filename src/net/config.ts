@@ -52,6 +52,8 @@ export interface ChannelLimits {
   keepAliveMs: number
   /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
   bulkAfterBytes: number
+  /** The same for a client, whose bulk connection serves only to move the peer's TLS to a thread. @default 16 MiB */
+  clientBulkAfterBytes: number
   /** A bulk connection that could not be opened is tried again after this. @default 10_000 */
   bulkRetryMs: number
   /** A bulk connection that has carried nothing for this long, or at most twice as long, is closed. @default 60_000 */
@@ -78,6 +80,7 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   clientRestLimitMs: 120_000,
   keepAliveMs: 30_000,
   bulkAfterBytes: 512 * KIB,
+  clientBulkAfterBytes: 16 * MIB,
   bulkRetryMs: 10_000,
   bulkIdleMs: 60_000,
   bulkSilenceLimitMs: 15_000,

@@ -7,6 +7,8 @@ import type { MeshId } from '../base/index.ts'
 export const FRAME_PROTOCOL = '/shoal/frame/1'
 /** The protocol of clients: the handshakes of peers, then a frame channel without a muxer. */
 export const CLIENT_PROTOCOL = '/shoal/client/1'
+/** The encryption of peers' connections, and of all bulk connections: libp2p's TLS, then the admission. */
+export const PEER_PROTOCOL = '/tls/1.0.0/shoal-admit/1'
 /** In place of a muxer: the connection carries the large bodies of a frame channel. */
 export const BULK_PROTOCOL = '/shoal/bulk/1'
 

@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { ShoalError } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import { asMultiaddr } from '../address-text.ts'
 import { checkListener, NONCE_BYTES, PROOF_BYTES, proofsOf } from '../security/admission-proof.ts'
 import { certifiedPeer, makeCertificate } from '../security/certificate.ts'
-import { CLIENT_PROTOCOL } from '../hello.ts'
+import { BULK_PROTOCOL, CLIENT_PROTOCOL, PEER_PROTOCOL } from '../hello.ts'
 import type { Identity } from '../security/identity.ts'
-import { TLS_OPTIONS } from '../security/tls-options.ts'
+import { THREADED_TLS_OPTIONS, TLS_OPTIONS } from '../security/tls-options.ts'
 
 /** The header with which both ends start a libp2p connection. */
 const MULTISTREAM = '/multistream/1.0.0'
@@ -38,13 +38,23 @@ export async function dialAsClient(
   })
 }
 
+/** Opens a bulk connection as peers do, and asks the peer to encrypt it in a thread. */
+export async function dialBulkAsClient(address: string, dial: ClientDial): Promise<TLSSocket> {
+  const options = { ...dial, protocol: PEER_PROTOCOL, tls: THREADED_TLS_OPTIONS }
+  return await dialProtocol(address, options, async (socket, peer, signal) => {
+    await authenticate(socket, peer, { ...dial, signal })
+    await negotiate(socket, BULK_PROTOCOL, signal)
+    return socket
+  })
+}
+
 /**
  * Negotiates a protocol with a peer, verifies its id by TLS if the address names one, and only then calls `talk`.
  * Closes the connection on any failure.
  */
 export async function dialProtocol<Result>(
   address: string,
-  dial: Omit<ClientDial, 'secret'> & { protocol: string },
+  dial: Omit<ClientDial, 'secret'> & { protocol: string; tls?: ConnectionOptions },
   talk: (socket: TLSSocket, peer: PeerId, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { host, port, peer: expected } = parseTarget(address)
@@ -57,7 +67,7 @@ export async function dialProtocol<Result>(
     await once(raw, 'connect', { signal })
     await negotiate(raw, dial.protocol, signal)
     dial.onProgress?.()
-    socket = connectTls({ socket: raw, ...makeCertificate(dial.identity.key), ...TLS_OPTIONS })
+    socket = connectTls({ socket: raw, ...makeCertificate(dial.identity.key), ...(dial.tls ?? TLS_OPTIONS) })
     await once(socket, 'secure', { signal })
     dial.onProgress?.()
     return await talk(socket, certifiedPeer(socket.getPeerX509Certificate(), expected), signal)

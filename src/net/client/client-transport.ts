@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { bodyOf, pack, ShoalError, withStallTimeout } from '../../base/index.ts'
+import { bodyOf, pack, ShoalError, withDeadline, withStallTimeout } from '../../base/index.ts'
 import type {
   CallOptions,
   Handler,
@@ -13,7 +13,8 @@ import type {
   Reply,
 } from '../../base/index.ts'
 import { newBudgets } from '../rpc/bodies/body-budget.ts'
-import { dialAsClient } from './client-dial.ts'
+import { BulkConnection, type BulkOwner } from '../rpc/bulk-connection.ts'
+import { dialAsClient, dialBulkAsClient } from './client-dial.ts'
 import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
 import { dialError } from '../dial-error.ts'
 import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
@@ -32,6 +33,13 @@ export interface ClientTransportOptions {
   /** The display name, truncated to 64 characters. */
   name: string
   logger: Logger
+}
+
+interface BulkTarget {
+  peer: PeerId
+  address: string
+  /** From the peer's hello. It names the channel that the connection serves. */
+  token: string
 }
 
 /**
@@ -91,7 +99,7 @@ export class ClientTransport implements AsyncDisposable {
         signal: deadline,
         onProgress: deadline.onProgress,
       })
-      const channel = this.#open(peer, socket)
+      const channel = this.#open(peer, socket, address)
       this.#sockets.set(socket, { peer, channel })
       socket.once('close', () => this.#sockets.delete(socket))
       await channel.opened
@@ -144,7 +152,7 @@ export class ClientTransport implements AsyncDisposable {
     return await readMeshKeyFile(keyFile).catch(() => secret)
   }
 
-  #open(peer: PeerId, socket: TLSSocket): FrameChannel {
+  #open(peer: PeerId, socket: TLSSocket, address: string): FrameChannel {
     const { name, logger } = this.#options
     const from = { from: peer, fromClient: false }
     return new FrameChannel({
@@ -157,6 +165,8 @@ export class ClientTransport implements AsyncDisposable {
         name: name.slice(0, NAME_CHARS_MAX),
         meshId: this.#meshId,
         addresses: [],
+        // Only the listener's token is used, but its presence says that this end can dial a bulk connection.
+        bulk: '',
       }),
       onHello: (payload, opened) => {
         const hello = decodeHello(payload)
@@ -164,6 +174,9 @@ export class ClientTransport implements AsyncDisposable {
         checkRelease(hello)
         this.#meshId ??= hello.meshId
         this.#channels.set(peer, opened)
+        const { bulk: token } = hello
+        if (token !== undefined)
+          opened.bulk.enable(() => void this.#dialBulk(opened, { peer, address, token }), 'client')
         // The ping measures the round-trip time.
         opened.check()
         this.#notify(peer, 'open')
@@ -183,6 +196,29 @@ export class ClientTransport implements AsyncDisposable {
         if (!this.#closing.signal.aborted) this.#notify(peer, 'closed')
       },
     })
+  }
+
+  /** Without it, bodies stay on the first connection. */
+  async #dialBulk(channel: FrameChannel, target: BulkTarget): Promise<BulkConnection | undefined> {
+    const { peer, address, token } = target
+    const { bulkDialTimeoutMs } = TRANSPORT_LIMITS
+    using signal = withDeadline(`bulk connection to ${peer}`, bulkDialTimeoutMs, this.#closing.signal)
+    try {
+      const dial = { identity: this.#identity, secret: await this.#secret(), signal }
+      const port = socketPort(await dialBulkAsClient(address, dial))
+      const ownerOf = (): BulkOwner => channel.bulk
+      return new BulkConnection({
+        port,
+        remote: peer,
+        limits: CHANNEL_LIMITS,
+        token,
+        isThreaded: true,
+        ownerOf,
+      })
+    } catch (error) {
+      this.#options.logger.debug({ peer, error }, 'no bulk connection')
+      return undefined
+    }
   }
 
   #notify(peer: PeerId, state: 'open' | 'closed'): void {

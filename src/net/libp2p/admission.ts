@@ -18,6 +18,7 @@ import {
   REFUSAL,
   Refused,
 } from '../security/admission-proof.ts'
+import { PEER_PROTOCOL } from '../hello.ts'
 import type { KeyRing } from '../security/key-ring.ts'
 import { lenientWrites } from './lenient-writes.ts'
 import { asError } from './abort-connection.ts'
@@ -53,7 +54,7 @@ export function withAdmission<Components>(
       skipStreamMuxerNegotiation: true,
     })
     return {
-      protocol: `${encrypter.protocol}/shoal-admit/1`,
+      protocol: PEER_PROTOCOL,
       secureInbound: async (connection, options) =>
         gate(await encrypter.secureInbound(connection, withoutMuxer(options)), false, options),
       secureOutbound: async (connection, options) =>

@@ -339,6 +339,7 @@ export class PeerChannels {
         path.connection.direction === 'outbound'
           ? isThreaded => void this.#dialBulk(path, isThreaded)
           : undefined,
+        hello.role,
       )
     this.dialler.onOpen(peer, channel, relay !== undefined)
     if (hello.role === 'peer') this.pathManager.onOpen(path)

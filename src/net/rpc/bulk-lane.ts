@@ -1,6 +1,7 @@
 import { TrafficWindow } from '../../base/process/traffic-window.ts'
 import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
 import type { ChannelLimits } from '../config.ts'
+import type { Role } from '../hello.ts'
 import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'
 import type { FrameKind } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
@@ -52,6 +53,7 @@ export class BulkLane implements BulkOwner {
   #threadedDialMs = -Infinity
   /** Bytes of large bodies that had to use the control connection. */
   #controlBodyBytes = 0
+  #afterBytes = Infinity
   #movedOut = 0
   /** The number of the remote's moves seen on the control connection. */
   #movedIn = 0
@@ -71,8 +73,11 @@ export class BulkLane implements BulkOwner {
    * Called when both ends support a bulk connection.
    * @param dial Set for the dialler of the control connection, which is known to get through. The other end sends it a
    * request.
+   * @param role `client` if either end is one.
    */
-  enable(dial: BulkDial | undefined): void {
+  enable(dial: BulkDial | undefined, role: Role = 'peer'): void {
+    const { bulkAfterBytes, clientBulkAfterBytes } = this.#options.limits
+    this.#afterBytes = role === 'client' ? clientBulkAfterBytes : bulkAfterBytes
     this.#dial = dial
     this.#ask = () => (dial ? dial(false) : this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
   }
@@ -182,7 +187,7 @@ export class BulkLane implements BulkOwner {
     const bulk = this.#usable
     if (bulk === undefined) {
       this.#controlBodyBytes += bytes
-      if (this.#controlBodyBytes >= this.#options.limits.bulkAfterBytes) this.want()
+      if (this.#controlBodyBytes >= this.#afterBytes) this.want()
       return undefined
     }
     bulk.beginBody()

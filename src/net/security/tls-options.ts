@@ -14,3 +14,15 @@ export const TLS_OPTIONS: ConnectionOptions & { highWaterMark: number } = {
   // Not in the types, but passed on to the stream.
   highWaterMark: HIGH_WATER_MARK_BYTES,
 }
+
+/**
+ * Offered by ALPN, and never selected. A TLS session cannot move between threads, so the listener has to learn from the
+ * first bytes that a connection will be busy.
+ */
+export const THREAD_HINT = 'shoal-tls-thread'
+
+/** The options of a dial that asks the listener to encrypt in a thread. */
+export const THREADED_TLS_OPTIONS: ConnectionOptions = {
+  ...TLS_OPTIONS,
+  ALPNProtocols: ['libp2p', THREAD_HINT],
+}

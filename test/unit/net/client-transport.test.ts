@@ -1,13 +1,17 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'
-import { afterEach, expect, test } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { asMeshId, message, silentLogger } from '../../../src/base/index.ts'
+import { HelperThread } from '../../../src/base/process/helper-thread.ts'
 import { openAccess } from '../../../src/node/client/client-access.ts'
 import { parseTarget } from '../../../src/net/client/client-dial.ts'
 import { ClientTransport } from '../../../src/net/client/client-transport.ts'
 import { PeerTransport } from '../../../src/net/index.ts'
+import { BulkLane } from '../../../src/net/rpc/bulk-lane.ts'
 import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
+import { TRANSFERS_SOCKETS } from '../../support/net/socket-transfer.ts'
 
 /** Clients come in without libp2p; what both ends then do together is in the transport contract (peer-transport.test.ts). */
 
@@ -71,6 +75,39 @@ test('16 MiB go there and come back at once, whole', async () => {
   const reply = await client.call(peer.self, mirror, {}, { body })
   for await (const chunk of reply.body) received.update(chunk)
   expect(received.digest('hex')).toBe(sent.digest('hex'))
+})
+
+test.each(['up', 'down'])('a client that moves many bytes %s opens a threaded bulk connection', async way => {
+  const peer = await start()
+  const client = newClient()
+  await client.dialAddress(peer.addresses()[0]!)
+  using attached = vi.spyOn(BulkLane.prototype, 'attach')
+  using onBulk = vi.spyOn(BulkLane.prototype, 'onBodyFrame')
+  using threaded = vi.spyOn(HelperThread.prototype, 'serve')
+  const [sent, received] = [createHash('sha256'), createHash('sha256')]
+  const block = randomBytes(2 ** 20)
+  let mibs = 0
+  async function* bytes() {
+    for (; onBulk.mock.calls.length < 8 && mibs < 1_000; mibs++) {
+      if (mibs === 15) expect(attached).not.toHaveBeenCalled()
+      const piece = block.subarray(mibs)
+      sent.update(piece)
+      yield piece
+      if (mibs > 20) await sleep(20)
+    }
+  }
+  peer.handle(mirror, async ({ body }) => {
+    for await (const chunk of body) received.update(chunk)
+    return way === 'down' ? { head: {}, body: bytes() } : { head: {} }
+  })
+  const reply = await client.call(peer.self, mirror, {}, way === 'up' ? { body: bytes() } : {})
+  for await (const chunk of reply.body) received.update(chunk)
+  expect(received.digest('hex')).toBe(sent.digest('hex'))
+  expect(attached).toHaveBeenCalledTimes(2)
+  expect(threaded).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 1 : 0)
+  expect(peer.connections()).toHaveLength(1)
+  await client.close()
+  await expect.poll(() => attached.mock.calls.some(([connection]) => connection.takesBodies)).toBe(false)
 })
 
 test('a dialler without the secret is refused with the reason', async () => {

@@ -5,14 +5,9 @@ import type { Duplex } from 'node:stream'
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { HelperThread } from '../../../base/process/helper-thread.ts'
 import { moduleBeside, raceAbort } from '../../../base/index.ts'
+import { THREAD_HINT, THREADED_TLS_OPTIONS } from '../../security/tls-options.ts'
 import { PortStream } from './port-stream.ts'
 import { startTls, type TlsHandover, type TlsOptions } from './start-tls.ts'
-
-/**
- * Offered by ALPN, and never selected. A TLS session cannot move between threads, so the listener has to learn from the
- * first bytes that a connection will be busy.
- */
-const THREAD_HINT = 'shoal-tls-thread'
 
 /** TLS costs about as much as all that remains on the main thread, so a third thread would find no work. */
 const threads = Array.from(
@@ -37,7 +32,7 @@ export async function openTls(
 ): Promise<SecureSocket> {
   if (!(inner instanceof Socket) || !(options.isServer ? await hasHint(inner, signal) : isThreaded))
     return startTls(inner, options)
-  const hinted = options.isServer ? options : { ...options, ALPNProtocols: ['libp2p', THREAD_HINT] }
+  const hinted = options.isServer ? options : { ...options, ...THREADED_TLS_OPTIONS }
   return handOver(inner, hinted) ?? startTls(inner, hinted)
 }
 
