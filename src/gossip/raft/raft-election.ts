@@ -41,6 +41,8 @@ export class RaftElection {
   #isStretched = false
   /** Pre-votes in this round are ignored, so that a rival with a lower id goes first. */
   #hasYielded = false
+  /** When each voter first asked for a pre-vote in this term. */
+  readonly #rivalSinceMs = new Map<PeerId, number>()
   /** Another candidate stands in this peer's term, so the vote may be split. */
   #isContested = false
   /** When the connection to the leader closed. Older news of that leader does not bring it back. */
@@ -223,19 +225,23 @@ export class RaftElection {
   // ---- Voting
 
   onPreVote(from: PeerId, { term, lastIndex, lastTerm }: MessageOf<'pre-vote'>): void {
+    const { log, nowMs } = this.#context
+    if (log.voters.includes(from) && !this.#rivalSinceMs.has(from)) this.#rivalSinceMs.set(from, nowMs)
     // A vote is still being persisted. The candidate should get that first, not a pre-vote for the next term.
     if (!this.#context.out.hardStateDurable) return
     if (term <= this.#term) {
       this.#send(from, { type: 'pre-vote-reply', term: this.#term, granted: false })
     } else if (this.#host.mayDisturbLeader()) {
-      const granted = this.#host.mayPromise() && this.#context.log.isUpToDate(lastIndex, lastTerm)
+      const granted = this.#host.mayPromise() && log.isUpToDate(lastIndex, lastTerm)
       this.#send(from, { type: 'pre-vote-reply', term: granted ? term : this.#term, granted })
       this.#avoidSplitVote(from, granted)
     }
   }
 
-  /** Lets one pre-candidate go first, but only briefly: it may be unable to receive the answers. */
+  /** Lets one pre-candidate go first, but briefly and only in its first round: it may be unable to receive the answers. */
   #avoidSplitVote(rival: PeerId, granted: boolean): void {
+    const { nowMs, options } = this.#context
+    if (granted && nowMs - (this.#rivalSinceMs.get(rival) ?? nowMs) >= options.electionMinMs) return
     if (this.#role === 'follower' && granted) {
       this.#electionAtMs = Math.max(this.#electionAtMs, this.#soonMs())
     } else if (this.#role === 'pre-candidate' && !granted) {
@@ -348,6 +354,7 @@ export class RaftElection {
   #setTerm(term: number): void {
     this.#term = term
     this.#votedFor = undefined
+    this.#rivalSinceMs.clear()
     this.#hardStatePending = true
     this.#context.out.draft.hardState = { term }
   }

@@ -45,6 +45,23 @@ describe('elections', () => {
     expect(longestMs).toBeLessThan(1_200)
   })
 
+  it('under overload, a voter that has long asked for pre-votes in vain does not go first', () => {
+    const mesh = new LogMesh(1, 5)
+    const { world, leader } = mesh
+    const [deaf, ...others] = mesh.running.filter(peer => peer !== leader)
+    const { self: from, term, log } = deaf!.machine
+    mesh.slowdown = 8
+    for (const peer of world.peers()) world.network.cut(peer, from)
+    mesh.run(30_000)
+    world.crash(leader.machine.self)
+    const message = { type: 'pre-vote', term: term + 1, lastIndex: log.lastIndex, lastTerm: term } as const
+    for (const peer of others) {
+      peer.connection(leader.machine.self, 'closed')
+      peer.step({ type: 'received', from, message })
+    }
+    expect(mesh.until(() => mesh.hasLeader)).toBeLessThan(1_000)
+  })
+
   it('overload changes neither term nor voters, and delays no election after a kill', () => {
     const mesh = new LogMesh(1, 12)
     const { machine } = mesh.leader
