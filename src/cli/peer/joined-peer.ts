@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { lstat, mkdir, realpath, symlink } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { sleep } from '../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { adaptiveClock } from '../../base/time/overload.ts'
@@ -138,9 +139,13 @@ export async function startJoinedPeers(
       failures.push(error)
     }
   }
-  if (failures.length > 0) throw failures[0]
-  for (const { name, started } of peers)
-    if (!started && Object.keys(given).length > 0)
+  if (failures.length > 0) {
+    const running = peers.map(({ name }) => name).join(', ')
+    if (running !== '') note(`Running: ${running}. Run the command again to start the rest.`)
+    throw failures[0]
+  }
+  for (const [index, { name, started }] of peers.entries())
+    if (!started && Object.keys(given).length > 0 && !isDeepStrictEqual(shares[index], last[index]))
       note(`${name} runs already, so the options change nothing: run \`shoal down\` first`)
   return peers
 }

@@ -149,9 +149,10 @@ test.runIf(isFull)('one code adds several peers of one host, which the usual com
   expect(await succeeds('big', 'logs', 'big-2')).not.toBe('')
 
   await succeeds('big', 'stop', 'big-2')
-  expect(JSON.parse(await succeeds('big', ...line, '--json'))).toMatchObject({
-    peers: [{ started: false }, { started: true }],
-  })
+  const repeated = await on('big', ...line, '--json')
+  expect(JSON.parse(repeated.stdout)).toMatchObject({ peers: [{ started: false }, { started: true }] })
+  expect(repeated.stderr).not.toContain('the options change nothing')
+  expect((await on('big', 'join', '--zone', 'north')).stderr).toContain('the options change nothing')
   await succeeds('big', 'stop', 'big-2')
   // As examples/service/shoal@.service runs it.
   const service = startShoal(['start', 'big-2', '--foreground', '--dir', homeOf('big')], { cwd: root.path })
