@@ -32,7 +32,9 @@ export const HTTP_SERVER = {
   pendingConnectionsMax: 200,
   /** Connections with an authorized request. A further one gets status 503. */
   admittedConnectionsMax: 1_000,
-  /** Grace period for in-flight responses at shutdown. */
+  /** How long after its last response a stopping peer waits for the second request of a WebHDFS transfer. */
+  lingerMs: 500,
+  /** Grace period for the error responses of requests that a stop has cancelled. */
   closeMs: 1_000,
   /** Lifetime of a login ticket: long enough for a browser to start. */
   ticketMs: 120_000,

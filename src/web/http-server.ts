@@ -53,6 +53,8 @@ export interface HttpServer extends AsyncDisposable {
   readonly port: number
   /** `http://127.0.0.1:4040/` */
   readonly url: string
+  /** Refuses new requests, waits for the running ones, and cancels those that outlast the deadline. */
+  drain(deadline: AbortSignal): Promise<void>
 }
 
 /**
@@ -105,6 +107,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   return {
     port,
     url,
+    drain: deadline => handler.drain(deadline),
     async [Symbol.asyncDispose]() {
       handler.close()
       server.close()

@@ -1,13 +1,15 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { ShoalError, toWire, type Logger } from '../base/index.ts'
+import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import { isRead, type AccessControl } from './access-control.ts'
 import { HTTP_SERVER } from './config.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { RequestBody } from './request-body.ts'
-import { text, type Reply } from './route.ts'
+import { text, type Reply, type Route } from './route.ts'
 import type { RouteMatch, Router } from './router.ts'
 import { errorReply, sendReply } from './send-reply.ts'
+
+const DRAIN_POLL_MS = 25
 
 /** Validates, authorizes and routes each request, and sends its reply. */
 export class RequestHandler {
@@ -15,7 +17,11 @@ export class RequestHandler {
   readonly #access: AccessControl
   readonly #router: Router
   readonly #log: Logger
-  #stopped: ShoalError | undefined
+  #state: 'serving' | 'draining' | 'closed' = 'serving'
+  /** The admitted requests whose responses are unfinished. */
+  readonly #running = new Map<AbortController, Route>()
+  /** The end of the last request that another may continue. */
+  #lastEndMs = -Infinity
   /** The unfinished responses of each connection, with their abort controllers. */
   readonly #open = new Map<Socket, Map<ServerResponse, AbortController>>()
 
@@ -29,10 +35,18 @@ export class RequestHandler {
     return [...(this.#open.get(socket)?.keys() ?? [])]
   }
 
+  async drain(deadline: AbortSignal): Promise<void> {
+    this.#state = 'draining'
+    for (const [ended, { isEndless }] of this.#running) if (isEndless) ended.abort(stopping())
+    const isBusy = (): boolean =>
+      this.#running.size > 0 || performance.now() < this.#lastEndMs + HTTP_SERVER.lingerMs
+    while (isBusy() && !deadline.aborted) await sleep(DRAIN_POLL_MS)
+    this.close()
+  }
+
   close(): void {
-    this.#stopped = new ShoalError('CANCELLED', { what: 'this peer' }, 'this peer is stopping')
-    for (const responses of this.#open.values())
-      for (const reply of responses.values()) reply.abort(this.#stopped)
+    this.#state = 'closed'
+    for (const ended of this.#running.keys()) ended.abort(stopping())
   }
 
   #openOn(socket: Socket): Map<ServerResponse, AbortController> {
@@ -57,12 +71,11 @@ export class RequestHandler {
       waiting.delete(response)
       ended.abort(clientGone())
     })
-    if (this.#stopped !== undefined) ended.abort(this.#stopped)
     try {
       const reply =
         waiting.size > HTTP_SERVER.requestsMax
           ? withConnectionClose(text('Too many requests wait on this connection.', 429))
-          : await this.#dispatch(request, response, signal)
+          : await this.#dispatch(request, response, ended)
       await sendReply(request, response, reply, signal)
     } catch (error) {
       if (!signal.aborted)
@@ -72,7 +85,11 @@ export class RequestHandler {
     }
   }
 
-  async #dispatch(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<Reply> {
+  async #dispatch(
+    request: IncomingMessage,
+    response: ServerResponse,
+    ended: AbortController,
+  ): Promise<Reply> {
     const url = request.url?.startsWith('/') === true ? URL.parse(`http://server${request.url}`) : null
     if (url === null) return withConnectionClose(text('The request names no path.', 400))
     if (!isDecodable(pathOf(request)))
@@ -87,7 +104,19 @@ export class RequestHandler {
     if (found?.route.open !== true && !this.connections.admit(request.socket))
       return withConnectionClose(text('Too many connections are open.', 503))
     if (found === undefined) return text(`There is nothing at ${url.pathname}.`, 404)
-    return await this.#runRoute(found, request, response, url, signal)
+    const { route } = found
+    const isContinued = this.#state === 'draining' && route.isContinuation?.(url) === true
+    if (this.#state !== 'serving' && !isContinued) return stopRefusal(route, request)
+    this.#track(ended, route)
+    return await this.#runRoute(found, request, response, url, ended.signal)
+  }
+
+  #track(ended: AbortController, route: Route): void {
+    this.#running.set(ended, route)
+    ended.signal.addEventListener('abort', () => {
+      this.#running.delete(ended)
+      if (route.isContinuation !== undefined) this.#lastEndMs = performance.now()
+    })
   }
 
   async #runRoute(
@@ -109,6 +138,18 @@ export class RequestHandler {
       return reply
     }
   }
+}
+
+function stopping(): ShoalError {
+  return new ShoalError('CANCELLED', { what: 'this peer' }, 'this peer is stopping')
+}
+
+/** Not a redirect: clients drop `Authorization` when they follow one to another server, which they may not even reach. */
+function stopRefusal(route: Route, request: IncomingMessage): Reply {
+  const message = 'this peer is stopping, and has not run the request; send it again, or to another peer'
+  const error = new ShoalError('UNREACHABLE', { peer: 'this peer', reason: 'stopping' }, message)
+  const reply = route.onError?.(error, request) ?? errorReply(error)
+  return withConnectionClose({ ...reply, status: 503, headers: { ...reply.headers, 'retry-after': '5' } })
 }
 
 function clientGone(): ShoalError {

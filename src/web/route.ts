@@ -37,6 +37,10 @@ export interface Route {
   path: string
   /** Needs no authentication. @default false */
   open?: true
+  /** Its response never ends, so a stopping peer does not wait for it. @default false */
+  isEndless?: true
+  /** Whether a request continues an earlier one, so that a stopping peer still serves it. @default never */
+  isContinuation?: (url: URL) => boolean
   /** A thrown error becomes a reply with a matching status, and the error as `--json` prints it. */
   handle(context: RequestContext): Reply | Promise<Reply>
   /** Formats a thrown error, for protocols with their own error format. */

@@ -59,6 +59,7 @@ class PeerHttpServer {
     this.#opening = this.#open(peer, data, log)
     try {
       const server = await this.#opening
+      peer.beforeStop(deadline => server.drain(deadline))
       peer.tellHttp(server.url)
       await onOpen(server.url)
     } catch (error) {

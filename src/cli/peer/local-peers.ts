@@ -24,8 +24,8 @@ const POLL_MS = 25
 const POLL_MAX_MS = 100
 /** How long a peer may take until it serves. It loads the program, opens its disk and joins. */
 const START_TIMEOUT_MS = 30_000
-/** How long a peer may take to stop after SIGTERM. It gives itself 8 s. */
-const STOP_TIMEOUT_MS = 12_000
+/** How long a peer may take to stop after SIGTERM. It gives itself 20 s. */
+const STOP_TIMEOUT_MS = 24_000
 /** Size at which a local peer's log is rotated. A quiet peer reaches it in a few weeks. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024
 /** Last lines of a failed peer's log that the user sees. */

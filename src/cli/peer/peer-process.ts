@@ -63,7 +63,7 @@ interface Home {
 }
 
 /** A stop that takes longer is cut short. That loses nothing, as the peer's log is durable. */
-const STOP_TIMEOUT_MS = 8_000
+const STOP_TIMEOUT_MS = 20_000
 const DEFAULT_NAME = 'p1'
 
 /** Runs a peer until SIGINT, SIGTERM or a fatal error. @throws that error, or the error of createPeer */
@@ -119,6 +119,8 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     await register(peer, home)
     printAddresses(peer, home, settings)
     void server?.open(peer, home.data, log, async http => {
+      // A stopping peer has unregistered.
+      if (stop.signal.aborted) return
       await register(peer, home, http)
       if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
     })
@@ -126,9 +128,9 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     flushCompileCache()
     await Promise.race([aborted(stop.signal), peer.drained, peer.failed.then(error => Promise.reject(error))])
   } finally {
-    await server?.close()
     await home.local?.unregister(home.name)
     await Promise.race([peer.stop(), setTimeout(STOP_TIMEOUT_MS, undefined, { ref: false })])
+    await server?.close()
     log.info({}, 'stopped')
   }
 }

@@ -88,7 +88,8 @@ export class FileService implements AsyncDisposable {
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
     this.#reader = new FileReader(ports, this.#ranges)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
-    this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
+    const uploads = new PausedUploads(ports.transport.self, all, () => this.clientWrites.onProgress())
+    this.#register(ports, new NamespaceService(ports), uploads)
     ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
       const contents = splitBody(filePutMany.name, head.files, await collect(body, BATCH_BYTES_MAX))
       const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))

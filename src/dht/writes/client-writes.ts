@@ -3,9 +3,11 @@ import type { FileServicePorts } from '../file-ports.ts'
 import { leasesReleased } from './write-lease.ts'
 
 export interface DrainLimits {
-  /** How long running writes may take to finish. */
-  finishMs: number
-  /** How long the others may take to release their leases. */
+  /** Ends the wait for running writes. */
+  deadline: AbortSignal
+  /** That wait ends earlier if no write makes progress for this long. */
+  stallMs: number
+  /** How long unfinished writes may take to release their leases. */
   releaseMs: number
 }
 
@@ -13,17 +15,23 @@ export interface DrainLimits {
 export class ClientWrites {
   readonly #ports: FileServicePorts
   readonly #running = new Map<AbortController, Promise<unknown>>()
-  /** Set when draining begins. Resolves at its end, with the error for the writes that did not finish. */
+  /** Set when writes are cut off. Resolves with their error once their leases are released. */
   #drained: Promise<ShoalError> | undefined
+  #hasProgressed = false
 
   constructor(ports: FileServicePorts) {
     this.#ports = ports
   }
 
-  /** While draining, errors wait until the leases are released, so that a retry elsewhere does not conflict with them. */
+  onProgress(): void {
+    this.#hasProgressed = true
+  }
+
+  /** The errors of a drain wait until the leases are released, so that a retry elsewhere does not conflict with them. */
   async run<Result>(signal: AbortSignal, write: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const drained = this.#drained
     if (drained !== undefined) throw await drained
+    this.onProgress()
     const stop = new AbortController()
     const result = write(AbortSignal.any([signal, stop.signal]))
     this.#running.set(stop, result)
@@ -37,25 +45,24 @@ export class ClientWrites {
     }
   }
 
-  /** Refuses new writes, lets the running ones finish, and fails the rest with `reason`. */
-  async drain(reason: ShoalError, limits: DrainLimits): Promise<void> {
-    await (this.#drained ??= this.#drain(reason, limits))
-  }
-
-  async #drain(reason: ShoalError, { finishMs, releaseMs }: DrainLimits): Promise<ShoalError> {
-    const ended = Promise.allSettled(this.#running.values())
-    await atMost(finishMs, ended)
+  /**
+   * Lets writes finish, and fails the rest with `reason`. New ones are accepted until then, because a client that has just
+   * connected may send a stream before it learns of the stop.
+   */
+  async drain(reason: ShoalError, { deadline, stallMs, releaseMs }: DrainLimits): Promise<void> {
+    do {
+      this.#hasProgressed = false
+      await atMost(stallMs, Promise.allSettled(this.#running.values()), deadline)
+    } while (this.#running.size > 0 && this.#hasProgressed && !deadline.aborted)
+    const released = Promise.allSettled(this.#running.values()).then(() => leasesReleased(this.#ports))
+    this.#drained = atMost(releaseMs, released).then(() => reason)
     for (const stop of this.#running.keys()) stop.abort(reason)
-    await atMost(
-      releaseMs,
-      ended.then(() => leasesReleased(this.#ports)),
-    )
-    return reason
+    await this.#drained
   }
 }
 
 /** Overload does not stretch this wait, because a service manager's limit for a stop is fixed. */
-async function atMost(ms: number, work: Promise<unknown>): Promise<void> {
-  using deadline = withExactDeadline('draining writes', ms)
+async function atMost(ms: number, work: Promise<unknown>, signal?: AbortSignal): Promise<void> {
+  using deadline = withExactDeadline('draining writes', ms, signal)
   await raceAbort(work, deadline).catch(() => undefined)
 }

@@ -1,7 +1,10 @@
 import { hasCode, ShoalError, untilAborted, type Incoming, type PeerId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 
-type Upload = Pick<Incoming<{ path: string }>, 'from' | 'head' | 'body' | 'onProgress'>
+type Upload = Pick<
+  Incoming<{ path: string; token?: string | undefined }>,
+  'from' | 'head' | 'body' | 'onProgress'
+>
 
 /**
  * Keeps upload requests alive while their sources pause. A remote upload counts against this peer's limit on open
@@ -11,17 +14,19 @@ type Upload = Pick<Incoming<{ path: string }>, 'from' | 'head' | 'body' | 'onPro
 export class PausedUploads {
   readonly #self: PeerId
   readonly #options: FileOptions
+  readonly #onChunk: () => void
   readonly #paused = new Set<Upload>()
 
-  constructor(self: PeerId, options: FileOptions) {
+  constructor(self: PeerId, options: FileOptions, onChunk: () => void) {
     this.#self = self
     this.#options = options
+    this.#onChunk = onChunk
   }
 
   /** The upload's body. @throws TIMEOUT when a pause lasts too long, BUSY when too many uploads pause */
   async *bodyOf(upload: Upload): AsyncGenerator<Uint8Array, void> {
     const { pauseMs, uploadIdleMs, pausedUploadsMax } = this.#options
-    const { path } = upload.head
+    const { path, token } = upload.head
     const idle = new AbortController()
     /** Undefined while the consumer runs. Counted in timer ticks, so that a local pause is not blamed on the source. */
     let pausedMs: number | undefined = 0
@@ -39,6 +44,8 @@ export class PausedUploads {
         pausedMs = undefined
         isRefused = false
         this.#paused.delete(upload)
+        // A resumable upload continues at another peer, so it need not delay a stop.
+        if (token === undefined) this.#onChunk()
         yield chunk
         pausedMs = 0
         timer.refresh()

@@ -62,6 +62,8 @@ export interface Peer extends AsyncDisposable {
   readonly mesh: Mesh
   /** Advertises the URL of this peer's HTTP server. */
   tellHttp(url: string): void
+  /** A stop or a leave first awaits `drain`, while `mesh` still works. It must resolve once `deadline` aborts. */
+  beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void
   /** Resolves when the peer is a member, a leader is known, and the mesh has its target number of voters. */
   ready(options?: { signal?: AbortSignal; timeoutMs?: number; peers?: number }): Promise<void>
   /** Resolves with the error if the peer cannot continue: its disk failed, or the mesh refused it. */
@@ -282,6 +284,10 @@ class RunningPeer implements Peer {
 
   tellHttp(url: string): void {
     this.#http = url
+  }
+
+  beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void {
+    this.#plannedStop.addServer(drain)
   }
 
   async ready(options: { signal?: AbortSignal; timeoutMs?: number; peers?: number } = {}): Promise<void> {

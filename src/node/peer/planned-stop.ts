@@ -6,11 +6,13 @@ import { advertisable } from '../../net/client.ts'
 import type { MembersView } from '../status/members-view.ts'
 import type { PeerCore } from './peer-core.ts'
 
-/** Together with a leadership transfer, these fit into the 8 s that a peer's process allows for its stop. */
+/** Together with a leadership transfer, these fit into the 20 s that a peer's process allows for its stop. */
 const PLANNED_STOP = {
   /** How long a client may take to acknowledge the notice. A blocked program reads it later. */
   noticeMs: 500,
-  finishMs: 3_000,
+  /** Shared by HTTP requests and writes, which run at the same time. */
+  finishMs: 15_000,
+  stallMs: 3_000,
   releaseMs: 1_000,
 } as const
 
@@ -19,12 +21,17 @@ export class PlannedStop {
   readonly #base: PeerCore['base']
   readonly #files: FileService
   readonly #members: MembersView
+  readonly #servers: ((deadline: AbortSignal) => Promise<void>)[] = []
   #released: Promise<void> | undefined
 
   constructor({ base }: PeerCore, files: FileService, members: MembersView) {
     this.#base = base
     this.#files = files
     this.#members = members
+  }
+
+  addServer(drain: (deadline: AbortSignal) => Promise<void>): void {
+    this.#servers.push(drain)
   }
 
   /** Sends the clients to other peers, finishes their writes within a bound, and releases the leases of the rest. Idempotent. */
@@ -40,11 +47,16 @@ export class PlannedStop {
       if (state === 'open')
         void setImmediate().then(() => (clients().includes(peer) ? this.#notify(peer) : undefined))
     })
-    // A client's acknowledgement follows the last request that it sends here.
-    await Promise.all(clients().map(client => this.#notify(client)))
+    using deadline = withExactDeadline('the requests of a stopping peer', PLANNED_STOP.finishMs)
+    await Promise.all([
+      // A client's acknowledgement follows the last request that it sends here.
+      ...clients().map(client => this.#notify(client)),
+      // Their requests may still start writes.
+      ...this.#servers.map(drain => drain(deadline)),
+    ])
     // Clients of all releases fail over on this code.
     const reason = new ShoalError('CONNECTION_LOST', { peer: transport.self }, `peer ${name} is stopping`)
-    await this.#files.clientWrites.drain(reason, PLANNED_STOP)
+    await this.#files.clientWrites.drain(reason, { ...PLANNED_STOP, deadline })
     // The last replies are written before the connections close.
     await setImmediate()
   }
@@ -53,6 +65,8 @@ export class PlannedStop {
   async #notify(client: PeerId): Promise<void> {
     const { transport } = this.#base
     const others = this.#members.expected().filter(({ peerId }) => peerId !== transport.self)
+    // The clients of a single peer can only finish their work here.
+    if (others.length === 0) return
     const alternatives = shuffled(systemRandom, others)
       .toSorted((a, b) => Number(a.draining) - Number(b.draining))
       .slice(0, ALTERNATIVES_MAX)

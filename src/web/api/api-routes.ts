@@ -20,6 +20,7 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
     {
       method: 'GET',
       path: '/api/v1/live',
+      isEndless: true,
       handle: context => ({
         // The second header disables nginx's response buffering.
         headers: { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' },

@@ -65,5 +65,7 @@ export function exceptionOf(error: unknown, method: string): Reply {
     return remoteException('NSQuotaExceededException', message)
   // This peer is stopping. A write may still have taken effect, so only reads fail over.
   if (code === 'CANCELLED' && method === 'GET') return remoteException('StandbyException', message)
+  if (code === 'UNREACHABLE' && details['reason'] === 'stopping')
+    return remoteException('StandbyException', message)
   return remoteException(OF_CODE[code] ?? 'IOException', message)
 }

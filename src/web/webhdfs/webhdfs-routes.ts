@@ -11,6 +11,8 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
   const route = (method: Route['method'], path: string): Route => ({
     method,
     path,
+    // Clients do not fail over in the second step of a transfer.
+    isContinuation: url => url.searchParams.get('data') === 'true',
     handle: async context => {
       loading ??= import('./operations.ts').then(loaded => new loaded.Operations(mesh))
       const operations = await loading

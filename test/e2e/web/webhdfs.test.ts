@@ -156,6 +156,21 @@ describe.runIf(isFull)('three peers', () => {
     expect([await hasBytes(second!, broken), await hasBytes(third!, beside)]).toEqual([true, true])
   })
 
+  test('a stopping peer finishes a running upload, and sends new requests on', async () => {
+    const [{ name, hdfs }, other] = [doors[0]!, doors[1]!.hdfs]
+    const path = uniquePath('stop')
+    const { body, status } = hdfs.upload(path)
+    const half = bytes.length / 2
+    await new Promise(sent => body.write(bytes.subarray(0, half), sent))
+    const stopped = mesh.json('stop', name)
+    await waitFor('the stop to begin', async () => (await fetch(`${hdfs.url}readyz`)).status === 503)
+    expect(await hdfs.failure('DELETE', path, 'DELETE')).toMatch(/^503 StandbyException/)
+    body.end(bytes.subarray(half))
+    expect(await status).toBe(201)
+    expect(await stopped).toEqual({ stopped: [name], killed: [] })
+    expect(await hasBytes(other, path)).toBe(true)
+  })
+
   test('a peer without a leader sends clients on, and still serves stale reads and metrics', async () => {
     const { hdfs } = doors[0]!
     const path = uniquePath('alone')

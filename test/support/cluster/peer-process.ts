@@ -11,7 +11,7 @@ import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './pe
 const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))
 /** A cold start on a busy machine; a healthy one takes a second or two. */
 const START_TIMEOUT_MS = 60_000
-const END_TIMEOUT_MS = 20_000
+const END_TIMEOUT_MS = 30_000
 const STATUS_TIMEOUT_MS = 5_000
 
 /** Running peers, to kill on exit. If this process is killed instead, they exit when their IPC channel closes. */

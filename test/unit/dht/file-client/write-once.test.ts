@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { ShoalError, bodyOf } from '../../../../src/base/index.ts'
+import { ShoalError, bodyOf, sleep } from '../../../../src/base/index.ts'
 import { FileClient, type DhtCommand } from '../../../../src/dht/index.ts'
 import { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { bytesOf, DhtMesh } from '../../../support/dht/dht-mesh.ts'
@@ -104,6 +104,9 @@ test('a rename gets its result although a hundred later changes overtake its ret
 })
 
 describe('a peer that drains', () => {
+  const drain = (stallMs: number, deadline = new AbortController().signal): Promise<void> =>
+    mesh.peer('ada').service.clientWrites.drain(LOST, { deadline, stallMs, releaseMs: 60_000 })
+
   async function appendUntil(end: Promise<void>): Promise<{ outcome: Promise<unknown> }> {
     async function* stream(): AsyncGenerator<string> {
       yield 'two\n'
@@ -120,16 +123,35 @@ describe('a peer that drains', () => {
   test('finishes a stream that ends in time', async () => {
     const end = Promise.withResolvers<void>()
     const { outcome } = await appendUntil(end.promise)
-    const drained = mesh.peer('ada').service.clientWrites.drain(LOST, { finishMs: 60_000, releaseMs: 60_000 })
+    const drained = drain(60_000)
     end.resolve()
     await drained
     expect(mesh.namespace.stat('/log').sizeBytes).toBe(8)
     expect(await outcome).toMatchObject({ appended: 4 })
   })
 
-  test('fails one that does not, names the cause, and releases its lease', async () => {
+  test('accepts another stream meanwhile, and waits for as long as it makes progress', async () => {
+    const end = Promise.withResolvers<void>()
+    await appendUntil(end.promise)
+    const drained = drain(500)
+    async function* slow(): AsyncGenerator<string> {
+      for (let n = 0; n < 60; n++) {
+        yield 'x'
+        if (n === 30) end.resolve()
+        await sleep(20)
+      }
+    }
+    await mesh.client('ada').put('/slow', slow())
+    await drained
+    expect(await read('/slow')).toBe('x'.repeat(60))
+  })
+
+  test.each([
+    ['stalls', () => drain(1)],
+    ['outlasts the deadline', () => drain(60_000, AbortSignal.timeout(1))],
+  ])('fails a stream that %s, names the cause, and releases its lease', async (_how, stop) => {
     const { outcome } = await appendUntil(new Promise(() => {}))
-    await mesh.peer('ada').service.clientWrites.drain(LOST, { finishMs: 1, releaseMs: 60_000 })
+    await stop()
     expect(mesh.namespace.openWrites()).toBe(0)
     expect(String(await outcome)).toMatch(/ada is stopping.*its source is a stream/)
   })
