@@ -254,7 +254,7 @@ export interface FileOptions {
   scrubPeriodMs: number
   /** Bytes per second that the scrub reads at most: a terabyte in a day and a half. @default 8_388_608 */
   scrubBytesPerSecond: number
-  /** The longest that each 256 KiB of the scrub yields to other I/O: 1 MiB/s under constant load. @default 250 */
+  /** The longest that each read of the scrub yields to other I/O: 1 to 4 MiB/s under constant load. @default 250 */
   scrubYieldMs: number
 }
 

@@ -54,8 +54,8 @@ export class BlockHealth implements AsyncDisposable {
   }
 
   start(): void {
-    this.scrubber.start()
-    this.audit.start()
+    // Until the log is applied, a corrupt replica would pass for one that no file needs.
+    void this.audit.start().then(() => this.scrubber.start())
   }
 
   /** Asks a holder to check a replica that a reader found bad. Best effort: the scrub and the audit catch the rest. */

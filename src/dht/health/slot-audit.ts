@@ -37,13 +37,14 @@ export class SlotAudit implements AsyncDisposable {
   /**
    * Runs an audit as soon as the local state is current, because a peer may restart without its blocks. Then runs one
    * every `auditMs`, and immediately if the disk fails.
+   * @returns when the first audit has ended, or this is disposed
    */
-  start(): void {
+  async start(): Promise<void> {
     if (this.#timer !== undefined) return
     this.#timer = setInterval(() => this.#runInBackground(), this.#options.auditMs)
     this.#timer.unref()
     this.#ports.store.onFailure(() => this.#runInBackground())
-    void this.#first()
+    await this.#first()
   }
 
   async #first(): Promise<void> {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, truncate, utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import {
   asFileId,
   below,
@@ -226,6 +226,18 @@ describe('the audit', () => {
     service.start()
     mesh.quorum = true
     await eventually('the log hears of it', () => !mesh.namespace.blockOf(blockId)!.holders.includes(id))
+  })
+
+  it('precedes the scrub, which cannot judge a replica before the state is current', async () => {
+    const { blockId } = await start(undefined, { scrubPeriodMs: 1 })
+    const { service } = mesh.peer('bob')
+    await mesh.flip('bob', blockId)
+    using pass = vi.spyOn(Scrubber.prototype, 'pass')
+    mesh.quorum = false
+    service.start()
+    expect(pass).not.toHaveBeenCalled()
+    mesh.quorum = true
+    await eventually('the repair', () => service.health.repairer.counts.repaired === 1)
   })
 
   it('goes on naming the last holder of what is lost, and says that it is damaged', async () => {
