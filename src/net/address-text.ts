@@ -25,6 +25,11 @@ export function isLoopback(address: string): boolean {
   return LOOPBACK.test(address)
 }
 
+/** True for a multiaddr that stands for all interfaces, such as 0.0.0.0 or `::`. */
+export function isWildcard(address: string): boolean {
+  return /^\/ip[46]\/[0.:]+\//.test(address)
+}
+
 /** The multiaddrs to advertise and display. Loopback addresses are used only if there are no others. */
 export function advertisable(addresses: readonly string[]): string[] {
   const routable = addresses.filter(address => !isLoopback(address))

@@ -1,5 +1,5 @@
 /** The entry point for clients, which does not load libp2p. */
-export { advertisable, asMultiaddr, isAddress, isLoopback } from './address-text.ts'
+export { advertisable, asMultiaddr, isAddress, isLoopback, isWildcard } from './address-text.ts'
 export { dialFirst } from './dial-first.ts'
 export { ClientTransport } from './client/client-transport.ts'
 export { KeyRing } from './security/key-ring.ts'

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { openSync, readSync } from 'node:fs'
 import { availableParallelism, loadavg } from 'node:os'
 import { systemClock, type Clock } from './clock.ts'
 
@@ -11,6 +11,8 @@ const WINDOW_MS = 1_500
 /** Added to the running time, so that one late wake-up of an idle thread does not count as overload. */
 const DAMPING_MS = 5
 const SAMPLE_MS = 250
+/** Three numbers of 64 bits, in decimal. */
+const SCHEDSTAT_BYTES_MAX = 64
 
 /** Cumulative times of a thread: on a core, and waiting for one. */
 export interface SchedulerTimes {
@@ -39,6 +41,8 @@ export class ContentionMeter {
 const meter = new ContentionMeter()
 let cached = { atMs: -Infinity, factor: 1 }
 let pinned: number | undefined
+/** Stays open, because opening it costs several times as much as reading it. Node closes it when its thread ends. */
+let schedstat: number | undefined
 
 /**
  * The factor by which this thread stretches its timeouts: 1 normally, and up to `SLOWDOWN_MAX` while it waits for a core
@@ -80,7 +84,10 @@ export function pinSlowdown(factor: number | undefined): void {
 /** Undefined where the kernel does not report them, as outside Linux. */
 function schedulerTimes(): SchedulerTimes | undefined {
   try {
-    const [runNs = 0, waitNs = 0] = readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ').map(Number)
+    schedstat ??= openSync('/proc/thread-self/schedstat', 'r')
+    const buffer = Buffer.allocUnsafe(SCHEDSTAT_BYTES_MAX)
+    const bytes = readSync(schedstat, buffer, 0, buffer.byteLength, 0)
+    const [runNs = 0, waitNs = 0] = buffer.toString('latin1', 0, bytes).split(' ').map(Number)
     return runNs > 0 ? { runMs: runNs / 1e6, waitMs: waitNs / 1e6 } : undefined
   } catch {
     return undefined

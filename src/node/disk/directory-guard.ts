@@ -49,20 +49,25 @@ export class DirectoryGuard implements Disposable {
 
   /** Resolves with an error if the directory was removed or replaced. Other I/O errors are ignored. Never rejects. */
   async check(): Promise<ShoalError<'DATA_DIR_LOST'> | undefined> {
-    for (const [name, known] of this.#known) {
-      const file = join(this.#path, name)
-      try {
-        if ((await identityOf(file)) !== known) return dataDirLost(this.#path, `${file} is not what it was`)
-      } catch (error) {
-        if (isErrno(error, 'ENOENT') || isErrno(error, 'ENOTDIR') || isErrno(error, 'ESTALE'))
-          return dataDirLost(this.#path, `${file} is gone`)
-      }
-    }
-    return undefined
+    // Concurrent requests complete together, and so wake this thread less often.
+    const changes = await Promise.all(
+      Array.from(this.#known, ([name, known]) => changeOf(join(this.#path, name), known)),
+    )
+    const reason = changes.find(change => change !== undefined)
+    return reason === undefined ? undefined : dataDirLost(this.#path, reason)
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer)
+  }
+}
+
+async function changeOf(file: string, known: string): Promise<string | undefined> {
+  try {
+    return (await identityOf(file)) === known ? undefined : `${file} is not what it was`
+  } catch (error) {
+    const isGone = isErrno(error, 'ENOENT') || isErrno(error, 'ENOTDIR') || isErrno(error, 'ESTALE')
+    return isGone ? `${file} is gone` : undefined
   }
 }
 

@@ -17,7 +17,7 @@ import { dialSeeds } from './dial-seeds.ts'
 import type { KnownAddresses } from '../disk/known-addresses.ts'
 import { MembersView } from '../status/members-view.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
-import { advertisable, asMultiaddr, isLoopback } from '../../net/client.ts'
+import { advertisable, asMultiaddr, isLoopback, isWildcard } from '../../net/client.ts'
 import { LanDiscovery, type PeerTransport } from '../../net/index.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import type { PeerCore } from './peer-core.ts'
@@ -67,7 +67,7 @@ export class PeerMembership {
       membership: this.gossip,
       record: peer => meshLog.state.members.member(peer),
       propose: (command, signal) => meshLog.proposeMember(command, { signal }),
-      isFixed: (options.listen ?? PEER.listen).map(asMultiaddr).every(isLoopback),
+      isFixed: options.announce !== undefined || !this.#listen().some(isWildcard),
       log,
     })
   }
@@ -128,6 +128,8 @@ export class PeerMembership {
       signal: this.#closing,
       log: this.#log,
     })
+    // A peer that listens only on loopback is on no LAN, whatever happens to the interfaces.
+    if (this.#listen().every(isLoopback)) return
     if (this.#options.mdns ?? !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_MDNS'] ?? '')) {
       this.#discovery = new LanDiscovery({
         transport: this.#transport,
@@ -193,6 +195,10 @@ export class PeerMembership {
       // The leader will learn of it through gossip.
       this.#log.debug({ error: toWire(error) }, 'could not log that this peer has left')
     }
+  }
+
+  #listen(): string[] {
+    return (this.#options.listen ?? PEER.listen).map(asMultiaddr)
   }
 
   #labels(): { host: string; zone: string } {
