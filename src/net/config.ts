@@ -48,7 +48,7 @@ export interface ChannelLimits {
   peerRestLimitMs: number
   /** The same for a client, whose program may compute or wait in a debugger. @default 120_000 */
   clientRestLimitMs: number
-  /** How often an idle connection is pinged. @default 30_000 */
+  /** Silence after which an idle connection is pinged. @default 30_000 */
   keepAliveMs: number
   /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
   bulkAfterBytes: number
@@ -199,6 +199,16 @@ export const TRANSPORT_LIMITS: TransportLimits = {
   addressesPerPeerMax: 16,
   gossipBytesMax: 64 * KIB,
 }
+
+/** Gossipsub's heartbeat repairs its mesh, and advertises recent messages to the peers outside it. */
+export const GOSSIP_HEARTBEAT = {
+  /** The interval after a message or a change of peers. */
+  activeMs: 1_000,
+  /** Heartbeats at that interval. Gossipsub caches a message for as many. */
+  activeBeats: 5,
+  /** The interval at other times. */
+  idleMs: 10_000,
+} as const
 
 export const MDNS = {
   /** How often a peer checks whether its address has changed or it has lost its mesh. */

@@ -2,10 +2,14 @@ import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import type { Connection } from '@libp2p/interface'
 import { asPeerId } from '../../base/index.ts'
 import type { Logger, PeerId } from '../../base/index.ts'
+import { GOSSIP_HEARTBEAT } from '../config.ts'
 import type { Host } from './libp2p-host.ts'
 import { tooLarge } from '../rpc/rpc-errors.ts'
 
 type Listener = (from: PeerId, data: Uint8Array) => void
+
+/** Gossipsub's class has these methods, but the package's interface omits them. */
+type Router = GossipSub & { getMeshPeers?(topic: string): string[]; heartbeat?(): Promise<void> }
 
 /** Offers a connection to gossipsub, unless it has a stream there. Every peer speaks it, so identify need not ask. */
 export function startGossip(host: Host, connection: Connection): void {
@@ -19,8 +23,7 @@ export function startGossip(host: Host, connection: Connection): void {
 
 /** True if gossipsub forwards the messages of some topic to this peer. */
 export function isInGossipMesh(host: Host, peer: PeerId): boolean {
-  // The class has this method, but the package's interface omits it.
-  const pubsub: GossipSub & { getMeshPeers?(topic: string): string[] } = host.services.pubsub
+  const pubsub: Router = host.services.pubsub
   return pubsub.getTopics().some(topic => pubsub.getMeshPeers?.(topic).includes(peer))
 }
 
@@ -40,12 +43,15 @@ export function restartGossip(host: Host, connection: Connection): void {
 
 /** Gossip by topic over gossipsub, which checks each message's signature. */
 export class GossipTopics {
-  readonly #pubsub: GossipSub
+  readonly #pubsub: Router
   readonly #bytesMax: number
   readonly #logger: Logger
   readonly #listeners = new Map<string, Listener[]>()
+  #heartbeatTimer: NodeJS.Timeout | undefined
+  #beatsLeft = 0
 
-  constructor(pubsub: GossipSub, bytesMax: number, logger: Logger) {
+  constructor(host: Host, bytesMax: number, logger: Logger) {
+    const { pubsub } = host.services
     this.#pubsub = pubsub
     this.#bytesMax = bytesMax
     this.#logger = logger
@@ -53,12 +59,17 @@ export class GossipTopics {
       if (message.type !== 'signed' || message.data.byteLength > bytesMax) return
       this.#deliver(message.topic, asPeerId(message.from.toString()), message.data)
     })
+    for (const event of ['message', 'subscription-change', 'gossipsub:prune'] as const)
+      pubsub.addEventListener(event, () => this.#wake())
+    host.addEventListener('connection:close', () => this.#wake())
+    host.addEventListener('stop', () => clearInterval(this.#heartbeatTimer))
   }
 
   /** @throws TOO_LARGE */
   publish(topic: string, data: Uint8Array): void {
     if (data.byteLength > this.#bytesMax)
       throw tooLarge(`gossip on ${topic}`, data.byteLength, this.#bytesMax)
+    this.#wake()
     this.#pubsub
       .publish(topic, data)
       .catch((error: unknown) => this.#logger.debug({ topic, error }, 'gossip not sent'))
@@ -72,6 +83,21 @@ export class GossipTopics {
     }
     this.#pubsub.subscribe(topic)
     this.#listeners.set(topic, [listener])
+  }
+
+  /** Gossipsub has one fixed interval, which is set for an idle peer. This adds the heartbeats of an active one. */
+  #wake(): void {
+    this.#beatsLeft = GOSSIP_HEARTBEAT.activeBeats
+    this.#heartbeatTimer ??= setInterval(() => this.#beat(), GOSSIP_HEARTBEAT.activeMs).unref()
+  }
+
+  #beat(): void {
+    this.#pubsub
+      .heartbeat?.()
+      .catch((error: unknown) => this.#logger.debug({ error }, 'gossip heartbeat failed'))
+    if (--this.#beatsLeft > 0) return
+    clearInterval(this.#heartbeatTimer)
+    this.#heartbeatTimer = undefined
   }
 
   #deliver(topic: string, from: PeerId, data: Uint8Array): void {

@@ -15,6 +15,7 @@ import { createLibp2p } from 'libp2p'
 import { ShoalError } from '../../base/index.ts'
 import type { Logger } from '../../base/index.ts'
 import { isLoopback } from '../address-text.ts'
+import { GOSSIP_HEARTBEAT } from '../config.ts'
 import { withAdmission } from './admission.ts'
 import { bulkMuxer, withBulkNegotiation } from './bulk-dial.ts'
 import { makeCertificate } from '../security/certificate.ts'
@@ -25,6 +26,7 @@ import { KeyRing } from '../security/key-ring.ts'
 import { limitNegotiation, meshTls } from './mesh-tls.ts'
 import { CLIENT_PROTOCOL } from '../hello.ts'
 import { soleStream } from './sole-stream.ts'
+import { withBatchedWindowUpdates } from './window-updates.ts'
 
 export interface HostOptions {
   key: KeyObject
@@ -102,13 +104,15 @@ export async function createHost(options: HostOptions): Promise<Host> {
         invitationAcceptor(tls, keys),
       ],
       streamMuxers: [
-        yamux({
-          // Frame channels send their own pings.
-          enableKeepAlive: false,
-          maxInboundStreams: STREAMS_MAX,
-          maxOutboundStreams: STREAMS_MAX,
-          streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
-        }),
+        withBatchedWindowUpdates(
+          yamux({
+            // Frame channels send their own pings.
+            enableKeepAlive: false,
+            maxInboundStreams: STREAMS_MAX,
+            maxOutboundStreams: STREAMS_MAX,
+            streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
+          }),
+        ),
         () => bulkMuxer,
       ],
       connectionManager: {
@@ -171,6 +175,10 @@ function gossip() {
     emitSelf: false,
     allowPublishToZeroTopicPeers: true,
     floodPublish: false,
+    // `GossipTopics` adds heartbeats while there is work.
+    heartbeatInterval: GOSSIP_HEARTBEAT.idleMs,
+    // With the default of six, advertisements of a message cost as much as its copies, and are almost never needed.
+    Dlazy: 2,
     // Without it, the signature of every duplicate is verified. Only valid messages enter this cache.
     fastMsgIdFn: ({ signature }) => Buffer.from(signature ?? []).toString('base64'),
     // Tags cost a write to the peer store, and only libp2p's connection pruner reads them.

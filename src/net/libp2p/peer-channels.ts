@@ -94,6 +94,7 @@ export class PeerChannels {
       ...init,
       addresses: this.addresses,
       unused: peer => this.#unused(peer),
+      isCurrent: (peer, connection) => this.#isCurrent(peer, connection),
       open: (connection, signal) => this.#openChannel(connection, signal),
     })
     this.pathManager = new PathManager({
@@ -155,6 +156,12 @@ export class PeerChannels {
 
   isUnreachable(peer: PeerId): boolean {
     return this.paths.best(peer)?.channel.isSuspect ?? this.dialler.hasFailed(peer)
+  }
+
+  #isCurrent(peer: PeerId, connection: Connection): boolean {
+    const path = this.paths.best(peer)
+    // A seed that was still joining names its mesh only in a new hello.
+    return path?.connection === connection && !path.channel.isSuspect && path.hello.meshId !== undefined
   }
 
   #unused(peer: PeerId): Connection | undefined {

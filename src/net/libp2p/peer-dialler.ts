@@ -34,6 +34,8 @@ export interface PeerDiallerInit {
   closing: AbortSignal
   /** An open connection with the peer that carries no channel. */
   unused(peer: PeerId): Connection | undefined
+  /** True if the peer's best channel is on this connection, and needs no replacement. */
+  isCurrent(peer: PeerId, connection: Connection): boolean
   /** Opens a channel on a connection. */
   open(connection: Connection, signal: AbortSignal): Promise<FrameChannel>
 }
@@ -104,8 +106,9 @@ export class PeerDialler {
     try {
       const options = { signal: deadline, onProgress: whenAnswered(deadline.onAnswer) }
       const connection = await raceAbort(host.dial(parseAddress(address), options), deadline)
-      await this.#init.open(connection, deadline)
       const peer = asPeerId(connection.remotePeer.toString())
+      // libp2p returns an existing connection, where a second channel would only add keep-alives.
+      if (!this.#init.isCurrent(peer, connection)) await this.#init.open(connection, deadline)
       addresses.reached(peer, withPeer(parseAddress(address), peer).toString())
       return peer
     } catch (error) {

@@ -85,7 +85,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#dispatcher = new Dispatcher(options.handlersFollow)
     this.#limits = { ...TRANSPORT_LIMITS, ...options.limits }
     this.#channelLimits = { ...CHANNEL_LIMITS, ...options.channelLimits }
-    this.#gossip = new GossipTopics(host.services.pubsub, this.#limits.gossipBytesMax, options.logger)
+    this.#gossip = new GossipTopics(host, this.#limits.gossipBytesMax, options.logger)
     this.#relays =
       options.relay === false
         ? undefined

@@ -17,10 +17,14 @@ export interface LivenessMonitorOptions {
 
 /** A read of this size is part of a transfer, behind which the remote's own pings may be queued. */
 const TRANSFER_BYTES = 4096
+/** Pings also measure the link, so one is sent after this many keep-alive intervals whatever the traffic. */
+const MEASURE_INTERVALS = 4
+/** A keep-alive is early by up to this share of its interval. The end that hears it then need not send its own. */
+const JITTER_SHARE = 0.1
 
 /**
  * Detects a silent remote. It checks every second while requests are in flight or a message is unanswered, and
- * otherwise sends one ping every `keepAliveMs`.
+ * otherwise sends a ping after `keepAliveMs` of silence.
  */
 export class LivenessMonitor {
   readonly #options: LivenessMonitorOptions
@@ -38,7 +42,7 @@ export class LivenessMonitor {
 
   constructor(options: LivenessMonitorOptions) {
     this.#options = options
-    this.#keepAliveAfter(options.limits.pingIntervalMs)
+    this.#measureAfter(options.limits.pingIntervalMs)
   }
 
   /** True once a response has been outstanding for `suspectMs`. */
@@ -54,6 +58,7 @@ export class LivenessMonitor {
   onReceived(bytes: number): void {
     this.#receivedMs = performance.now()
     this.#awaitedMs = undefined
+    if (this.#busyMs === undefined) this.#stopPolling()
     if (bytes >= TRANSFER_BYTES && this.#receivedMs - this.#pingedMs >= this.#options.limits.pingIntervalMs)
       this.#ping()
     if (!this.#isSuspect) return
@@ -86,9 +91,24 @@ export class LivenessMonitor {
   }
 
   /** The first pings come sooner: they measure the round trip. */
-  #keepAliveAfter(delayMs: number): void {
+  #measureAfter(delayMs: number): void {
+    const { keepAliveMs } = this.#options.limits
+    if (delayMs >= keepAliveMs) return this.#keepAliveAfter(keepAliveMs)
     this.#keepAlive = setTimeout(() => {
-      this.#keepAliveAfter(Math.min(delayMs * 4, this.#options.limits.keepAliveMs))
+      this.#measureAfter(delayMs * 4)
+      this.check()
+    }, delayMs).unref()
+  }
+
+  #keepAliveAfter(delayMaxMs: number): void {
+    const { keepAliveMs } = this.#options.limits
+    const jitterMs = keepAliveMs * JITTER_SHARE
+    const delayMs = delayMaxMs - Math.random() * jitterMs
+    this.#keepAlive = setTimeout(() => {
+      const dueMs = Math.min(this.#receivedMs + keepAliveMs, this.#pingedMs + MEASURE_INTERVALS * keepAliveMs)
+      const leftMs = dueMs - performance.now()
+      if (leftMs > jitterMs) return this.#keepAliveAfter(leftMs)
+      this.#keepAliveAfter(keepAliveMs)
       this.check()
     }, delayMs).unref()
   }
