@@ -14,7 +14,7 @@ export function upCommand(): Command {
     .option(
       '--peers <n>',
       'number of peers (default: the previous number, or 3; with --listen, 1)',
-      wholeNumber('--peers', 1, 64),
+      wholeNumber('--peers', 1, 256),
     )
     .option(
       '--listen <address>',
