@@ -39,6 +39,7 @@ import { tpcds, type TpcdsOptions } from './tpcds/tpcds.ts'
 import { workers } from './workers.ts'
 import { mainThread } from './scale/main-thread.ts'
 import { scale, type ScaleOptions } from './scale/scale.ts'
+import { threePeers } from './scale/three-peers.ts'
 
 type BenchOptions = MemoryOptions &
   PeersOptions &
@@ -71,6 +72,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   restore,
   saves,
   scale,
+  'three-peers': threePeers,
   scans,
   'small-files': smallFiles,
   'small-files-growth': smallFilesGrowth,
