@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
-import { below, hasCode, ShoalError, shuffled, sleep } from '../../src/base/index.ts'
+import { ShoalError, below, hasCode, pinSlowdown, shuffled, sleep } from '../../src/base/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos/chaos-rounds.ts'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { ClusterLoad } from '../support/chaos/cluster-load.ts'
@@ -16,8 +16,10 @@ const CREATORS = 20
 /** Enough that no two creates collide. */
 const FILES_MANY = 2 ** 31
 
+// The times of refusals are checked, and other load on this machine would stretch them.
+pinSlowdown(1)
 // Without relays, which would bridge the non-transitive partition before Raft sees it.
-const cluster = useCluster(5, { throughProxies: true, relay: false })
+const cluster = useCluster(5, { throughProxies: true, relay: false, slowdown: 1 })
 const report = new ChaosRounds()
 let operations = 0
 
