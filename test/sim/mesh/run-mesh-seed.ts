@@ -133,9 +133,9 @@ class MeshSeedRun {
       `not healed in ${HEAL_LIMIT_MS} ms: ${why}\n  ${mesh.describe()}`,
     )
     this.clients.stop()
-    const { ackedIndex } = mesh.log
+    // Operations in flight may still be acknowledged, and a learner gets them with its next batch.
     const level = (): boolean =>
-      world.running().every(peer => mesh.log.machine(peer).appliedIndex >= ackedIndex)
+      world.running().every(peer => mesh.log.machine(peer).appliedIndex >= mesh.log.ackedIndex)
     check(world.time.runUntilTrue(level, LEADER_LIMIT_MS, 250), `somebody lags behind: ${mesh.describe()}`)
     mesh.log.nothingLost(world.running())
     world.time.runUntil(world.time.nowMs + QUIET_MS)
