@@ -10,12 +10,14 @@ const TEXTS = PATHS.map(path => `the text of ${path}\n`)
 const HOLDERS = ['ada', 'bob', 'cy']
 let mesh: DhtMesh
 
-beforeEach(async () => {
-  mesh = await DhtMesh.start(HOLDERS, { readHeadTimeoutMs: 500, readIdleMs: 500 })
+async function start(options = {}) {
+  mesh = await DhtMesh.start(HOLDERS, options)
   await Promise.all(PATHS.map((path, index) => mesh.client('ada').put(path, TEXTS[index]!)))
   // It holds nothing.
   await mesh.join('dan')
-})
+}
+
+beforeEach(() => start())
 
 afterEach(() => mesh[Symbol.asyncDispose]())
 
@@ -86,6 +88,8 @@ it('refuses bytes that change on their way', async () => {
 })
 
 it('reads around a dead holder and one whose disk hangs', async () => {
+  await mesh[Symbol.asyncDispose]()
+  await start({ readHeadTimeoutMs: 500, readIdleMs: 500 })
   mesh.kill('ada', { noticed: false })
   mesh.peer('bob').store.stalled = true
   // On a loaded machine the last holder may be late as well, which leaves the files to `get`.
