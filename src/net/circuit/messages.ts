@@ -4,6 +4,8 @@ import { asPeerId, message } from '../../base/index.ts'
 const peerId = z.string().max(128).transform(asPeerId)
 /** False is a dry run, which loads and reserves nothing. */
 const open = z.boolean()
+/** Whether the target lacks processor time. Peers of 0.3.0 do not say. */
+const isOverloaded = z.boolean().optional()
 
 /** Asks a member to relay to another. The reply describes its link to the target. */
 export const askRelay = message({
@@ -14,6 +16,7 @@ export const askRelay = message({
     bytesPerSecond: z.number().positive().optional(),
     /** Relayed connections that it carries already. */
     circuits: z.int().nonnegative(),
+    isOverloaded,
   }),
   from: 'peers',
 })
@@ -22,6 +25,6 @@ export const askRelay = message({
 export const expectCircuit = message({
   name: 'node.circuit.expect',
   request: z.object({ from: peerId, open }),
-  reply: z.object({}),
+  reply: z.object({ isOverloaded }),
   from: 'peers',
 })

@@ -30,6 +30,15 @@ export interface RelayFinderInit {
   logger: Logger
 }
 
+/** The dial for which a relay is sought. */
+export interface RelaySearch {
+  signal: AbortSignal
+  /** False once the peer is connected otherwise, or is about to be. */
+  isNeeded(): boolean
+  /** Called when the peer reports through a member that it lacks processor time. */
+  onOverloaded(): void
+}
+
 /** Members asked in one search. The next search asks others. */
 const CANDIDATES_MAX = 4
 /** The stream of a circuit from its relay to its target. */
@@ -56,14 +65,14 @@ export class RelayFinder {
       this.#check([from, to], [from, to])
       if (open) await this.#started()
       const timeoutMs = open ? limits.dialTimeoutMs : limits.relayAskMs / 2
-      await transport.call(to, expectCircuit, { from, open }, { signal, timeoutMs })
+      const { head } = await transport.call(to, expectCircuit, { from, open }, { signal, timeoutMs })
       const { rttMs, bytesPerSecond } = transport.linkTo(to) ?? {}
-      return { rttMs, bytesPerSecond, circuits: this.#carried() }
+      return { rttMs, bytesPerSecond, circuits: this.#carried(), isOverloaded: head.isOverloaded }
     })
     transport.handle(expectCircuit, async ({ from: relay, head: { from, open } }) => {
       this.#check([relay, from], [relay])
       if (open) await (await this.#started()).reserve(relay)
-      return {}
+      return { isOverloaded: slowdown() > 1 }
     })
   }
 
@@ -78,19 +87,17 @@ export class RelayFinder {
     this.#pauses.delete(peer)
   }
 
-  /**
-   * Connects to a peer through the best member that offers it.
-   * @param isNeeded false once the peer is connected otherwise
-   */
-  async dial(peer: PeerId, signal: AbortSignal, isNeeded: () => boolean): Promise<Connection> {
+  /** Connects to a peer through the best member that offers it. */
+  async dial(peer: PeerId, search: RelaySearch): Promise<Connection> {
+    const { signal } = search
     const { transport, limits, logger } = this.#init
     const pauseMs = Math.min(
       2 * (this.#pauses.get(peer)?.pauseMs ?? limits.redialIntervalMs / 2),
       limits.relayPauseMaxMs,
     )
     this.#pauses.set(peer, { pauseMs, untilMs: performance.now() + pauseMs * slowdown() })
-    for (const relay of rankRelays(await this.#offers(peer, signal))) {
-      if (signal.aborted || !isNeeded()) break
+    for (const relay of rankRelays(await this.#offers(peer, search))) {
+      if (signal.aborted || !search.isNeeded()) break
       try {
         const asked = transport.call(relay, askRelay, { to: peer, open: true }, { signal })
         const [circuits] = await Promise.all([this.#started(), asked])
@@ -125,13 +132,15 @@ export class RelayFinder {
       .slice(0, CANDIDATES_MAX)
   }
 
-  async #offers(peer: PeerId, signal: AbortSignal): Promise<RelayOffer[]> {
+  async #offers(peer: PeerId, search: RelaySearch): Promise<RelayOffer[]> {
+    const { signal } = search
     const { transport, limits } = this.#init
     const candidates = await this.#candidates(peer, signal)
     const answers = await Promise.allSettled(
       candidates.map(async (relay): Promise<RelayOffer> => {
         const options = { signal, timeoutMs: limits.relayAskMs }
         const { head } = await transport.call(relay, askRelay, { to: peer, open: false }, options)
+        if (head.isOverloaded === true) search.onOverloaded()
         return { relay, legs: [transport.linkTo(relay) ?? {}, head], circuits: head.circuits }
       }),
     )

@@ -40,6 +40,9 @@ export interface PeerDiallerInit {
   open(connection: Connection, signal: AbortSignal): Promise<FrameChannel>
 }
 
+/** libp2p's progress event of a dial whose TCP connection is established. */
+const ACCEPTED = 'upgrader:encrypt-outbound-connection'
+
 /** All attempts to connect to one peer. It fails when the last attempt does. */
 interface Dial {
   result: PromiseWithResolvers<FrameChannel>
@@ -57,6 +60,8 @@ interface Dial {
   /** Addresses at which a process has answered, and the handshake has not failed. */
   answering: Set<string>
   wasAnswered: boolean
+  /** Addresses whose host has accepted the TCP connection, each with the function that counts it as answered. */
+  accepted: Map<string, () => void>
 }
 
 /** The failed dials of a peer since its last channel opened. */
@@ -104,7 +109,7 @@ export class PeerDialler {
     const { host, limits, addresses } = this.#init
     using deadline = withDialTimeout(address, limits.dialTimeoutMs, signal)
     try {
-      const options = { signal: deadline, onProgress: whenAnswered(deadline.onAnswer) }
+      const options = { signal: deadline, onProgress: onEvents({ [ANSWERED]: deadline.onAnswer }) }
       const connection = await raceAbort(host.dial(parseAddress(address), options), deadline)
       const peer = asPeerId(connection.remotePeer.toString())
       // libp2p returns an existing connection, where a second channel would only add keep-alives.
@@ -132,6 +137,7 @@ export class PeerDialler {
         errors: [],
         answering: new Set(),
         wasAnswered: false,
+        accepted: new Map(),
       }
       this.#dials.set(peer, dial)
       this.#start(peer, dial).catch(dial.result.reject)
@@ -258,7 +264,13 @@ export class PeerDialler {
     // A pair that has needed a relay may again get an answer and then no further, as with an MTU black hole.
     const isNeeded = (): boolean =>
       this.#dials.get(peer) === dial && (dial.answering.size === 0 || this.#relayed.has(peer))
-    return await this.#init.open(await relays.dial(peer, deadline, isNeeded), deadline)
+    // Node accepts one connection in each turn of its event loop, so an overloaded peer answers a dial much later than a
+    // message through a member. After a failed dial, the cause is more likely a proxy that accepts and forwards nothing.
+    const onOverloaded = (): void => {
+      if (!this.hasFailed(peer)) for (const onAnswer of dial.accepted.values()) onAnswer()
+    }
+    const connection = await relays.dial(peer, { signal: deadline, isNeeded, onOverloaded })
+    return await this.#init.open(connection, deadline)
   }
 
   async #dial(
@@ -280,11 +292,15 @@ export class PeerDialler {
         dial.answering.add(address)
         dial.started?.permit.onAnswer()
       }
+      const onAccepted = (): void => void dial?.accepted.set(address, onAnswer)
       try {
-        return { connection: await this.#dialAt(peer, address, ends, onAnswer), address }
+        const onProgress = onEvents({ [ACCEPTED]: onAccepted, [ANSWERED]: onAnswer })
+        return { connection: await this.#dialAt(peer, address, ends, onProgress), address }
       } catch (error) {
         dial?.answering.delete(address)
         throw error
+      } finally {
+        dial?.accepted.delete(address)
       }
     }
     const signal = dial === undefined ? deadline : AbortSignal.any([deadline, dial.cancel.signal])
@@ -301,12 +317,12 @@ export class PeerDialler {
     peer: PeerId,
     address: string,
     signal: AbortSignal,
-    onAnswer: () => void,
+    onProgress: (event: { type: string }) => void,
   ): Promise<Connection> {
     // Omit the peer id, or libp2p would merge all dials to this peer into one sequential dial.
     const target = withoutPeer(parseAddress(address))
     // Without `force`, libp2p would discard the new connection for a silent or closing one to the same address.
-    const options = { signal, force: true, onProgress: whenAnswered(onAnswer) }
+    const options = { signal, force: true, onProgress }
     const connection = await raceAbort(this.#init.host.dial(target, options), signal)
     const answering = connection.remotePeer.toString()
     if (answering === peer) return connection
@@ -316,10 +332,8 @@ export class PeerDialler {
   }
 }
 
-function whenAnswered(listener: () => void): (event: { type: string }) => void {
-  return ({ type }) => {
-    if (type === ANSWERED) listener()
-  }
+function onEvents(listeners: Record<string, () => void>): (event: { type: string }) => void {
+  return ({ type }) => listeners[type]?.()
 }
 
 /** The deadline of a dial. It is longer once the remote has answered, because a new dial would only queue again. */

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
-import { asPeerId, bodyOf, collect, message } from '../../../src/base/index.ts'
+import { asPeerId, bodyOf, collect, message, sleep } from '../../../src/base/index.ts'
+import { pinSlowdown } from '../../../src/base/time/overload.ts'
 import { askRelay } from '../../../src/net/circuit/messages.ts'
 import { rankRelays } from '../../../src/net/circuit/relay-choice.ts'
 import type { PeerTransport, PeerTransportOptions } from '../../../src/net/libp2p/peer-transport.ts'
@@ -56,6 +57,34 @@ test.each([{ cut: true }, { stall: true }])(
     expect(b.listening()).toHaveLength(1)
   },
 )
+
+function overload(): void {
+  pinSlowdown(1.5)
+  onTestFinished(() => pinSlowdown(1))
+}
+
+test('an overloaded peer that answers a dial late is not relayed', async () => {
+  await using net = new LinkedTransports(QUICK)
+  const { a, b, relays } = await mesh(net, { stall: true })
+  overload()
+  const asked: string[] = []
+  relays[0]!.watchRequests(type => void asked.push(type))
+  const echoed = echoes(a, b, randomBytes(10))
+  await until(() => expect(asked).toContain(askRelay.name))
+  await sleep(500)
+  net.links.heal()
+  await echoed
+  expect(asked.filter(type => type === askRelay.name)).toHaveLength(1)
+  expect(a.linkTo(b.self)).not.toHaveProperty('relay')
+})
+
+test('an overloaded peer that never answers a dial is relayed after that dial has failed', async () => {
+  await using net = new LinkedTransports({ limits: { ...QUICK.limits, dialTimeoutMs: 400 } })
+  const { a, b, relays } = await mesh(net, { stall: true })
+  overload()
+  await vi.waitFor(() => echoes(a, b, randomBytes(10)), { timeout: 20_000 })
+  expect(a.linkTo(b.self)?.relay).toBe(relays[0]!.self)
+})
 
 test('a transfer fails when its relay dies, and the next one takes another relay', async () => {
   await using net = new LinkedTransports(QUICK)
