@@ -5,7 +5,7 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The version of the mesh that each version of a plan needs. */
-export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2 }
+export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2, 3: 3 }
 
 /**
  * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops

@@ -1,3 +1,5 @@
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import type { Operand } from '../lineage/operand.ts'
 import type { DatasetEnvironment } from './environment.ts'
@@ -5,7 +7,12 @@ import type { DatasetEnvironment } from './environment.ts'
 /** The internals of an RDD: its lineage and its environment. Actions are functions over it. */
 export interface Dataset extends Operand {
   readonly environment: DatasetEnvironment
+  /** Where its rows come from, if they have SQL types. A union has several sources, and undefined for one without types. */
+  readonly typeSources?: ReadonlySet<TypeSource | undefined> | undefined
 }
+
+/** Finds the column types of a query or of files. */
+export type TypeSource = (options: AbortOptions) => Promise<ColumnTypes>
 
 export function derived({ environment }: Dataset, lineage: Lineage): Dataset {
   return { environment, lineage }

@@ -3,7 +3,7 @@ import type { TextDecodingOptions } from '../../base/content/text-bytes.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
-import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
+import type { ParquetSaveOptions, SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
 import type { AsyncOptions, BatchOptions } from '../lineage/operators/external.ts'
 import type { CompressionOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
@@ -30,9 +30,10 @@ export const CSV_TEXT = {
 } satisfies OptionNames<CsvSaveOptions>
 const JSON_SAVE = { ...COMPRESSED, partitionBy: true } as const
 const CSV_SAVE = { ...JSON_SAVE, ...CSV_TEXT } as const
+export const SCHEMA = { columns: true, types: true, nested: true } satisfies OptionNames<SchemaOptions>
 const PARQUET_SAVE = {
   ...OUTPUT,
-  columns: true,
+  ...SCHEMA,
   codec: true,
   rowGroupRows: true,
   partitionBy: true,
@@ -136,7 +137,7 @@ export const RDD_OPTIONS = {
   saveAsJsonLines: [1, { ...ACTION, ...JSON_SAVE }],
   saveAsCsv: [1, { ...ACTION, ...CSV_SAVE }],
   saveAsParquet: [1, { ...ACTION, ...PARQUET_SAVE }],
-  saveAsTable: [1, { ...ACTION, ...OUTPUT, partitionBy: true, columns: true }],
+  saveAsTable: [1, { ...ACTION, ...OUTPUT, ...SCHEMA, partitionBy: true }],
   detached: [0, { ...JOB, ttlMs: true } satisfies OptionNames<DetachOptions>],
   checkpoint: [1, ACTION],
   localCheckpoint: [0, ACTION],

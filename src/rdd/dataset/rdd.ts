@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
-import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
+import type { ParquetSaveOptions, SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { useCallerStacks } from '../call-site.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
@@ -19,7 +19,6 @@ import {
   csvSink,
   jsonLinesSink,
   objectSink,
-  parquetSink,
   textSink,
   type PartitionOptions,
 } from '../lineage/saved-lineage.ts'
@@ -44,9 +43,9 @@ import { RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './actions/pair-actions.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
-import { saveWithColumns } from './saved-columns.ts'
+import { saveAsParquet, saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
-import type { TableSaveOptions, TypedColumns } from './table-sink.ts'
+import type { TableSaveOptions } from './table-sink.ts'
 
 type PartitionFunc<K> = (key: K) => number
 /** A list of values for each dataset. */
@@ -73,8 +72,8 @@ export class RDD<T> implements AsyncIterable<T> {
   readonly #dataset: Dataset
   readonly #id = created++
 
-  constructor(environment: DatasetEnvironment, lineage: Lineage) {
-    this.#dataset = { environment, lineage }
+  constructor(environment: DatasetEnvironment, lineage: Lineage, typeSources?: Dataset['typeSources']) {
+    this.#dataset = { environment, lineage, typeSources }
   }
 
   /** The internals of an operator's other RDD. @throws PLAN_INVALID for any other value */
@@ -92,6 +91,11 @@ export class RDD<T> implements AsyncIterable<T> {
     return new RDD(this.#dataset.environment, lineage)
   }
 
+  /** An RDD whose elements are some of this one's, so that rows keep their SQL types. */
+  #withSameTypes<U>(lineage: Lineage): RDD<U> {
+    return new RDD(this.#dataset.environment, lineage, this.#dataset.typeSources)
+  }
+
   // Operators on elements, one partition at a time. `preservesPartitioning` promises that keys stay as they are.
 
   map<U extends Row>(fn: (element: T) => U, preservesPartitioning = false): RDD<U> {
@@ -101,7 +105,7 @@ export class RDD<T> implements AsyncIterable<T> {
   filter<U extends T>(fn: (element: T) => element is U): RDD<U>
   filter<B>(fn: (element: T) => Truth<B>): RDD<T>
   filter(fn: (element: T) => unknown): RDD<T> {
-    return this.#derived(elements.filter(this.#dataset, fn))
+    return this.#withSameTypes(elements.filter(this.#dataset, fn))
   }
 
   /** `fn` may return any iterable; functions over whole partitions also an async one, or a promise of either. */
@@ -184,7 +188,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * (`shoal peer --resources gpu=1`), and only as many at once as the amounts allow.
    */
   withResources(resources: Resources): RDD<T> {
-    return this.#derived(elements.withResources(this.#dataset, resources))
+    return this.#withSameTypes(elements.withResources(this.#dataset, resources))
   }
 
   // Sampling. The same seed gives the same sample on any peers. Without one, each call picks a random seed.
@@ -194,29 +198,31 @@ export class RDD<T> implements AsyncIterable<T> {
    * @param withReplacement Each element appears `fraction` times on average, which may exceed 1.
    */
   sample(withReplacement: boolean, fraction: number, seed?: number): RDD<T> {
-    return this.#derived(sampling.sample(this.#dataset, withReplacement, fraction, seed))
+    return this.#withSameTypes(sampling.sample(this.#dataset, withReplacement, fraction, seed))
   }
 
   /** Parts with about these shares of the elements; each element is in exactly one. */
   randomSplit(weights: readonly number[], seed?: number): RDD<T>[] {
-    return sampling.randomSplit(this.#dataset, weights, seed).map(part => this.#derived(part))
+    return sampling.randomSplit(this.#dataset, weights, seed).map(part => this.#withSameTypes(part))
   }
 
   // Several datasets.
 
   /** Concatenates the partitions of all RDDs, including duplicates. */
   union<U = T>(...others: RDD<U>[]): RDD<T | U> {
-    return this.#derived(partitions.union([this.#dataset, ...others.map(RDD.#inside)]))
+    const all = [this.#dataset, ...others.map(RDD.#inside)]
+    const typeSources = new Set(all.flatMap(each => [...(each.typeSources ?? [undefined])]))
+    return new RDD(this.#dataset.environment, partitions.union(all), typeSources)
   }
 
   /** The distinct elements that are in both RDDs, compared by content. */
   intersection<U>(other: RDD<U>, numPartitions?: number): RDD<T & U> {
-    return this.#derived(joins.intersection(this.#dataset, RDD.#inside(other), numPartitions))
+    return this.#withSameTypes(joins.intersection(this.#dataset, RDD.#inside(other), numPartitions))
   }
 
   /** The elements that are absent from the other RDD, compared by content, with their duplicates. */
   subtract<U>(other: RDD<U>, numPartitions?: number): RDD<T> {
-    return this.#derived(joins.subtract(this.#dataset, RDD.#inside(other), numPartitions))
+    return this.#withSameTypes(joins.subtract(this.#dataset, RDD.#inside(other), numPartitions))
   }
 
   /** Every element with every element of the other: as many partitions as the product of both. */
@@ -266,17 +272,17 @@ export class RDD<T> implements AsyncIterable<T> {
    * preceding operators, back to the last shuffle.
    */
   coalesce(numPartitions: number, shuffle = false): RDD<T> {
-    return this.#derived(partitions.coalesce(this.#dataset, numPartitions, shuffle))
+    return this.#withSameTypes(partitions.coalesce(this.#dataset, numPartitions, shuffle))
   }
 
   /** Distributes the elements round-robin over `numPartitions` partitions. Always shuffles. */
   repartition(numPartitions: number): RDD<T> {
-    return this.#derived(partitions.repartition(this.#dataset, numPartitions))
+    return this.#withSameTypes(partitions.repartition(this.#dataset, numPartitions))
   }
 
   /** Keeps the first occurrence of each element, compared by content. */
   distinct(numPartitions?: number): RDD<T> {
-    return this.#derived(byKey.distinct(this.#dataset, numPartitions))
+    return this.#withSameTypes(byKey.distinct(this.#dataset, numPartitions))
   }
 
   /** Pairs [key, its elements]. */
@@ -309,7 +315,7 @@ export class RDD<T> implements AsyncIterable<T> {
   ): NotAwaited<P, RDD<T>>
   sortBy(keyFunc: (element: T) => unknown, ascending?: boolean, numPartitions?: number): RDD<T>
   sortBy(keyFunc: (element: T) => unknown, ascending = true, numPartitions?: number): RDD<T> {
-    return this.#derived(sorting.sortBy(this.#dataset, keyFunc, ascending, numPartitions))
+    return this.#withSameTypes(sorting.sortBy(this.#dataset, keyFunc, ascending, numPartitions))
   }
 
   // Operators on pairs: they exist where elements are pairs, `[key, value]`. Keys are compared by content. An
@@ -926,19 +932,19 @@ export class RDD<T> implements AsyncIterable<T> {
     return saveWithColumns(this.#dataset, path, csvSink(options), options)
   }
 
-  /** Writes objects as rows. All columns are nullable. */
+  /** Writes objects as rows. All columns are nullable. Rows of a query or of Parquet files keep their types until `map`. */
   async saveAsParquet(
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
   ): Promise<void> {
-    return saveWithColumns(this.#dataset, path, parquetSink(options), options)
+    return saveAsParquet(this.#dataset, path, options)
   }
 
   /**
    * Writes rows that are objects to a Delta table, all or nothing. It needs DuckDB, as `sql` does.
    * @param name That of a stored table, or a path of the mesh that begins with `/`.
    */
-  async saveAsTable(name: string, options?: TableSaveOptions & TypedColumns): Promise<void> {
+  async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<void> {
     return this.#dataset.environment.tableSink.save(this.#dataset, name, options)
   }
 

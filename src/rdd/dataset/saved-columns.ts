@@ -1,12 +1,21 @@
-import { SchemaInferrer, type RowSchema } from '../io/formats/row-schema.ts'
-import type { RowFormat } from '../io/formats/packed-rows.ts'
-import { steps } from '../lineage/builders.ts'
+import { inferredTypes, SchemaInferrer, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
+import { isOpen } from '../io/formats/column-kinds.ts'
+import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
+import { origin, steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin, type LineageStep, type Probe } from '../lineage/lineage.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
-import { packed, type Sink } from '../lineage/saved-lineage.ts'
+import {
+  packed,
+  parquetSink,
+  type Inferring,
+  type PartitionOptions,
+  type Sink,
+} from '../lineage/saved-lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
+import { isEmpty } from './actions/element-actions.ts'
 import { derived, type Dataset } from './dataset.ts'
+import { withRowTypes } from './row-types.ts'
 import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
 import { TemporaryCache } from './temporary-cache.ts'
 
@@ -25,48 +34,67 @@ export interface InferredRows extends Disposable {
   isCached: boolean
 }
 
+export async function saveAsParquet(
+  given: Dataset,
+  path: string,
+  options: SaveOptions & PartitionOptions & ParquetSaveOptions = {},
+): Promise<void> {
+  const labels = given.environment.runner.labels(options)
+  const { dataset, inference } = await withRowTypes(given, 'saveAsParquet', options, path)
+  await saveWithColumns(dataset, path, parquetSink(options, inference), options, labels)
+}
+
 /** Saves in a format whose part files all have the same columns, and infers these unless they were named. */
 export async function saveWithColumns(
   dataset: Dataset,
   path: string,
   sink: Sink,
   options: SaveOptions = {},
+  labels = dataset.environment.runner.labels(options),
 ): Promise<void> {
   const { name, inferred } = sink
-  if (inferred === undefined) return save(dataset, path, sink, options)
+  if (inferred === undefined) return save(dataset, path, sink, options, labels)
   const { signal, taskTimeoutMs } = options
-  const labels = dataset.environment.runner.labels(options)
   if (!(await checkOutput(dataset, path, sink, options))) return
   using rows = await inferColumns(
     dataset,
     name,
-    inferred.format,
+    inferred,
     { signal, labels, taskTimeoutMs },
     sink.layout.partitionBy,
   )
-  await writeParts(rows.dataset, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
+  // Other engines cannot read a Parquet file without columns.
+  const hasNoFiles =
+    inferred.inference !== undefined &&
+    Object.keys(inferredTypes(rows.seen, inferred.inference.types)).length === 0 &&
+    (await isEmpty(rows.dataset, { signal }))
+  const written = hasNoFiles
+    ? derived(dataset, { op: 'parallelize', ...origin(name), slices: [] })
+    : rows.dataset
+  await writeParts(written, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
 }
 
 /** Runs the user's functions once and caches the rows. A dataset without any is cheaper to sample and read again. */
 export async function inferColumns(
   dataset: Dataset,
   name: string,
-  format: RowFormat,
+  inferring: Inferring,
   options: JobOptions,
   partitionBy: readonly string[] = [],
 ): Promise<InferredRows> {
   if (!runsUserCode(dataset.lineage)) {
-    const seen = await sampleColumns(dataset, name, format, options)
+    const seen = await sampleColumns(dataset, name, inferring, options)
     return { seen, dataset, isCached: false, [Symbol.dispose]() {} }
   }
   using stack = new DisposableStack()
   const cache = stack.use(
-    new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format, partitionBy)), name),
+    new TemporaryCache(derived(dataset, packed(dataset.lineage, name, inferring, partitionBy)), name),
   )
   const summary = new SchemaInferrer()
   await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
   await cache.registered(options)
   const rows = steps(cache.dataset.lineage, name, [{ op: 'flatMap', fn: builtin('unpackRows') }])
+  warnOfAbsent(dataset, name, inferring, summary.schema())
   const held = stack.move()
   return {
     seen: summary.schema(),
@@ -80,18 +108,42 @@ export async function inferColumns(
 export async function sampleColumns(
   dataset: Dataset,
   name: string,
-  format: RowFormat,
+  inferring: Inferring,
   options: JobOptions,
 ): Promise<RowSchema> {
+  const { inference } = inferring
   const summary = new SchemaInferrer()
   const sample = (open: readonly string[]): Promise<void> => {
-    const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open])
+    const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open, ...(inference === undefined ? [] : [inference])])
     return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
   }
   await sample([])
-  const open = summary.schema().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
-  if (format === 'parquet' && open.length > 0) await sample(open)
+  if (inference === undefined) return summary.schema()
+  const open = summary
+    .schema()
+    .columns.flatMap(([column, kind]) =>
+      isOpen(kind) && !Object.hasOwn(inference.types, column) ? [column] : [],
+    )
+  open.push(...absent(inference, summary.schema()))
+  if (open.length > 0) await sample(open)
+  warnOfAbsent(dataset, name, inferring, summary.schema())
   return summary.schema()
+}
+
+/** The declared columns that no row has. */
+function absent({ declared }: Inference, { columns }: RowSchema): string[] {
+  return columns.length === 0 ? [] : declared.filter(name => !columns.some(([column]) => column === name))
+}
+
+/** A misspelt name would add an empty column, and leave the one that was meant to inference. */
+function warnOfAbsent(
+  { environment }: Dataset,
+  name: string,
+  { inference }: Inferring,
+  seen: RowSchema,
+): void {
+  for (const column of inference === undefined ? [] : absent(inference, seen))
+    environment.onWarning(`${name}(): types names the column "${column}", which no row has, so it is null`)
 }
 
 /** Runs a job whose last step summarizes the columns of each partition. */

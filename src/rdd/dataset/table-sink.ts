@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { ParquetType } from '../io/formats/parquet/parquet-types.ts'
+import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
@@ -7,7 +7,7 @@ import type { ActionOptions } from './run.ts'
 /** Writes RDDs to tables. SQL implements it, so RDDs depend on no table format. */
 export interface TableSink {
   /** Implements `RDD.saveAsTable`. */
-  save(dataset: Dataset, name: string, options?: TableSaveOptions & TypedColumns): Promise<void>
+  save(dataset: Dataset, name: string, options?: TableSaveOptions & SchemaOptions): Promise<void>
   /** Whether the directory is a table, whose readers would miss files that a plain save appends. */
   isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
 }
@@ -26,9 +26,4 @@ export interface TableSaveOptions extends ActionOptions {
   partitionBy?: string | readonly string[]
   /** Copies of the data files, 1–16. @default the mesh's, 3 */
   replication?: number
-}
-
-export interface TypedColumns {
-  /** Names and types of the columns, as for `saveAsParquet`. @default inferred from the rows */
-  columns?: Readonly<Record<string, ParquetType>>
 }

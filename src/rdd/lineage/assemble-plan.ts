@@ -38,7 +38,8 @@ export function assemblePlan(
   const untried = new Map<Snapshot, RddMarks>()
   const ids = new Map<string, number>()
   const nodes: PlanNode[] = []
-  for (const [fingerprint, twins] of Map.groupBy(ancestors(root), node => node.fingerprint)) {
+  const frozen = ancestors(root)
+  for (const [fingerprint, twins] of Map.groupBy(frozen, node => node.fingerprint)) {
     const { draft, parents: frozenParents, label, at } = twins[0]!
     const parents = frozenParents.map(parent => ids.get((parent.checkpoint ?? parent).fingerprint))
     const node = {
@@ -60,7 +61,7 @@ export function assemblePlan(
   const users = [...closures.used, ...modules]
   const needed = distinctDependencies(users.flatMap(each => each.packages).concat(packages))
   const plan: Plan = {
-    version: 2,
+    version: frozen.some(({ owners }) => owners.values().some(marks => marks.planVersion === 3)) ? 3 : 2,
     nodes,
     closures: closures.bytes,
     action: numbered,

@@ -4,9 +4,9 @@ import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/cs
 import type { SaveCodec } from '../io/formats/file-writers.ts'
 import { storedColumns } from '../io/formats/named-files.ts'
 import type { RowFormat } from '../io/formats/packed-rows.ts'
-import { parquetColumns, type ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { checkedColumns } from '../io/formats/parquet/parquet-types.ts'
-import type { RowSchema } from '../io/formats/row-schema.ts'
+import type { ParquetSaveOptions, PlannedParquet } from '../io/formats/parquet/parquet-bytes.ts'
+import { isNestedType, type ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
+import { inferredTypes, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
 import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
@@ -25,13 +25,19 @@ export interface Sink {
   ending?: string
   layout: OutputLayout
   /** Absent when columns were named, or none are needed. */
-  inferred?: {
-    format: RowFormat
+  inferred?: Inferring & {
     /** The same sink with the columns inferred from all partitions. */
     sinkOf(seen: RowSchema): Sink
     /** The same sink for the elements of `withSummary`. */
     packedSink: Sink
   }
+}
+
+/** How the columns of rows are found. */
+export interface Inferring {
+  format: RowFormat
+  /** Absent for CSV, which has no types. */
+  inference?: Inference
 }
 
 export interface CompressionOptions {
@@ -145,19 +151,21 @@ export function csvSink(
   return { ...sink(csv), inferred: { format: 'csv', sinkOf: seen => sink(csvLayout(csv, seen)), packedSink } }
 }
 
-export function parquetSink(options: ModeOptions & PartitionOptions & ParquetSaveOptions = {}): Sink {
+/** @param inference Absent where a query writes the files. */
+export function parquetSink(
+  options: ModeOptions & PartitionOptions & ParquetSaveOptions = {},
+  inference?: Inference,
+): Sink {
   const { mode, columns, codec, rowGroupRows } = options
   const name = 'saveAsParquet'
   const partitionBy = partitionColumns(name, options)
-  const sink = (types: ParquetSaveOptions['columns'], isPacked = false): Sink => {
-    const names = Object.keys(types ?? {})
-    const stored = new Set(storedColumns(names, partitionBy))
-    const parquet: ParquetSaveOptions = {
-      ...(types !== undefined && {
-        columns: Object.fromEntries(
-          Object.entries(checkedColumns(types)).filter(([column]) => stored.has(column)),
-        ),
-      }),
+  /** @param isPacked The writer adds the columns that it finds in the summary. */
+  const sink = (types: ColumnTypes, isPacked = false): Sink => {
+    const names = Object.keys(types)
+    if (!isPacked) storedColumns(names, partitionBy)
+    const parquet: PlannedParquet = {
+      columns: Object.fromEntries(Object.entries(types).filter(([column]) => !partitionBy.includes(column))),
+      isInferred: columns === undefined,
       ...(codec !== undefined && { codec }),
       ...(rowGroupRows !== undefined && { rowGroupRows }),
     }
@@ -167,15 +175,13 @@ export function parquetSink(options: ModeOptions & PartitionOptions & ParquetSav
       { name, writer, format: 'binary', suffix: '.parquet', layout },
       mode,
       isPacked ? 'packed' : names,
-      names.filter(column => /[\])]\s*$/.test(types?.[column] ?? '')),
+      names.filter(column => isNestedType(types[column]!)),
     )
   }
-  if (columns !== undefined) return sink(columns)
-  const packedSink = sink(columns, true)
-  return {
-    ...sink(columns),
-    inferred: { format: 'parquet', sinkOf: seen => sink(parquetColumns(seen)), packedSink },
-  }
+  if (columns !== undefined || inference === undefined) return sink(columns ?? {})
+  const { types } = inference
+  const sinkOf = (seen: RowSchema): Sink => sink(inferredTypes(seen, types))
+  return { ...sink({}), inferred: { format: 'parquet', inference, sinkOf, packedSink: sink(types, true) } }
 }
 
 /** The same sink for the files that a fragment of SQL has written. */
@@ -257,10 +263,11 @@ function partitionColumns(operator: string, { partitionBy = [] }: PartitionOptio
 export function packed(
   parent: Lineage,
   label: string,
-  format: RowFormat,
-  partitionBy: readonly string[] = [],
+  { format, inference }: Inferring,
+  partitionBy: readonly string[],
 ): Lineage {
-  return steps(parent, label, [{ op: 'stream', fn: builtin('packRows', [], [format, partitionBy, label]) }])
+  const args = [format, partitionBy, label, ...(inference === undefined ? [] : [inference])]
+  return steps(parent, label, [{ op: 'stream', fn: builtin('packRows', [], args) }])
 }
 
 /**
@@ -270,7 +277,7 @@ export function packed(
 export function withSummary(
   parent: Lineage,
   label: string,
-  format: RowFormat,
+  inferring: Inferring,
   partitionBy: readonly string[],
 ): Lineage {
   const routed = (from: Lineage, step: LineageStep, partitions: number): Lineage => {
@@ -281,7 +288,7 @@ export function withSummary(
     const count = probe.partitions(parent)
     if (count === 0) return parent
     const route = { op: 'stream', fn: builtin('routePacked', [], [count]) } as const
-    const all = routed(packed(parent, label, format, partitionBy), route, count + 1)
+    const all = routed(packed(parent, label, inferring, partitionBy), route, count + 1)
     const only = (kept: number[]): Lineage => ({ op: 'prune', ...origin(label), parent: all, kept })
     const share = { op: 'mapPartitions', fn: builtin('shareSummary', [], [count]) } as const
     const batches = only(Array.from({ length: count }, (_, partition) => partition))

@@ -50,8 +50,8 @@ export class SqlContext extends DatasetContext {
     path: string | readonly string[],
     options: ParquetOptions = {},
   ): RDD<T> {
-    const { files, onWarning } = this.#environment
-    return new RDD(this.#environment, parquetSource(path, options, files, onWarning))
+    const { lineage, types } = parquetSource(path, options, this.#environment)
+    return new RDD(this.#environment, lineage, new Set([types]))
   }
 
   /**

@@ -2,8 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { callSite } from '../../rdd/call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import { parquetColumns } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
-import type { ParquetType } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { shownPath } from '../../rdd/plan/remote-access.ts'
 import type {
@@ -18,18 +17,17 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import { NamedResult } from './named-result.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
-import { inferColumns } from '../../rdd/dataset/saved-columns.ts'
+import { SCHEMA } from '../../rdd/dataset/option-names.ts'
 import { freeUnreachableResults, storeResult } from './stored-results.ts'
 import { holdQuery, Table } from './table.ts'
-import { typedSource } from './typed-source.ts'
+import { typedRows, typedSource } from './typed-source.ts'
 
-/** A dataset of objects with the types of its columns, named as for `saveAsParquet`. */
-interface TypedRows {
+/** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
+interface TypedRows extends SchemaOptions {
   rows: RDD<object>
-  columns?: Readonly<Record<string, ParquetType>>
 }
 
-const TYPED_ROWS = { rows: true, columns: true } satisfies OptionNames<TypedRows>
+const TYPED_ROWS = { rows: true, ...SCHEMA } satisfies OptionNames<TypedRows>
 
 /** What a name in a query may stand for: a path of the mesh, the result of another query, or a dataset of objects. */
 export type TableContent = string | RDD<object> | TypedRows
@@ -160,14 +158,13 @@ function copyOf<Options>(options: Options): Options {
 /** The tasks that compute the rows encode them as Parquet, which all later steps and queries reuse. */
 async function ofDataset(
   name: string,
-  { rows, columns }: TypedRows,
+  content: TypedRows,
   options: ActionContext['options'],
 ): Promise<ComputedSource> {
   const naming = { operator: 'sql', subject: `table ${name}` }
-  if (columns !== undefined) return await typedSource(naming, insideOf(rows), columns, options)
-  using inferred = await inferColumns(insideOf(rows), 'sql', 'parquet', options)
-  const source = await typedSource(naming, inferred.dataset, parquetColumns(inferred.seen), options)
+  using rows = await typedRows(naming, insideOf(content.rows), content, options)
+  const source = await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
-  if (inferred.isCached) await source.relation({ runsJobs: true, options })
+  if (rows.isCached) await source.relation({ runsJobs: true, options })
   return source
 }

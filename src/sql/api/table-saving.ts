@@ -1,6 +1,6 @@
 import type { GivenColumn, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
-import { parquetColumns } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
@@ -10,12 +10,11 @@ import type { ActionContext, SqlQuery } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
-import { inferColumns } from '../../rdd/dataset/saved-columns.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { typedSource } from './typed-source.ts'
+import { typedRows, typedSource } from './typed-source.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
-import type { TableSaveOptions, TableSink, TypedColumns } from '../../rdd/dataset/table-sink.ts'
+import type { TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
 
 /** Writes queries and datasets to Delta tables. */
@@ -52,34 +51,23 @@ export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): 
 }
 
 /** The tasks that compute the rows also write the files, with no shuffle between. */
-function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpener {
-  return async action => {
-    const { signal } = action.options
+function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
+  return async ({ options }) => {
+    const naming = { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' }
     using stack = new DisposableStack()
-    const inferred =
-      columns === undefined
-        ? stack.use(await inferColumns(dataset, 'saveAsTable', 'parquet', action.options))
-        : undefined
-    const types = columns ?? parquetColumns(inferred!.seen)
-    const hasColumns = Object.keys(types).length > 0
-    if (!hasColumns && (inferred === undefined || !(await isEmpty(inferred.dataset, { signal }))))
+    const rows = stack.use(await typedRows(naming, dataset, schema, options))
+    const hasColumns = Object.keys(rows.types).length > 0
+    if (!hasColumns && !(rows.isInferred && (await isEmpty(rows.dataset, { signal: options.signal }))))
       throw invalid('saveAsTable(): rows must be objects with at least one column')
-    const source = hasColumns
-      ? await typedSource(
-          { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' },
-          inferred?.dataset ?? dataset,
-          types,
-          action.options,
-        )
-      : undefined
+    const source = hasColumns ? await typedSource(naming, rows, options) : undefined
     const described = (await source?.columns()) ?? []
     const held = stack.move()
     return {
       columns: described.map(column => ({
         ...column,
-        isNumber: inferred !== undefined && column.type === 'DOUBLE',
+        isNumber: rows.isInferred && column.type === 'DOUBLE',
       })),
-      isCounted: inferred?.isCached ?? false,
+      isCounted: rows.isCached,
       lineageOf: files => source!.files(files),
       [Symbol.dispose]: () => held.dispose(),
     }

@@ -2,7 +2,7 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
 import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import type { CsvSaveOptions } from '../../rdd/io/formats/csv/csv-text.ts'
-import type { ParquetSaveOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import type { ParquetSaveOptions, SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -25,10 +25,11 @@ import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
+import { checkSchemaOptions } from '../../rdd/dataset/row-types.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
-import type { TableSaveOptions, TypedColumns } from '../../rdd/dataset/table-sink.ts'
+import type { TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 
 export interface ExplainOptions extends AbortOptions {
   /**
@@ -64,6 +65,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     super(
       environment,
       deferred([], 'sql', async probe => (await this.#preparedQuery(probe)).rows(probe), text),
+      new Set([async options => (await this.#query.get(options)).rowTypes({ runsJobs: false, options })]),
     )
     this.#text = text
     this.#newQuery = newQuery
@@ -147,6 +149,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
   ): Promise<void> {
+    checkSchemaOptions('saveAsParquet', options ?? {})
     await this.#save(path, { ...options, format: 'parquet' }, parquetSink(options), options)
   }
 
@@ -166,8 +169,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** The table gets the types of the query's columns. */
-  override async saveAsTable(name: string, options?: TableSaveOptions & TypedColumns): Promise<void> {
-    if (options?.columns !== undefined)
+  override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<void> {
+    if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
     await saveAsTable(
       insideOf(this).environment,

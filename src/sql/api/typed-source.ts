@@ -1,30 +1,81 @@
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { ParquetType } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import type { ColumnTypes } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import { inferredTypes } from '../../rdd/io/formats/row-schema.ts'
 import { steps } from '../../rdd/lineage/builders.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
 import { builtin } from '../../rdd/lineage/lineage.ts'
 import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
+import { withRowTypes } from '../../rdd/dataset/row-types.ts'
+import { inferColumns, type InferredRows } from '../../rdd/dataset/saved-columns.ts'
 import { storeResult } from './stored-results.ts'
 
-/** Wraps a dataset of objects as a table. The tasks that compute its rows encode them as Parquet. */
+/** Datasets of objects on their way into a query or a table. */
+
+interface Naming {
+  operator: string
+  /** The dataset, for messages. */
+  subject: string
+}
+
+/** A dataset with the types of all its columns. */
+export interface TypedRows extends Omit<InferredRows, 'seen'> {
+  types: ColumnTypes
+  /** The user has not given `columns`. */
+  isInferred: boolean
+}
+
+/** Finds the types that are not declared, which may run jobs. */
+export async function typedRows(
+  { operator, subject }: Naming,
+  given: Dataset,
+  schema: SchemaOptions,
+  options: ActionContext['options'],
+): Promise<TypedRows> {
+  const { columns, types: declared, nested } = schema
+  const { dataset, inference } = await withRowTypes(given, operator, {
+    ...(columns && { columns }),
+    ...(declared && { types: declared }),
+    ...(nested !== undefined && { nested }),
+    signal: options.signal,
+  })
+  if (columns !== undefined)
+    return { dataset, types: columns, isInferred: false, isCached: false, [Symbol.dispose]() {} }
+  const { seen, ...rows } = await inferColumns(dataset, operator, { format: 'parquet', inference }, options)
+  const types = inferredTypes(seen, inference.types)
+  const asJson = Object.keys(types).filter(
+    name => types[name] === 'JSON' && !Object.hasOwn(inference.types, name),
+  )
+  if (nested === undefined && asJson.length > 0)
+    given.environment.onWarning(
+      `${subject} has arrays or objects in ${asJson.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
+        `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
+    )
+  return { ...rows, types, isInferred: true }
+}
+
+/** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */
 export async function typedSource(
-  { operator, subject }: { operator: string; subject: string },
-  dataset: Dataset,
-  types: Readonly<Record<string, ParquetType>>,
+  { operator, subject }: Naming,
+  { dataset, types, isInferred }: TypedRows,
   { signal, labels }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)
   if (names.length === 0)
     throw sqlInvalid(
-      `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'INT64' } }`,
+      `${subject} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'BIGINT' } }`,
     )
   if (new Set(names.map(folded)).size < names.length)
     throw sqlInvalid(`${subject} has columns whose names differ only in case, which SQL cannot tell apart`)
-  const fn = builtin('parquetBytes', [], [{ columns: { ...types }, codec: 'UNCOMPRESSED' }, operator])
+  const fn = builtin(
+    'parquetBytes',
+    [],
+    [{ columns: { ...types }, isInferred, codec: 'UNCOMPRESSED' }, operator],
+  )
   const { environment } = dataset
   const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, environment, options)
   // User functions and upstream queries may be nondeterministic.

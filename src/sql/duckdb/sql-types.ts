@@ -1,10 +1,4 @@
-import {
-  parseColumnType,
-  SQL_NAMES,
-  type ColumnType,
-  type ParquetType,
-} from '../../rdd/io/formats/parquet/parquet-types.ts'
-import { identifier } from './sql-text.ts'
+import { parseColumnType, sqlName, structType } from '../../rdd/io/formats/parquet/parquet-types.ts'
 
 /** A parsed type from DESCRIBE. `text` is always the full type name. */
 export type SqlType = { text: string } & (
@@ -59,13 +53,18 @@ export function withLists(value: string, type: string): { value: string; type: S
 }
 
 /** The type as DuckDB names it. @throws PLAN_INVALID */
-export function sqlTypeOf(column: string, text: ParquetType): string {
-  return sqlText(parseColumnType(column, text))
+export function sqlTypeOf(column: string, text: string): string {
+  return sqlName(parseColumnType(column, text))
 }
 
-function sqlText(type: ColumnType): string {
-  if (type.kind === 'scalar') return SQL_NAMES[type.name]
-  if (type.kind === 'list') return `${sqlText(type.item)}[]`
-  const fields = Array.from(type.fields, ([name, field]) => `${identifier(name)} ${sqlText(field)}`)
-  return `STRUCT(${fields.join(', ')})`
+/** The type under which the JavaScript values of an SQL type are written again. The writer may lack it. */
+export function rowTypeOf(text: string): string {
+  const type = parseSqlType(text)
+  if (type.kind === 'list') return `${rowTypeOf(type.item.text)}[]`
+  if (type.kind === 'map') return `MAP(${rowTypeOf(type.key.text)}, ${rowTypeOf(type.value.text)})`
+  if (type.kind === 'struct')
+    return structType(type.fields.map(field => [field.name, rowTypeOf(field.type.text)]))
+  if (/^TIMESTAMP(?:_M?S)?$/.test(text)) return 'TIMESTAMP_NTZ'
+  // Rows have these as strings.
+  return /^(?:JSON$|ENUM\()/.test(text) ? 'VARCHAR' : text
 }

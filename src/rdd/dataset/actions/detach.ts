@@ -81,11 +81,11 @@ export async function detachSaving(
   if (inferred === undefined) return start(dataset, sink)
   if (runsUserCode(dataset.lineage)) {
     // A cache would belong to this client, and make it wait for all rows.
-    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format, layout.partitionBy))
+    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred, layout.partitionBy))
     return start(rows, inferred.packedSink)
   }
   const labels = dataset.environment.runner.labels(options)
-  const seen = await sampleColumns(dataset, name, inferred.format, { signal, labels })
+  const seen = await sampleColumns(dataset, name, inferred, { signal, labels })
   return start(dataset, inferred.sinkOf(seen))
 }
 

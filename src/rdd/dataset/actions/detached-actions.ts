@@ -18,6 +18,7 @@ import type { Dataset, Elements, Pair } from '../dataset.ts'
 import { detach, detachSaving, type Detaching } from './detach.ts'
 import { DETACHED_OPTIONS } from '../option-names.ts'
 import * as results from './result-actions.ts'
+import { withRowTypes } from '../row-types.ts'
 import type { FileContent, OutputOptions } from '../saving.ts'
 
 /**
@@ -77,7 +78,9 @@ export class DetachedActions<T> {
     path: string,
     options?: OutputOptions & PartitionOptions & ParquetSaveOptions,
   ): Promise<DetachedJob<void>> {
-    return detachSaving(this.#dataset, this.#options, path, parquetSink(options), options)
+    const given = { ...options, signal: this.#options.signal }
+    const { dataset, inference } = await withRowTypes(this.#dataset, 'saveAsParquet', given, path)
+    return detachSaving(dataset, this.#options, path, parquetSink(options, inference), options)
   }
 
   async saveAsBinaryFiles(

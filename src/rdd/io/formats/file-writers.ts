@@ -3,6 +3,7 @@ import { Readable } from 'node:stream'
 import { encodeRows } from '../../../rows/index.ts'
 import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
+import { daysAsText } from './folder-columns.ts'
 import { jsonText } from './json-text.ts'
 import {
   binaryFiles,
@@ -13,9 +14,9 @@ import {
   namedPart,
   namedTableFiles,
 } from './named-files.ts'
-import { lookAtRows } from './row-schema.ts'
+import { inferredTypes, lookAtRows } from './row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
-import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet/parquet-bytes.ts'
+import { parquetBytes, type PlannedParquet } from './parquet/parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
 
@@ -38,6 +39,7 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   keyByFolder,
   keyPackedByFolder,
   inFolders,
+  daysAsText,
 
   // These infer the columns of a save.
   lookAtRows,
@@ -48,15 +50,15 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   shareSummary,
   packedCsvBytes: (options: CsvLayout, codec: SaveCodec | null): StreamFunction =>
     writePacked(seen => csvWriter(csvLayout(options, seen), codec)),
-  packedParquetBytes: (options: ParquetSaveOptions): StreamFunction =>
-    writePacked(seen => parquetWriter({ ...options, columns: parquetColumns(seen) })),
+  packedParquetBytes: (options: PlannedParquet): StreamFunction =>
+    writePacked(seen => parquetWriter({ ...options, columns: inferredTypes(seen, options.columns) })),
 }
 
 function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
   return saved(chunks => inText(chunks, csvText(layout)), codec)
 }
 
-function parquetWriter(options: ParquetSaveOptions, operator?: string): StreamFunction {
+function parquetWriter(options: PlannedParquet, operator?: string): StreamFunction {
   return saved((chunks, task) => parquetBytes(chunks, options, task, operator), null)
 }
 

@@ -24,6 +24,19 @@ export function numberText(value: number): string {
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? value.toExponential() : String(value)
 }
 
+/** A string, or the one that an object's `toJSON` returns, as a Decimal or a URL does. Dates and bytes are not text. */
+export function textOf(value: unknown): string | undefined {
+  if (typeof value === 'string') return value
+  const text = hasToJson(value) ? value.toJSON('') : undefined
+  return typeof text === 'string' ? text : undefined
+}
+
+/** False for dates and bytes, which have types of their own. */
+export function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
+  if (typeof value !== 'object' || value === null || !('toJSON' in value)) return false
+  return typeof value.toJSON === 'function' && !(value instanceof Date) && !(value instanceof Uint8Array)
+}
+
 /** The location of a value, for errors. */
 interface Place {
   operator: string

@@ -3,8 +3,10 @@ import { decodeRows, RowEncoder } from '../../../rows/index.ts'
 import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
-import { hintAtTypedArrays, parquetValue } from './parquet/parquet-column.ts'
-import { isRecord, SchemaInferrer, type RowSchema } from './row-schema.ts'
+import { hasToJson } from './json-text.ts'
+import { OPERATOR, parquetValue, warnOfTypedArray } from './parquet/json-values.ts'
+import { isNestedType } from './parquet/parquet-types.ts'
+import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './row-schema.ts'
 
 /**
  * Rows buffered until the columns of all partitions are known. A *packed* partition is a sequence of encoded batches
@@ -24,17 +26,25 @@ const BATCH_BYTES = 128 * 1024
 export function packRows(
   format: RowFormat,
   partitionBy: readonly string[] = [],
-  operator?: string,
+  operator: string = OPERATOR,
+  inference?: Inference,
 ): StreamFunction {
+  const { types: declared = {}, nested = false } = inference ?? {}
+  const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, isNestedType(type)]))
   return async function* (chunks, _partition, _signal, task) {
-    const inferrer = new SchemaInferrer()
+    const inferrer = new SchemaInferrer(inference)
     const encoder = new RowEncoder()
+    const convert = (value: unknown, column: string): unknown => {
+      if (isNested.get(column) ?? nested) return nestedValue(value, column)
+      // The job that writes these rows reports no warnings.
+      if (operator === OPERATOR) warnOfTypedArray(column, value, task)
+      return parquetValue(value, column, operator)
+    }
     for await (const rows of chunks) {
       for (const row of rows) {
         inferrer.add(row)
-        if (format === 'parquet') hintAtTypedArrays(row, task)
         const full = partitionBy.length === 0 ? row : withFolderValues(row, partitionBy)
-        encoder.append(plainRow(format, full, undefined, operator))
+        encoder.append(format === 'csv' ? csvRow(full) : parquetRow(full, convert))
         if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
     }
@@ -86,14 +96,12 @@ export async function* flattened<T>(chunks: AsyncIterable<Iterable<T>>): AsyncGe
   for await (const chunk of chunks) yield* chunk
 }
 
-/** A copy that survives the row codec, and is written as the row would be. */
-export function plainRow(
-  format: RowFormat,
-  row: unknown,
-  nested: readonly string[] = [],
-  operator?: string,
-): unknown {
-  return format === 'csv' ? csvRow(row) : parquetRow(row, nested, operator)
+/** A copy that survives the row codec, and is written as the row would be. @param nested Lists, maps and structs. */
+export function plainRow(format: RowFormat, row: unknown, nested: readonly string[]): unknown {
+  if (format === 'csv') return csvRow(row)
+  return parquetRow(row, (value, column) =>
+    (nested.includes(column) ? nestedValue : parquetValue)(value, column),
+  )
 }
 
 /** Folder names format dates differently from files, and reject objects. */
@@ -110,20 +118,20 @@ function csvRow(row: unknown): unknown {
 }
 
 /** The writer rejects any non-record, so null can represent them all. */
-function parquetRow(row: unknown, nested: readonly string[], operator: string | undefined): unknown {
-  if (!isRecord(row)) return null
-  if (nested.length === 0) return withValues(row, (value, column) => parquetValue(value, column, operator))
-  return withValues(row, (value, column) =>
-    (nested.includes(column) ? nestedValue : parquetValue)(value, column),
-  )
+function parquetRow(row: unknown, convert: (value: unknown, column: string) => unknown): unknown {
+  return isRecord(row) ? withValues(row, convert) : null
 }
 
-/** A copy of a list or struct, which must not become JSON. */
+/** A copy of a list, map or struct, which must not become JSON. */
 function nestedValue(value: unknown, column: string): unknown {
+  if (typeof value !== 'object' || value === null) return parquetValue(value, column)
+  const copy = (inner: unknown): unknown => nestedValue(inner, column)
+  if (hasToJson(value)) return copy(value.toJSON(''))
+  if (Array.isArray(value)) return value.map(copy)
+  if (isRecord(value)) return withValues(value, copy)
   if (types.isTypedArray(value) && !(value instanceof Uint8Array)) return value.slice()
-  if (Array.isArray(value) || value instanceof Set)
-    return Array.from(value, item => nestedValue(item, column))
-  if (isRecord(value) && !('toJSON' in value)) return withValues(value, field => nestedValue(field, column))
+  if (types.isSet(value)) return Array.from(value, copy)
+  if (types.isMap(value)) return new Map(Array.from(value, ([key, entry]) => [copy(key), copy(entry)]))
   return parquetValue(value, column)
 }
 

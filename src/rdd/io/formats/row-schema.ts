@@ -1,31 +1,58 @@
 import type { StreamFunction } from '../../task/stream-step.ts'
+import {
+  commonKind,
+  isOpen,
+  isRecord,
+  scalarKind,
+  typeOfKind,
+  withNested,
+  type ColumnKind,
+} from './column-kinds.ts'
+import type { ColumnTypes } from './parquet/parquet-types.ts'
 
-/** The inferred type of a column. `whole` means safe integers, which also fit a bigint column. */
-export type ColumnKind = 'whole' | 'number' | 'bigint' | 'boolean' | 'string' | 'date' | 'bytes' | 'object'
+export { isRecord }
 
 /** The inferred schema of rows to be saved. Tasks send it to the requester. */
 export interface RowSchema {
-  /** The columns of object rows, in order of first appearance. Null: no value seen yet. */
-  columns: [name: string, kind: ColumnKind | null][]
+  /** The columns of object rows, in order of first appearance. */
+  columns: [name: string, kind: ColumnKind][]
   /** The length of the longest array row, counting a scalar as 1; −1 if there are no such rows. */
   longest: number
 }
 
+/** How the types of columns are inferred. */
+export interface Inference {
+  /** These are not inferred. */
+  types: ColumnTypes
+  nested: boolean
+  /** Those of `types` that the user has named. */
+  declared: readonly string[]
+}
+
 /** Infers a schema from rows, so that all part files have the same columns. */
 export class SchemaInferrer {
-  readonly #columns = new Map<string, ColumnKind | null>()
+  readonly #inference: Inference | undefined
+  readonly #columns = new Map<string, ColumnKind>()
   /** The latest column at each position. Most rows repeat it, which saves a lookup. */
   readonly #last: RowSchema['columns'] = []
   #longest = -1
 
+  /** @param inference Absent for CSV, and in the plans of releases that know no kind `text`. */
+  constructor(inference?: Inference) {
+    this.#inference = inference
+  }
+
   add(row: unknown): void {
     if (isRecord(row)) {
+      const isNested = this.#inference?.nested === true
       let place = 0
       for (const name in row) {
-        const kind = kindOfValue(row[name])
+        const value = row[name]
+        const kind = scalarKind(value)
         const last = this.#last[place]
-        if ((last?.[0] !== name || last[1] !== kind) && Object.hasOwn(row, name)) {
-          this.#addKind(name, kind)
+        const isKnown = last?.[0] === name && last[1] === kind && !(isNested && kind === 'object')
+        if (!isKnown && Object.hasOwn(row, name)) {
+          this.#addValue(name, value, kind)
           this.#last[place] = [name, kind]
         }
         place++
@@ -45,13 +72,18 @@ export class SchemaInferrer {
   }
 
   hasKind(name: string): boolean {
-    return (this.#columns.get(name) ?? null) !== null
+    return !isOpen(this.#columns.get(name) ?? null)
   }
 
-  #addKind(name: string, kind: ColumnKind | null): void {
-    const known = this.#columns.get(name)
-    if (known === undefined || known === null) this.#columns.set(name, kind)
-    else if (kind !== null && kind !== known) this.#columns.set(name, common(known, kind))
+  #addValue(name: string, value: unknown, kind: ColumnKind): void {
+    if (this.#inference === undefined) return this.#addKind(name, kind === 'text' ? 'object' : kind)
+    const { nested, types } = this.#inference
+    if (!nested || Object.hasOwn(types, name)) return this.#addKind(name, kind)
+    this.#columns.set(name, withNested(this.#columns.get(name) ?? null, value, name))
+  }
+
+  #addKind(name: string, kind: ColumnKind): void {
+    this.#columns.set(name, commonKind(this.#columns.get(name) ?? null, kind, name))
   }
 }
 
@@ -61,13 +93,18 @@ export function inferSchema(rows: readonly unknown[]): RowSchema {
   return inferrer.schema()
 }
 
+/** The types of all columns. Declared ones that no row has come last. */
+export function inferredTypes({ columns }: RowSchema, declared: ColumnTypes = {}): ColumnTypes {
+  return { ...Object.fromEntries(columns.map(([name, kind]) => [name, typeOfKind(kind)])), ...declared }
+}
+
 /**
  * Infers a schema from the first rows of a partition. @param open Columns still without a type: it reads on until each
  * has a value.
  */
-export function lookAtRows(rows: number, open: readonly string[]): StreamFunction {
+export function lookAtRows(rows: number, open: readonly string[], inference?: Inference): StreamFunction {
   return async function* (chunks) {
-    const inferrer = new SchemaInferrer()
+    const inferrer = new SchemaInferrer(inference)
     let sampled = 0
     for await (const chunk of chunks) {
       for (const row of chunk) {
@@ -80,40 +117,8 @@ export function lookAtRows(rows: number, open: readonly string[]): StreamFunctio
   }
 }
 
-/** Whether a row is a plain object or a class instance, as opposed to an array, Map, Date and so on. */
-export function isRecord(row: unknown): row is Record<string, unknown> {
-  if (typeof row !== 'object' || row === null || Array.isArray(row)) return false
-  if (Object.getPrototypeOf(row) === Object.prototype) return true
-  return Object.prototype.toString.call(row) === '[object Object]'
-}
-
 /** For writers that hold rows back: a generator may yield one object again and again. */
 export function shallowCopy(row: unknown): unknown {
   if (Array.isArray(row)) return row.slice()
   return isRecord(row) && Object.getPrototypeOf(row) === Object.prototype ? { ...row } : row
-}
-
-/** On a conflict the first type wins, and the writer rejects the value that does not fit. */
-function common(known: ColumnKind, kind: ColumnKind): ColumnKind {
-  if (known === 'whole' && (kind === 'number' || kind === 'bigint')) return kind
-  return known
-}
-
-function kindOfValue(value: unknown): ColumnKind | null {
-  switch (typeof value) {
-    case 'number':
-      return Number.isSafeInteger(value) ? 'whole' : 'number'
-    case 'bigint':
-      return 'bigint'
-    case 'boolean':
-      return 'boolean'
-    case 'string':
-      return 'string'
-    case 'object':
-      if (value === null) return null
-      if (value instanceof Date) return 'date'
-      return value instanceof Uint8Array ? 'bytes' : 'object'
-    default:
-      return null
-  }
 }

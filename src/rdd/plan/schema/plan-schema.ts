@@ -294,7 +294,7 @@ export const broadcastRef: z.ZodType<BroadcastRef> = z.object({
 
 export const plan = z.object({
   /** 1: from releases up to 0.2.0. 2: since 0.3.0; its closures are deserialized together. */
-  version: z.literal([1, 2]),
+  version: z.literal([1, 2, 3]),
   nodes: z.array(node).min(1),
   /** Serialized closures, referenced by index. */
   closures: z.array(bytes),

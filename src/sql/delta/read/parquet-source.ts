@@ -1,12 +1,16 @@
 import { badContent } from '../../../base/content/bad-content.ts'
+import type { TypeSource } from '../../../rdd/dataset/dataset.ts'
+import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
+import { typesOfFiles } from '../../../rdd/dataset/row-types.ts'
+import { sketch } from '../../../rdd/dataset/run.ts'
 import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
 import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/parquet/table-rows.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
 import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
-import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
-import type { DeltaType } from '../log/schema.ts'
+import { rowTypeOf } from '../../duckdb/sql-types.ts'
+import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
@@ -15,13 +19,14 @@ import { tableOrFiles } from './delta-path.ts'
 export function parquetSource(
   path: Paths,
   { version, ...options }: ParquetOptions,
-  resolver: FileResolver,
-  warn: (message: string) => void,
-): Lineage {
+  environment: DatasetEnvironment,
+): { lineage: Lineage; types: TypeSource } {
+  const { files: resolver, onWarning: warn } = environment
   if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
     throw invalid(`parquet(): version is a whole number from 0 on, not ${version}`)
   const source = parquet(path, options)
-  return {
+  let fields: readonly Field[] | undefined
+  const lineage: Lineage = {
     ...source,
     async find(resolve, abort) {
       const choice = { ...abort, version, invalid: (reason: string) => invalid(`parquet(): ${reason}`) }
@@ -31,6 +36,7 @@ export function parquetSource(
         return { files: found }
       }
       const columns = columnsOf(found, options.columns)
+      fields = found.fields
       const live = dataFilesOf(found)
       const isLatest = version === undefined
       const files = await locateFiles(resolver, found, live, { ...abort, isLatest })
@@ -45,6 +51,17 @@ export function parquetSource(
       }
     },
   }
+  const types: TypeSource = async ({ signal }) => {
+    await sketch({ lineage, environment }, { signal })
+    const all =
+      fields === undefined
+        ? await typesOfFiles(lineage.marks.files ?? [], resolver, { signal })
+        : Object.fromEntries(fields.map(({ name, type }) => [name, rowTypeOf(duckTypeOf(type))]))
+    const isRead = (name: string, type: string): boolean =>
+      options.columns?.includes(name) !== false && !(options.binary === 'string' && /\bBLOB\b/.test(type))
+    return Object.fromEntries(Object.entries(all).filter(([name, type]) => isRead(name, type)))
+  }
+  return { lineage, types }
 }
 
 function columnsOf(snapshot: Snapshot, wanted: readonly string[] | undefined): TableColumn[] {

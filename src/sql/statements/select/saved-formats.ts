@@ -98,17 +98,17 @@ function columnsOf(all: Column[], saved: SavedFormat): Column[] {
   const find = (name: string): Column => findColumn(all, name)
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
-  if (saved.columns !== undefined)
-    return Object.entries(saved.columns).map(([name, type]) => ({
-      ...find(name),
-      type: sqlTypeOf(name, type),
-    }))
+  const declared = Object.entries(saved.columns ?? saved.types ?? {}).map(([name, type]) => ({
+    ...find(name),
+    type: sqlTypeOf(name, type),
+  }))
+  if (saved.columns !== undefined) return declared
   // DuckDB would write HUGEINT, the type of all integer sums, as DOUBLE.
   const exact = (type: string): string =>
     type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
       /^['"]/.test(found) ? found : 'DECIMAL(38,0)',
     )
-  return all.map(({ name, type }) => ({ name, type: exact(type) }))
+  return all.map(({ name, type }) => declared.find(each => each.name === name) ?? { name, type: exact(type) })
 }
 
 function copyOptions(saved: SavedFormat): string[] {

@@ -23,8 +23,8 @@ import { planText } from '../../planner/steps/step-text.ts'
 import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
-import type { ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
-import { sqlTypeOf } from '../../duckdb/sql-types.ts'
+import type { ColumnTypes } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import { rowTypeOf, sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
@@ -99,6 +99,12 @@ export class SqlQuery implements ComputedSource {
 
   async columns(action: ActionContext): Promise<Column[]> {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
+  }
+
+  /** The types that its rows keep when they are saved, or read by another query. */
+  async rowTypes(action: ActionContext): Promise<ColumnTypes> {
+    const columns = this.#options.asText === true ? [] : await this.columns(action)
+    return Object.fromEntries(columns.map(({ name, type }) => [name, rowTypeOf(type)]))
   }
 
   async steps(action: ActionContext): Promise<SqlStep[]> {
@@ -262,7 +268,7 @@ interface DatasetSpec {
 /** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
 export function datasetSource(
   lineage: Lineage,
-  types: Readonly<Record<string, ParquetType>>,
+  types: ColumnTypes,
   partitions: number,
   context: DatasetSpec,
 ): DatasetSource {

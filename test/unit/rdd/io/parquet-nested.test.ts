@@ -149,6 +149,6 @@ describe('lists and structs in Parquet', () => {
     expect((await readByDuckDb(mesh))[3]).toEqual({ vector: '[3]', plain: '[3]' })
     expect(warnings).toEqual([expect.stringMatching(/^column "vector" .* 4\.5 times .*vector: 'FLOAT\[\]'/)])
     await mesh.parallelize([{ v: Int32Array.of(1) }, { v: Int32Array.of(2) }], 2).saveAsParquet('/sampled')
-    expect(warnings.slice(1)).toEqual([expect.stringContaining("v: 'INT32[]'")])
+    expect(warnings.slice(1)).toEqual([expect.stringContaining("v: 'INTEGER[]'")])
   })
 })

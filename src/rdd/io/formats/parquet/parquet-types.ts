@@ -1,9 +1,11 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../../../base/errors.ts'
 
-/** The types that `columns` can name, each with its name in SQL. */
+/** The scalar types that a column can have, each with its name in SQL. */
 export const SQL_NAMES = {
   BOOLEAN: 'BOOLEAN',
+  TINYINT: 'TINYINT',
+  SMALLINT: 'SMALLINT',
   INT32: 'INTEGER',
   INT64: 'BIGINT',
   FLOAT: 'FLOAT',
@@ -11,26 +13,42 @@ export const SQL_NAMES = {
   BYTE_ARRAY: 'BLOB',
   STRING: 'VARCHAR',
   JSON: 'JSON',
+  DATE: 'DATE',
+  /** A `Date`: an instant in milliseconds, which SQL shows without a zone in UTC. */
   TIMESTAMP: 'TIMESTAMP',
+  TIMESTAMPTZ: 'TIMESTAMP WITH TIME ZONE',
+  /** Spark's name for a wall-clock time, which no time zone changes. */
+  TIMESTAMP_NTZ: 'TIMESTAMP',
   UUID: 'UUID',
 } as const
 
 export type ScalarType = keyof typeof SQL_NAMES
+type ItemType = ScalarType | (typeof SQL_NAMES)[ScalarType] | `${'DECIMAL' | 'STRUCT' | 'MAP'}(${string})`
 
-/** Lists and structs are spelled as in DuckDB: `FLOAT[]`, `STRUCT(a INT32, b STRING[])`. */
-export type ParquetType = ScalarType | `${ScalarType}[]${string}` | `STRUCT(${string})${string}`
+/** A type as DuckDB spells it: `BIGINT`, `DECIMAL(9,2)`, `FLOAT[]`, `STRUCT(a INTEGER, b VARCHAR[])`, `MAP(VARCHAR, DATE)`. */
+export type ParquetType = ItemType | `${ItemType}[]${string}` | `STRUCT(${string})${string}`
+
+/** Types by column name. They are unchecked text, since plans and inference supply them too. */
+export type ColumnTypes = Readonly<Record<string, string>>
+
+export type LeafType =
+  | { kind: 'scalar'; name: ScalarType }
+  | { kind: 'decimal'; precision: number; scale: number }
 
 export type ColumnType =
-  | { kind: 'scalar'; name: ScalarType }
+  | LeafType
   | { kind: 'list'; item: ColumnType }
+  | { kind: 'map'; key: LeafType; value: ColumnType }
   | { kind: 'struct'; fields: ReadonlyMap<string, ColumnType> }
 
+const DECIMAL_DIGITS_MAX = 38
+
+const NAMES = Object.keys(SQL_NAMES).filter((name): name is ScalarType => name in SQL_NAMES)
 /** By both names, so that a type can be copied from DuckDB's DESCRIBE. */
-const SCALARS = new Map(
-  Object.keys(SQL_NAMES)
-    .filter((name): name is ScalarType => name in SQL_NAMES)
-    .flatMap(name => [name, SQL_NAMES[name]].map((spelling): [string, ScalarType] => [spelling, name])),
-)
+const SCALARS = new Map([
+  ...NAMES.map((name): [string, ScalarType] => [SQL_NAMES[name], name]),
+  ...NAMES.map((name): [string, ScalarType] => [name, name]),
+])
 
 /** @throws PLAN_INVALID, which names the column */
 export function parseColumnType(column: string, text: string): ColumnType {
@@ -38,21 +56,24 @@ export function parseColumnType(column: string, text: string): ColumnType {
     const reason = `column "${column}" cannot have the type ${inspect(text)}: ${what}`
     return new ShoalError('PLAN_INVALID', { reason }, reason)
   }
-  const tokens: string[] =
-    typeof text === 'string' ? (text.match(/"(?:[^"]|"")+"|[\p{L}\p{N}_]+|\S/gu) ?? []) : []
-  const take = (token: string): boolean => tokens[0]?.toUpperCase() === token && tokens.shift() !== undefined
+  const token = /"(?:[^"]|"")+"|TIMESTAMP WITH TIME ZONE\b|[\p{L}\p{N}_]+|\S/giu
+  const tokens: string[] = typeof text === 'string' ? (text.match(token) ?? []) : []
+  const take = (word: string): boolean => tokens[0]?.toUpperCase() === word && tokens.shift() !== undefined
   const expected = (what: string): ShoalError =>
     refused(`expected ${what} ${tokens.length === 0 ? 'at the end' : `before ${tokens[0]}`}`)
+  const skip = (sign: string): void => {
+    if (!take(sign)) throw expected(sign)
+  }
 
   function struct(): ColumnType {
-    if (!take('(')) throw expected('(')
+    skip('(')
     const fields = new Map<string, ColumnType>()
     const folded = new Set<string>()
     do {
-      const [token = ''] = tokens
-      if (!/^(?:".|[\p{L}_])/su.test(token)) throw expected('the name of a field')
+      const [word = ''] = tokens
+      if (!/^(?:".|[\p{L}_])/su.test(word)) throw expected('the name of a field')
       tokens.shift()
-      const name = token.startsWith('"') ? token.slice(1, -1).replaceAll('""', '"') : token
+      const name = word.startsWith('"') ? word.slice(1, -1).replaceAll('""', '"') : word
       if (folded.has(name.toLowerCase())) throw refused(`it has the field ${name} twice`)
       folded.add(name.toLowerCase())
       fields.set(name, type())
@@ -61,15 +82,38 @@ export function parseColumnType(column: string, text: string): ColumnType {
     return { kind: 'struct', fields }
   }
 
-  function scalar(): ColumnType {
+  function map(): ColumnType {
+    skip('(')
+    const key = leaf()
+    skip(',')
+    const value = type()
+    skip(')')
+    return { kind: 'map', key, value }
+  }
+
+  function decimal(): LeafType {
+    skip('(')
+    const precision = Number(tokens.shift())
+    const scale = take(',') ? Number(tokens.shift()) : 0
+    skip(')')
+    if (precision >= 1 && precision <= DECIMAL_DIGITS_MAX && scale <= precision)
+      return { kind: 'decimal', precision, scale }
+    throw refused(
+      `a decimal has 1 to ${DECIMAL_DIGITS_MAX} digits, some of them after the point: DECIMAL(9,2)`,
+    )
+  }
+
+  function leaf(): LeafType {
+    if (take('DECIMAL')) return decimal()
     const name = SCALARS.get(tokens[0]?.toUpperCase() ?? '')
-    if (name === undefined) throw expected(`one of ${Object.keys(SQL_NAMES).join(', ')} or STRUCT(…)`)
+    if (name === undefined)
+      throw expected(`one of ${[...SCALARS.keys()].join(', ')}, DECIMAL(…), MAP(…) or STRUCT(…)`)
     tokens.shift()
     return { kind: 'scalar', name }
   }
 
   function type(): ColumnType {
-    let parsed = take('STRUCT') ? struct() : scalar()
+    let parsed = take('STRUCT') ? struct() : take('MAP') ? map() : leaf()
     while (take('[')) {
       if (!take(']')) throw refused('a list is written as in FLOAT[], without a length')
       parsed = { kind: 'list', item: parsed }
@@ -82,8 +126,27 @@ export function parseColumnType(column: string, text: string): ColumnType {
   return parsed
 }
 
-/** A copy of the option `columns`, checked before any task runs. @throws PLAN_INVALID */
-export function checkedColumns(columns: Readonly<Record<string, ParquetType>>): Record<string, ParquetType> {
-  for (const [column, text] of Object.entries(columns)) parseColumnType(column, text)
-  return { ...columns }
+/** The type as DuckDB names it. */
+export function sqlName(type: ColumnType): string {
+  switch (type.kind) {
+    case 'scalar':
+      return SQL_NAMES[type.name]
+    case 'decimal':
+      return `DECIMAL(${type.precision},${type.scale})`
+    case 'list':
+      return `${sqlName(type.item)}[]`
+    case 'map':
+      return `MAP(${sqlName(type.key)}, ${sqlName(type.value)})`
+    case 'struct':
+      return structType(Array.from(type.fields, ([name, field]) => [name, sqlName(field)]))
+  }
+}
+
+export function structType(fields: readonly (readonly [name: string, type: string])[]): string {
+  return `STRUCT(${fields.map(([name, type]) => `"${name.replaceAll('"', '""')}" ${type}`).join(', ')})`
+}
+
+/** Whether a valid type is a list, map or struct. */
+export function isNestedType(text: string): boolean {
+  return /\]\s*$|^\s*(?:STRUCT|MAP)\b/i.test(text)
 }

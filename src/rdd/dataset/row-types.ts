@@ -1,0 +1,153 @@
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
+import { requesterInput } from '../io/formats/file-input.ts'
+import { fileTypes } from '../io/formats/parquet/file-types.ts'
+import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
+import { parseColumnType, sqlName, type ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
+import type { Inference } from '../io/formats/row-schema.ts'
+import { invalid } from '../lineage/arguments.ts'
+import { steps } from '../lineage/builders.ts'
+import { builtin } from '../lineage/lineage.ts'
+import type { ModeOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
+import type { FileResolver } from '../plan/job-runner.ts'
+import type { StoredFile } from '../plan/stored-file.ts'
+import { derived, type Dataset } from './dataset.ts'
+
+/** Decides which columns of a dataset have a type already, for every writer of Parquet and for queries. */
+
+/** Footers that are read to learn the types of files, spread over them. A value of another type in others fails the save. */
+const FOOTERS = { max: 256, atOnce: 16 } as const
+/** Inference finds these again, so losing them needs no warning. */
+const INFERRED = /^(?:DOUBLE|VARCHAR|BOOLEAN|BLOB|BIGINT|TIMESTAMP|JSON)$/
+/** Peers of 0.3.0 cannot write these. */
+const SINCE_PLAN_3 = /\b(?:TINYINT|SMALLINT|DATE|DECIMAL|MAP|TIMESTAMPTZ|TIMESTAMP_NTZ|ZONE)\b/i
+
+export interface TypedDataset {
+  dataset: Dataset
+  inference: Inference
+}
+
+/**
+ * Combines the declared types with those of the dataset's sources.
+ * @param directory Where the rows are saved as Parquet files.
+ * @throws PLAN_INVALID for invalid options
+ */
+export async function withRowTypes(
+  dataset: Dataset,
+  operator: string,
+  options: SchemaOptions & ModeOptions & PartitionOptions & AbortOptions,
+  directory?: string,
+): Promise<TypedDataset> {
+  checkSchemaOptions(operator, options)
+  const { columns, types: declared = {}, nested = false, mode, signal } = options
+  const known =
+    columns === undefined ? await sourceTypes(dataset, declared, { signal }) : new Map<string, string>()
+  const folders = [options.partitionBy ?? []].flat()
+  // Folders store no types, and appended files must go on matching those that inference has typed.
+  for (const name of folders) known.delete(name)
+  if (directory !== undefined && mode === 'append' && known.size > 0)
+    for (const [name, type] of Object.entries(await firstFileTypes(dataset, directory, { signal })))
+      if (!isSameType(type, known.get(name))) known.delete(name)
+  const types: ColumnTypes = { ...Object.fromEntries(known), ...declared }
+  const inference = { types, nested, declared: Object.keys(declared) }
+  const isNew =
+    nested || Object.keys(types).length > 0 || SINCE_PLAN_3.test(Object.values(columns ?? {}).join())
+  if (!isNew) return { dataset, inference }
+  const days = folders.filter(name => isSameType('DATE', (columns ?? declared)[name]))
+  const toText = days.length === 0 ? [] : [{ op: 'map', fn: builtin('daysAsText', [], [days]) } as const]
+  const lineage = steps(dataset.lineage, operator, toText)
+  lineage.marks.planVersion = 3
+  return { dataset: derived(dataset, lineage), inference }
+}
+
+/** @throws PLAN_INVALID */
+export function checkSchemaOptions(operator: string, { columns, types, nested }: SchemaOptions): void {
+  if (columns !== undefined && types !== undefined)
+    throw invalid(`${operator}(): columns declares all columns, and types some of them: pass only one`)
+  if (nested !== undefined && typeof nested !== 'boolean')
+    throw invalid(`${operator}(): nested is true or false, not ${JSON.stringify(nested)}`)
+  const given = columns ?? types ?? {}
+  if (typeof given !== 'object' || Array.isArray(given))
+    throw invalid(`${operator}(): types are given by column, as in { id: 'BIGINT', day: 'DATE' }`)
+  for (const [column, type] of Object.entries(given)) parseColumnType(column, type)
+}
+
+/** The types on which all sources agree. A source without a schema agrees with none. */
+async function sourceTypes(
+  { typeSources = new Set(), environment }: Dataset,
+  declared: ColumnTypes,
+  options: AbortOptions,
+): Promise<Map<string, string>> {
+  const schemas: ColumnTypes[] = []
+  for (const source of typeSources) if (source !== undefined) schemas.push(await source(options))
+  const all = agreedTypes(schemas)
+  const known = [...typeSources].includes(undefined) ? new Map<string, string>() : all
+  const lost = schemas
+    .flatMap(Object.entries<string>)
+    .filter(([name]) => !known.has(name) && !Object.hasOwn(declared, name))
+    .filter(([, type]) => !INFERRED.test(type) && isSameType(type, type))
+  for (const [name, type] of new Map(lost))
+    environment.onWarning(
+      `union(): column "${name}" is ${type} in only some of the RDDs, so its type is inferred from the values: ` +
+        `declare it, as in { types: { ${name}: '${type}' } }`,
+    )
+  return known
+}
+
+/** The writable type of each column, unless the schemas that have it differ. */
+function agreedTypes(schemas: readonly ColumnTypes[]): Map<string, string> {
+  const agreed = new Map<string, string>()
+  for (const [name, entries] of Map.groupBy(schemas.flatMap(Object.entries<string>), ([column]) => column)) {
+    const [, first] = entries[0]!
+    if (entries.every(([, type]) => isSameType(first, type))) agreed.set(name, first)
+  }
+  return agreed
+}
+
+/** False for types that cannot be written. */
+function isSameType(left: string, right: string | undefined): boolean {
+  try {
+    return right !== undefined && sqlName(parseColumnType('', left)) === sqlName(parseColumnType('', right))
+  } catch {
+    return false
+  }
+}
+
+/** The types that Parquet files have in common. Unreadable ones are left to the job, which reports or skips them. */
+export async function typesOfFiles(
+  files: readonly StoredFile[],
+  resolver: FileResolver,
+  { signal }: AbortOptions,
+): Promise<ColumnTypes> {
+  const step = Math.ceil(files.length / FOOTERS.max)
+  const inputs = files
+    .filter((_, at) => at % step === 0)
+    .map(file => requesterInput(file, resolver, { signal }))
+  const schemas: ColumnTypes[] = []
+  while (inputs.length > 0) {
+    const some = inputs.splice(0, FOOTERS.atOnce).map(input => fileTypes(input).catch(skipDamaged))
+    schemas.push(...(await Promise.all(some)))
+    signal?.throwIfAborted()
+  }
+  return Object.fromEntries(agreedTypes(schemas))
+}
+
+/** A passing failure of the mesh must not change the types. */
+function skipDamaged(error: unknown): ColumnTypes {
+  if (error instanceof ShoalError && !hasCode(error, 'NOT_FOUND')) throw error
+  return {}
+}
+
+async function firstFileTypes(
+  { environment: { files } }: Dataset,
+  directory: string,
+  options: AbortOptions,
+): Promise<ColumnTypes> {
+  const found = await files
+    .resolveFiles([directory.replaceAll(/[\\*?[\]{}]/g, '\\$&')], options)
+    .catch((error: unknown) => {
+      if (!hasCode(error, 'NOT_FOUND')) throw error
+      return []
+    })
+  return await typesOfFiles(found.slice(0, 1), files, options)
+}

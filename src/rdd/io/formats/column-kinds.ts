@@ -1,0 +1,129 @@
+import { types } from 'node:util'
+import { hasToJson, textOf } from './json-text.ts'
+import { structType } from './parquet/parquet-types.ts'
+
+/** Infers the type of one column from its values. */
+
+/** `whole` means safe integers, which also fit a bigint column, and `text` objects whose `toJSON` returns a string. */
+type ScalarKind = keyof typeof TYPES
+
+/** Null: no value has been seen yet. A list has the child `item`, and a map `key` and `value`. */
+export type ColumnKind =
+  | ScalarKind
+  | { of: 'list' | 'map' | 'struct'; children: Map<string, ColumnKind> }
+  | null
+
+const TYPES = {
+  whole: 'DOUBLE',
+  number: 'DOUBLE',
+  float: 'FLOAT',
+  bigint: 'INT64',
+  boolean: 'BOOLEAN',
+  string: 'STRING',
+  text: 'STRING',
+  date: 'TIMESTAMP',
+  bytes: 'BYTE_ARRAY',
+  object: 'JSON',
+} as const
+
+/** Beyond these limits, a value has a cycle or its keys are data. */
+const NESTED = { depthMax: 32, fieldsMax: 1_000 } as const
+
+/** Whether a row is a plain object or a class instance, as opposed to an array, Map, Date and so on. */
+export function isRecord(row: unknown): row is Record<string, unknown> {
+  if (typeof row !== 'object' || row === null || Array.isArray(row)) return false
+  if (Object.getPrototypeOf(row) === Object.prototype) return true
+  return Object.prototype.toString.call(row) === '[object Object]'
+}
+
+export function scalarKind(value: unknown): ScalarKind | null {
+  switch (typeof value) {
+    case 'number':
+      return Number.isSafeInteger(value) ? 'whole' : 'number'
+    case 'bigint':
+      return 'bigint'
+    case 'boolean':
+      return 'boolean'
+    case 'string':
+      return 'string'
+    case 'object':
+      if (value === null) return null
+      if (value instanceof Date) return 'date'
+      if (value instanceof Uint8Array) return 'bytes'
+      return textOf(value) === undefined ? 'object' : 'text'
+    default:
+      return null
+  }
+}
+
+/** Widens a kind, in place, so that it holds a value with all that is nested in it. @throws TypeError past a limit */
+export function withNested(known: ColumnKind, value: unknown, column: string, depth = 0): ColumnKind {
+  const scalar = scalarKind(value)
+  if (scalar !== 'object') return commonKind(known, scalar, column)
+  const isList = Array.isArray(value) || types.isTypedArray(value) || types.isSet(value)
+  const isStruct = isRecord(value) && !hasToJson(value)
+  const of = isList ? 'list' : isStruct ? 'struct' : types.isMap(value) ? 'map' : undefined
+  if (of === undefined) return commonKind(known, 'object', column)
+  const kind = known ?? { of, children: new Map<string, ColumnKind>() }
+  if (typeof kind === 'string' || kind.of !== of) return commonKind(kind, 'object', column)
+  if (depth === NESTED.depthMax) throw tooComplex(column, `nested deeper than ${depth}, or cyclic`, 'JSON')
+  const { children } = kind
+  const add = (name: string, child: unknown): void => {
+    const before = children.get(name)
+    const after = withNested(before ?? null, child, column, depth + 1)
+    if (after !== before) setChild(children, name, after, column)
+  }
+  if (value instanceof Float32Array || value instanceof Float16Array)
+    children.set('item', commonKind(children.get('item') ?? null, 'float', column))
+  else if (isList) for (const item of value) add('item', item)
+  else if (isStruct) for (const name of Object.keys(value)) add(name, value[name])
+  else if (types.isMap(value))
+    for (const [key, entry] of value) {
+      add('key', key)
+      add('value', entry)
+    }
+  return kind
+}
+
+/** On a conflict the first kind wins, and the writer rejects the value that does not fit. It may change `known`. */
+export function commonKind(known: ColumnKind, kind: ColumnKind, column: string): ColumnKind {
+  if (known === null || kind === null || known === kind) return known ?? kind
+  if (typeof known === 'object' && typeof kind === 'object' && known.of === kind.of)
+    for (const [name, child] of kind.children)
+      setChild(known.children, name, commonKind(known.children.get(name) ?? null, child, column), column)
+  if (known === 'text') return kind === 'string' ? kind : 'object'
+  if (known === 'whole' && kind === 'bigint') return kind
+  const isNumber = (each: ColumnKind): boolean => each === 'whole' || each === 'number' || each === 'float'
+  return isNumber(known) && isNumber(kind) ? 'number' : known
+}
+
+function setChild(children: Map<string, ColumnKind>, name: string, kind: ColumnKind, column: string): void {
+  if (children.set(name, kind).size > NESTED.fieldsMax)
+    throw tooComplex(column, `with more than ${NESTED.fieldsMax} different keys`, 'MAP(VARCHAR, …)')
+}
+
+function tooComplex(column: string, what: string, type: string): TypeError {
+  return new TypeError(
+    `column "${column}" has objects ${what}, so no struct is inferred: declare it, as in { types: { ${column}: '${type}' } }`,
+  )
+}
+
+/** Whether a kind still lacks a value, at any depth. */
+export function isOpen(kind: ColumnKind): boolean {
+  if (kind === null || typeof kind === 'string') return kind === null
+  return kind.children.size === 0 || kind.children.values().some(isOpen)
+}
+
+/** Without values, a column is text. Parquet has no struct without fields, so that is JSON. */
+export function typeOfKind(kind: ColumnKind): string {
+  if (kind === null || typeof kind === 'string') return TYPES[kind ?? 'string']
+  // Only the `Date`s of a column that is not nested can change their type with the time zone of a query.
+  const typeOf = (name: string): string => {
+    const child = kind.children.get(name) ?? null
+    return child === 'date' ? 'TIMESTAMPTZ' : typeOfKind(child)
+  }
+  if (kind.of === 'list') return `${typeOf('item')}[]`
+  if (kind.of === 'map') return `MAP(${typeOf('key')}, ${typeOf('value')})`
+  const names = [...kind.children.keys()]
+  return names.length === 0 ? 'JSON' : structType(names.map(name => [name, typeOf(name)]))
+}

@@ -1,0 +1,122 @@
+import type { ColumnChunk, ColumnMetaData, PageHeader } from 'hyparquet'
+import { ByteWriter } from 'hyparquet-writer'
+import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
+import { writeRleBitPackedHybrid } from 'hyparquet-writer/src/encoding.js'
+import type { LeafColumn } from './leaf-column.ts'
+import { dictionaryOf, statisticsOf, valueOffsets } from './leaf-summary.ts'
+
+/** Readers hold a page of each column in memory. One ends at the first row boundary after this size. */
+const PAGE_BYTES = 1 << 20
+
+export interface Compression {
+  codec: ColumnMetaData['codec']
+  compress: (page: Uint8Array) => Uint8Array
+}
+
+/** Levels and values [start, end) of a leaf. */
+interface Page {
+  levels: [start: number, end: number]
+  values: [start: number, end: number]
+}
+
+/** Appends a leaf to a file as one column chunk: a dictionary if that saves space, and data pages of version 1. */
+export function writeChunk(
+  file: ByteWriter,
+  leaf: LeafColumn,
+  { codec, compress }: Compression,
+): ColumnChunk {
+  const { element, path, definitionMax, repetitionMax } = leaf.place
+  const offsets = valueOffsets(leaf)
+  const dictionary = element.type === 'BOOLEAN' ? undefined : dictionaryOf(leaf, offsets, PAGE_BYTES)
+  const encoding = dictionary === undefined ? 'PLAIN' : 'RLE_DICTIONARY'
+  const valueBytes = (start: number, end: number): Uint8Array =>
+    leaf.bytes.subarray(offsets[start], offsets[end])
+  const start = file.offset
+  const page = new ByteWriter()
+  let savedBytes = 0
+  const endPage = (header: Omit<PageHeader, 'uncompressed_page_size' | 'compressed_page_size'>): void => {
+    const stored = compress(page.getBytes())
+    writePageHeader(file, {
+      ...header,
+      uncompressed_page_size: page.index,
+      compressed_page_size: stored.length,
+    })
+    file.appendBytes(stored)
+    savedBytes += page.index - stored.length
+    page.index = 0
+  }
+  if (dictionary !== undefined) {
+    for (const value of dictionary.entries) page.appendBytes(valueBytes(value, value + 1))
+    const header = { num_values: dictionary.entries.length, encoding: 'PLAIN' } as const
+    endPage({ type: 'DICTIONARY_PAGE', dictionary_page_header: header })
+  }
+  const dataStart = file.offset
+  for (const { levels, values } of pagesOf(leaf, offsets)) {
+    if (repetitionMax > 0) writeLevels(page, leaf.repetitions.subarray(...levels), repetitionMax)
+    writeLevels(page, leaf.definitions.subarray(...levels), definitionMax)
+    if (dictionary !== undefined) {
+      const width = bitWidth(dictionary.entries.length - 1)
+      page.appendUint8(width)
+      writeRleBitPackedHybrid(page, dictionary.indexes.subarray(...values), width)
+    } else
+      page.appendBytes(element.type === 'BOOLEAN' ? bitsOf(valueBytes(...values)) : valueBytes(...values))
+    endPage({
+      type: 'DATA_PAGE',
+      data_page_header: {
+        num_values: levels[1] - levels[0],
+        encoding,
+        definition_level_encoding: 'RLE',
+        repetition_level_encoding: 'RLE',
+      },
+    })
+  }
+  return {
+    file_offset: BigInt(start),
+    meta_data: {
+      type: element.type!,
+      encodings: [...new Set(['PLAIN', 'RLE', encoding] as const)],
+      path_in_schema: path,
+      codec,
+      num_values: BigInt(leaf.levels),
+      total_compressed_size: BigInt(file.offset - start),
+      total_uncompressed_size: BigInt(file.offset - start + savedBytes),
+      data_page_offset: BigInt(dataStart),
+      ...(dictionary !== undefined && { dictionary_page_offset: BigInt(start) }),
+      statistics: statisticsOf(leaf, offsets, dictionary?.entries),
+    },
+  }
+}
+
+function pagesOf(
+  { place, definitions, repetitions, levels, values }: LeafColumn,
+  offsets: Uint32Array,
+): Page[] {
+  const pages: Page[] = []
+  let first = { level: 0, value: 0 }
+  for (let level = 0, value = 0; offsets[values]! > PAGE_BYTES && level < levels; level++) {
+    if (repetitions[level] === 0 && offsets[value]! - offsets[first.value]! >= PAGE_BYTES) {
+      pages.push({ levels: [first.level, level], values: [first.value, value] })
+      first = { level, value }
+    }
+    if (definitions[level] === place.definitionMax) value++
+  }
+  return [...pages, { levels: [first.level, levels], values: [first.value, values] }]
+}
+
+/** Levels are preceded by their size. */
+function writeLevels(page: ByteWriter, levels: Uint32Array, max: number): void {
+  const at = page.index
+  page.appendUint32(0)
+  const sizeBytes = writeRleBitPackedHybrid(page, levels, bitWidth(max))
+  page.view.setUint32(at, sizeBytes, true)
+}
+
+function bitWidth(max: number): number {
+  return Math.max(1, 32 - Math.clz32(max))
+}
+
+function bitsOf(booleans: Uint8Array): Uint8Array {
+  const bits = new Uint8Array(Math.ceil(booleans.length / 8))
+  for (let i = 0; i < booleans.length; i++) bits[i >> 3]! |= booleans[i]! << (i & 7)
+  return bits
+}

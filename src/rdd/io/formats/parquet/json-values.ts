@@ -1,0 +1,64 @@
+import type { StreamContext } from '../../../task/stream-step.ts'
+import { jsonText, textOf } from '../json-text.ts'
+
+/** Objects in a column of the type JSON. While rows wait for their schema, the text stands in for the object. */
+
+/** The default operator name in messages. */
+export const OPERATOR = 'saveAsParquet'
+
+export type Warner = Pick<StreamContext, 'warn'>
+
+/** Marks a value that is already serialized as JSON. */
+const JSON_TEXT = '\0json'
+
+interface Written {
+  [JSON_TEXT]: string
+  /** For a typed array, the list type that could store it. */
+  list?: string
+}
+
+/** Converts a value so that it survives the row codec, without changing how a column that is not nested stores it. */
+export function parquetValue(value: unknown, column: string, operator: string = OPERATOR): unknown {
+  if (value === null || isWritten(value)) return value
+  // A generator may reuse these for its next row.
+  if (value instanceof Date) return new Date(value)
+  if (value instanceof Uint8Array) return new Uint8Array(value)
+  if (typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'symbol') return value
+  const text = textOf(value)
+  if (text !== undefined) return text
+  const list = listTypeOf(value)
+  return {
+    [JSON_TEXT]: jsonText(value, operator, [column]),
+    ...(list !== undefined && { list }),
+  } satisfies Written
+}
+
+/** The JSON of what `parquetValue` made of an object; undefined for other values. */
+export function writtenText(value: unknown): string | undefined {
+  return isWritten(value) ? value[JSON_TEXT] : undefined
+}
+
+function isWritten(value: unknown): value is Written {
+  return typeof value === 'object' && value !== null && JSON_TEXT in value
+}
+
+export function warnOfTypedArray(column: string, value: unknown, task: Warner): void {
+  const list = listTypeOf(value)
+  if (list === undefined) return
+  task.warn(
+    `typed arrays in ${column}`,
+    `column "${column}" has typed arrays, which are stored as JSON text: a Float32Array then takes about 4.5 times ` +
+      `its size. To store lists, pass { types: { ${column}: '${list}' } } or { nested: true }`,
+  )
+}
+
+/** Undefined unless the value is a typed array other than bytes. */
+export function listTypeOf(value: unknown): string | undefined {
+  if (isWritten(value)) return value.list
+  if (!ArrayBuffer.isView(value) || value instanceof Uint8Array || value instanceof DataView) return undefined
+  if (value instanceof Float64Array) return 'DOUBLE[]'
+  if (value instanceof Float32Array || value instanceof Float16Array) return 'FLOAT[]'
+  const isWide =
+    value instanceof Uint32Array || value instanceof BigInt64Array || value instanceof BigUint64Array
+  return isWide ? 'BIGINT[]' : 'INTEGER[]'
+}

@@ -1,0 +1,224 @@
+import type { SchemaElement } from 'hyparquet'
+import { textOf } from '../json-text.ts'
+import type { LeafColumn } from './leaf-column.ts'
+import type { LeafType, ScalarType } from './parquet-types.ts'
+
+/** How the values of a scalar type are stored. */
+export interface LeafEncoder {
+  element: Omit<SchemaElement, 'name'>
+  /** Adds a value that is not null. Returns false, and adds nothing, if the type would change it. */
+  put: (leaf: LeafColumn, value: unknown) => boolean
+}
+
+const DAY_MS = 86_400_000
+const UUID = /^[\da-f]{8}-?(?:[\da-f]{4}-?){3}[\da-f]{12}$/i
+/** ISO 8601, and the form in which SQL prints times. */
+const TIME =
+  /^(?<day>\d{4}-\d\d-\d\d)(?:[T ](?<minute>\d\d:\d\d)(?::(?<second>\d\d)(?:\.(?<fraction>\d{1,6})0*)?)?(?:Z|(?<sign>[+-])(?<offset>\d\d(?::?\d\d){0,2}))?)?$/
+const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?$/i
+/** Decimals of up to 15 digits round-trip through a double. */
+const EXACT_BELOW = 1e15
+/** The rounding error that arithmetic may have left in a number, as for writes to tables: 0.1 + 0.2 is 0.3. */
+const TOLERANCE = 2e-15
+
+const SCALARS: Record<ScalarType, LeafEncoder> = {
+  BOOLEAN: {
+    element: { type: 'BOOLEAN' },
+    put(leaf, value) {
+      if (typeof value !== 'boolean') return false
+      const at = leaf.reserve(1)
+      leaf.bytes[at] = value ? 1 : 0
+      return true
+    },
+  },
+  TINYINT: integers(8, { type: 'INT32', converted_type: 'INT_8' }),
+  SMALLINT: integers(16, { type: 'INT32', converted_type: 'INT_16' }),
+  INT32: integers(32, { type: 'INT32' }),
+  INT64: {
+    element: { type: 'INT64' },
+    put(leaf, value) {
+      const isNumber = typeof value === 'number' && Number.isSafeInteger(value)
+      if (!isNumber && (typeof value !== 'bigint' || BigInt.asIntN(64, value) !== value)) return false
+      leaf.addInt64(value)
+      return true
+    },
+  },
+  FLOAT: {
+    element: { type: 'FLOAT' },
+    put(leaf, value) {
+      const number = numberOf(value)
+      if (number === undefined) return false
+      // A column that is not nested has always stored such numbers as Infinity.
+      const overflows = Number.isFinite(number) && !Number.isFinite(Math.fround(number))
+      if (overflows && leaf.place.path.length > 1) return false
+      const at = leaf.reserve(4)
+      leaf.view.setFloat32(at, number, true)
+      return true
+    },
+  },
+  DOUBLE: {
+    element: { type: 'DOUBLE' },
+    put(leaf, value) {
+      const number = numberOf(value)
+      if (number === undefined) return false
+      const at = leaf.reserve(8)
+      leaf.view.setFloat64(at, number, true)
+      return true
+    },
+  },
+  STRING: { element: { type: 'BYTE_ARRAY', converted_type: 'UTF8' }, put: putText },
+  /** It is given JSON text. Many readers know only the converted type. */
+  JSON: {
+    element: { type: 'BYTE_ARRAY', converted_type: 'JSON', logical_type: { type: 'JSON' } },
+    put: putText,
+  },
+  BYTE_ARRAY: {
+    element: { type: 'BYTE_ARRAY' },
+    put(leaf, value) {
+      if (value instanceof Uint8Array) leaf.addBytes(value)
+      return value instanceof Uint8Array
+    },
+  },
+  DATE: {
+    element: { type: 'INT32', converted_type: 'DATE', logical_type: { type: 'DATE' } },
+    put(leaf, value) {
+      const days = millisecondsOf(value) / DAY_MS
+      if (Number.isInteger(days)) leaf.addInt32(days)
+      return Number.isInteger(days)
+    },
+  },
+  TIMESTAMP: {
+    element: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
+    put(leaf, value) {
+      const ms = millisecondsOf(value)
+      if (!Number.isNaN(ms)) leaf.addInt64(ms)
+      return !Number.isNaN(ms)
+    },
+  },
+  TIMESTAMPTZ: microseconds(true),
+  TIMESTAMP_NTZ: microseconds(false),
+  UUID: {
+    element: { type: 'FIXED_LEN_BYTE_ARRAY', type_length: 16, logical_type: { type: 'UUID' } },
+    put(leaf, value) {
+      const isText = typeof value === 'string' && UUID.test(value)
+      const bytes = isText ? Buffer.from(value.replaceAll('-', ''), 'hex') : value
+      if (!(bytes instanceof Uint8Array) || bytes.length !== 16) return false
+      const at = leaf.reserve(16)
+      leaf.bytes.set(bytes, at)
+      return true
+    },
+  },
+}
+
+export function encoderOf(type: LeafType): LeafEncoder {
+  return type.kind === 'scalar' ? SCALARS[type.name] : decimals(type)
+}
+
+function putText(leaf: LeafColumn, value: unknown): boolean {
+  const text = textOf(value)
+  if (text !== undefined) leaf.addText(text)
+  return text !== undefined
+}
+
+function numberOf(value: unknown): number | undefined {
+  if (typeof value === 'number') return value
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : undefined
+}
+
+function integers(bits: number, element: LeafEncoder['element']): LeafEncoder {
+  const unused = 32 - bits
+  return {
+    element,
+    put(leaf, value) {
+      const number = numberOf(value)
+      if (number === undefined || (number << unused) >> unused !== number) return false
+      leaf.addInt32(number)
+      return true
+    },
+  }
+}
+
+function microseconds(isAdjustedToUTC: boolean): LeafEncoder {
+  return {
+    element: {
+      type: 'INT64',
+      ...(isAdjustedToUTC && { converted_type: 'TIMESTAMP_MICROS' }),
+      logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC },
+    },
+    put(leaf, value) {
+      const { ms, micros } = value instanceof Date ? { ms: value.getTime(), micros: 0 } : parseTime(value)
+      if (Number.isNaN(ms)) return false
+      const total = 1_000 * ms + micros
+      leaf.addInt64(Math.abs(total) < 2 ** 52 ? total : 1_000n * BigInt(ms) + BigInt(micros))
+      return true
+    },
+  }
+}
+
+/** NaN unless the value is a time in whole milliseconds. */
+function millisecondsOf(value: unknown): number {
+  if (value instanceof Date) return value.getTime()
+  const { ms, micros } = parseTime(value)
+  return micros === 0 ? ms : NaN
+}
+
+/** A time without an offset is in UTC. `ms` is NaN unless the value is the text of a time that exists. */
+function parseTime(value: unknown): { ms: number; micros: number } {
+  const parts = TIME.exec(textOf(value) ?? '')?.groups ?? {}
+  const { day, minute = '00:00', second = '00', fraction = '', sign = '+', offset = '' } = parts
+  const whole = `${day}T${minute}:${second}.000Z`
+  const date = new Date(whole)
+  // Date reads February 30 as a day in March.
+  if (date.toJSON() !== whole) return { ms: NaN, micros: 0 }
+  const [hours = 0, minutes = 0, seconds = 0] = offset.match(/\d\d/g)?.map(Number) ?? []
+  const offsetMs = Number(`${sign}1000`) * (3_600 * hours + 60 * minutes + seconds)
+  const micros = Number(fraction.padEnd(6, '0'))
+  return { ms: date.getTime() - offsetMs + Math.floor(micros / 1_000), micros: micros % 1_000 }
+}
+
+/** The physical types are those that Spark and DuckDB choose. */
+function decimals({ precision, scale }: LeafType & { kind: 'decimal' }): LeafEncoder {
+  const type = precision <= 9 ? 'INT32' : precision <= 18 ? 'INT64' : 'FIXED_LEN_BYTE_ARRAY'
+  const limit = 10n ** BigInt(precision)
+  return {
+    element: {
+      type,
+      ...(type === 'FIXED_LEN_BYTE_ARRAY' && { type_length: 16 }),
+      converted_type: 'DECIMAL',
+      precision,
+      scale,
+      logical_type: { type: 'DECIMAL', precision, scale },
+    },
+    put(leaf, value) {
+      const digits = unscaled(value, scale)
+      if (digits === undefined || digits >= limit || -digits >= limit) return false
+      if (type === 'INT32') leaf.addInt32(Number(digits))
+      else if (type === 'INT64') leaf.addInt64(digits)
+      else {
+        const at = leaf.reserve(16)
+        leaf.view.setBigInt64(at, BigInt(digits) >> 64n)
+        leaf.view.setBigUint64(at + 8, BigInt.asUintN(64, BigInt(digits)))
+      }
+      return true
+    },
+  }
+}
+
+/** The value times 10^scale. Undefined unless that is an integer. */
+function unscaled(value: unknown, scale: number): number | bigint | undefined {
+  if (typeof value === 'number') {
+    const scaled = value * 10 ** scale
+    const whole = Math.round(scaled)
+    if (Math.abs(whole) < EXACT_BELOW)
+      return Math.abs(scaled - whole) <= TOLERANCE * Math.abs(scaled) ? whole : undefined
+  }
+  // The shortest text of a number is the decimal that was meant: 19.99, not 19.989999999999998.
+  const isNumeric = typeof value === 'number' || typeof value === 'bigint'
+  const text = isNumeric ? String(Number.isInteger(value) ? BigInt(value) : value) : textOf(value)
+  const [match, sign = '', whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text ?? '') ?? []
+  if (match === undefined) return undefined
+  const digits = BigInt(sign + whole + fraction)
+  const shift = BigInt(scale + Number(exponent) - fraction.length)
+  if (shift >= 0n) return digits * 10n ** shift
+  return digits % 10n ** -shift === 0n ? digits / 10n ** -shift : undefined
+}

@@ -1,0 +1,132 @@
+import type { ColumnMetaData, SchemaElement } from 'hyparquet'
+import type { LeafColumn } from './leaf-column.ts'
+
+/** The dictionary and the statistics of a leaf. Both are computed from its bytes, so that 0 and −0 stay apart. */
+
+type Statistics = NonNullable<ColumnMetaData['statistics']>
+
+export interface Dictionary {
+  /** For each entry, the number of the first value that equals it. */
+  entries: Uint32Array
+  /** For each value, its entry. */
+  indexes: Uint32Array
+}
+
+/** Value i is bytes [offsets[i], offsets[i + 1]). */
+export function valueOffsets({ place, view, values, length }: LeafColumn): Uint32Array {
+  const offsets = new Uint32Array(values + 1)
+  const width = place.element.type === 'BYTE_ARRAY' ? 0 : length / values
+  for (let i = 0, at = 0; i < values; i++) offsets[i + 1] = at += width || 4 + view.getUint32(at, true)
+  return offsets
+}
+
+/** Undefined if over half of the values are distinct, or they take more than `bytesMax`. Values have at least four bytes. */
+export function dictionaryOf(
+  { view, values }: LeafColumn,
+  offsets: Uint32Array,
+  bytesMax: number,
+): Dictionary | undefined {
+  const entries = new Uint32Array(Math.min(values >> 1, bytesMax >> 2))
+  if (entries.length === 0) return undefined
+  const indexes = new Uint32Array(values)
+  // Open addressing. A slot has its entry plus 1, and at least half are free.
+  const shift = Math.clz32(2 * entries.length)
+  const slots = new Uint32Array(2 ** (32 - shift))
+  let count = 0
+  let sizeBytes = 0
+  for (let value = 0; value < values; value++) {
+    const start = offsets[value]!
+    const length = offsets[value + 1]! - start
+    let slot = hashOf(view, start, length) >>> shift
+    while (slots[slot] !== 0 && !areEqual(view, offsets[entries[slots[slot]! - 1]!]!, start, length))
+      slot = (slot + 1) & (slots.length - 1)
+    if (slots[slot] === 0) {
+      sizeBytes += length
+      if (count === entries.length || sizeBytes > bytesMax) return undefined
+      entries[count] = value
+      slots[slot] = ++count
+    }
+    indexes[value] = slots[slot]! - 1
+  }
+  return { entries: entries.subarray(0, count), indexes }
+}
+
+/** Reads four bytes at a time. The last four may overlap those before. */
+function hashOf(view: DataView, start: number, length: number): number {
+  const last = start + length - 4
+  let hash = view.getInt32(last, true)
+  for (let at = start; at < last; at += 4)
+    hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) ^ view.getInt32(at, true)
+  return Math.imul(hash ^ (hash >>> 15), 0x9e3779b1)
+}
+
+/** Values of different lengths differ in their first four bytes. */
+function areEqual(view: DataView, left: number, right: number, length: number): boolean {
+  const last = length - 4
+  for (let at = 0; at < last; at += 4)
+    if (view.getInt32(left + at, true) !== view.getInt32(right + at, true)) return false
+  return view.getInt32(left + last, true) === view.getInt32(right + last, true)
+}
+
+/** @param distinct If known, the numbers of the distinct values. */
+export function statisticsOf(leaf: LeafColumn, offsets: Uint32Array, distinct?: Uint32Array): Statistics {
+  const { element } = leaf.place
+  const nulls = { null_count: BigInt(leaf.levels - leaf.values) }
+  if (leaf.values === 0 || element.converted_type === 'JSON') return nulls
+  const count = distinct?.length ?? leaf.values
+  const read = numberReader(element, leaf.view)
+  if (read === undefined) return { ...nulls, ...byteBounds(leaf, offsets, count, distinct) }
+  let min = read(0)
+  let max = min
+  for (let i = 0; i < count; i++) {
+    const value = read(offsets[distinct?.[i] ?? i]!)
+    // Readers disagree on where NaN sorts, so no bounds would be safe.
+    if (Number.isNaN(value)) return nulls
+    if (value < min) min = value
+    if (value > max) max = value
+  }
+  // The standard requires these signs of zero.
+  return { ...nulls, min_value: min === 0 ? -0 : min, max_value: max === 0 ? 0 : max }
+}
+
+/** Undefined for values that are ordered as bytes. The library takes decimals as unscaled bigints. */
+function numberReader(
+  { type, converted_type: converted }: SchemaElement,
+  view: DataView,
+): ((at: number) => number | bigint) | undefined {
+  const isDecimal = converted === 'DECIMAL'
+  if (type === 'BOOLEAN') return at => view.getUint8(at)
+  if (type === 'FLOAT') return at => view.getFloat32(at, true)
+  if (type === 'DOUBLE') return at => view.getFloat64(at, true)
+  if (type === 'INT64') return at => view.getBigInt64(at, true)
+  if (type === 'INT32')
+    return isDecimal ? at => BigInt(view.getInt32(at, true)) : at => view.getInt32(at, true)
+  return isDecimal ? at => (view.getBigInt64(at) << 64n) | view.getBigUint64(at + 8) : undefined
+}
+
+function byteBounds(
+  { place, bytes }: LeafColumn,
+  offsets: Uint32Array,
+  count: number,
+  distinct: Uint32Array | undefined,
+): Statistics {
+  const prefixBytes = place.element.type === 'BYTE_ARRAY' ? 4 : 0
+  const isBefore = (left: number, right: number): boolean => {
+    let a = offsets[left]! + prefixBytes
+    let b = offsets[right]! + prefixBytes
+    const leftEnd = offsets[left + 1]!
+    const rightEnd = offsets[right + 1]!
+    for (; a < leftEnd && b < rightEnd; a++, b++) if (bytes[a] !== bytes[b]) return bytes[a]! < bytes[b]!
+    return b < rightEnd
+  }
+  let min = 0
+  let max = 0
+  for (let i = 1; i < count; i++) {
+    const value = distinct?.[i] ?? i
+    if (isBefore(value, min)) min = value
+    else if (isBefore(max, value)) max = value
+  }
+  const copy = (value: number): Uint8Array =>
+    new Uint8Array(bytes.subarray(offsets[value]! + prefixBytes, offsets[value + 1]))
+  return { min_value: copy(min), max_value: copy(max) }
+}

@@ -1,0 +1,66 @@
+import { abbreviate } from '../../../task/failed-element.ts'
+import type { Mismatch } from './column-writers.ts'
+import { listTypeOf, OPERATOR, writtenText } from './json-values.ts'
+import { isNestedType, type ColumnTypes } from './parquet-types.ts'
+
+/** The call that writes the rows. */
+export interface RowTarget {
+  operator: string
+  columns: ColumnTypes
+  /** The option by which this call declares types. */
+  option: 'columns' | 'types'
+}
+
+/** Explains a row that does not fit, with the column, the value and a remedy. */
+export function rowError({ value, path, field, message }: Mismatch, target: RowTarget): TypeError {
+  const { operator, columns } = target
+  const [column, ...inside] = path
+  if (column === undefined)
+    return new TypeError(
+      field === undefined
+        ? `${operator}(): rows must be objects, their columns by name; of pairs map(([key, value]) => ({ key, value })) makes them`
+        : `${operator}(): a row has a column "${field}" that the first rows have not: declare its type, ${example(target, field, 'VARCHAR')}`,
+    )
+  const type = columns[column] ?? ''
+  const steps = inside.map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
+  const remedy = `name a type that holds all values, ${example(target, column, suggestedType(type, value))}`
+  const isInferred = target.option === 'types'
+  const reason = !isNestedType(type) ? remedy : isInferred ? `${message}; ${remedy}` : message
+  return new TypeError(
+    `${operator}(): column "${column}" is ${type} but a row has ${described(value)} ${steps === '' ? 'in it' : `at ${column}${steps}`}: ${reason}`,
+  )
+}
+
+function example({ operator, option }: RowTarget, column: string | number, type: string): string {
+  const declared = `${option}: { ${column}: '${type}'${option === 'columns' ? ', …' : ''} }`
+  if (operator === 'sql') return `{ rows, ${declared} }`
+  return `${operator}(${operator === OPERATOR ? 'path' : 'name'}, { ${declared} })`
+}
+
+/** JSON accepts mixed values. */
+function suggestedType(type: string, value: unknown): string {
+  if (isNestedType(type)) return 'JSON'
+  const isNumeric = /INT|FLOAT|DOUBLE|DECIMAL/i.test(type)
+  if (isNumeric && typeof value === 'number') return 'DOUBLE'
+  if (isNumeric && typeof value === 'bigint')
+    return BigInt.asIntN(64, value) === value ? 'BIGINT' : 'DECIMAL(38,0)'
+  if (/^DATE/i.test(type) && value instanceof Date) return 'TIMESTAMP'
+  return listTypeOf(value) ?? 'JSON'
+}
+
+function described(value: unknown): string {
+  switch (typeof value) {
+    case 'string':
+      return `the text ${JSON.stringify(value.slice(0, 40))}`
+    case 'object':
+      if (value instanceof Date)
+        return Number.isNaN(value.getTime()) ? 'an invalid date' : `the date ${value.toISOString()}`
+      return `${Array.isArray(value) ? 'an array' : 'an object'}, ${writtenText(value)?.slice(0, 80) ?? abbreviate(value)},`
+    case 'number':
+    case 'bigint':
+    case 'boolean':
+      return `the ${typeof value} ${value}`
+    default:
+      return `a ${typeof value}`
+  }
+}

@@ -1,0 +1,199 @@
+import { expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+/** Declared, inferred and surviving types of the rows of an RDD. */
+
+const STOCK = `create table stock as select 1 n, date '2025-01-02' d, 1.10::decimal(9,2) price, ['a'] tags,
+  map {1: 'x'} as names, timestamp '2025-01-02 03:04:05' seen`
+const STOCK_TYPES = ['INTEGER', 'DATE', 'DECIMAL(9,2)', 'VARCHAR[]', 'MAP(INTEGER, VARCHAR)', 'TIMESTAMP']
+
+function local() {
+  const warnings: string[] = []
+  const mesh = createLocal({ onWarning: warning => warnings.push(warning) })
+  const typesOf = async (from: string, options = {}) =>
+    (await mesh.sql(`from ${from}`, options).columns()).map(({ type }) => type)
+  return { mesh, warnings, typesOf }
+}
+
+test('types survive operators that choose or move rows, but not map', async () => {
+  const { mesh, warnings, typesOf } = local()
+  await mesh.execute(STOCK)
+  const stock = mesh.table<{ n: number }>('stock')
+  const moved = stock
+    .filter(row => row.n > 0)
+    .sample(false, 1)
+    .sortBy(row => row.n)
+    .repartition(2)
+    .union(stock)
+    .distinct()
+    .coalesce(1)
+  await moved.saveAsTable('copy')
+  expect(await typesOf('copy')).toEqual(STOCK_TYPES)
+  expect(await mesh.table('copy').collect()).toEqual(await stock.collect())
+  await stock.filter(row => row.n > 5).saveAsParquet('/none')
+  expect(await typesOf(`'/none'`)).toEqual(STOCK_TYPES)
+  expect(await typesOf('t', { tables: { t: stock.filter(() => true) } })).toEqual(STOCK_TYPES)
+  expect(warnings).toEqual([])
+  expect(await typesOf('t', { tables: { t: stock.map(({ n }) => ({ n })) } })).toEqual(['DOUBLE'])
+})
+
+test('the types of Parquet files and Delta tables survive parquet()', async () => {
+  const { mesh, typesOf } = local()
+  await mesh.execute(STOCK)
+  await mesh.table('stock').saveAsParquet('/files')
+  for (const path of ['/files', '/tables/stock']) {
+    await mesh.parquet(path).repartition(2).saveAsParquet('/out', { overwrite: true })
+    expect(await typesOf(`'/out'`)).toEqual(STOCK_TYPES)
+  }
+})
+
+test('a union with untyped rows infers, and names the columns that lose their type', async () => {
+  const { mesh, warnings, typesOf } = local()
+  const all = mesh.sql(`select 1 n, 'a' s`).union(mesh.parallelize([{ n: 1.5, s: 'b' }]))
+  await all.saveAsParquet('/out')
+  expect(await typesOf(`'/out'`)).toEqual(['DOUBLE', 'VARCHAR'])
+  await all.saveAsParquet('/declared', { types: { n: 'FLOAT' } })
+  expect(warnings).toEqual([expect.stringMatching(/^union\(\): column "n" is INTEGER/)])
+})
+
+test('an append keeps the types that inference gave to the existing files', async () => {
+  const { mesh, warnings, typesOf } = local()
+  await mesh.parallelize([{ n: 1, tags: ['a'] }], 1).saveAsParquet('/out')
+  await mesh
+    .sql(`select 2 n, ['b'] tags`)
+    .filter(() => true)
+    .saveAsParquet('/out', { mode: 'append' })
+  expect(await typesOf(`'/out'`)).toEqual(['DOUBLE', 'JSON'])
+  expect(warnings).toEqual([])
+})
+
+test('lists that are appended to a text column of a table are JSON, as those before', async () => {
+  const { mesh } = local()
+  await mesh.parallelize([{ tags: ['a b'] }]).saveAsTable('posts', { nested: false })
+  await mesh.parallelize([{ tags: ['c'] }]).saveAsTable('posts', { mode: 'append', nested: true })
+  expect(await mesh.sql('from posts order by 1').collect()).toEqual([{ tags: '["a b"]' }, { tags: '["c"]' }])
+})
+
+test.each([
+  ['sampled', false],
+  ['cached', true],
+])('types declares some columns, and the others are inferred: %s', async (_, isMapped) => {
+  const { mesh, warnings, typesOf } = local()
+  const given = mesh.parallelize([{ id: 7, name: 'a', day: '2025-01-02', fee: 0.1 + 0.2 }], 2)
+  const rows = isMapped ? given.map(row => row) : given
+  const types = { id: 'BIGINT', day: 'DATE', fee: 'DECIMAL(9,2)' } as const
+  await rows.saveAsTable('t', { types })
+  expect(await typesOf('t')).toEqual(['BIGINT', 'VARCHAR', 'DATE', 'DECIMAL(9,2)'])
+  const csv = mesh.sql('from r', { tables: { r: { rows, types } } }).bytes('csv')
+  expect(Buffer.concat(await Array.fromAsync(csv)).toString()).toBe('id,name,day,fee\n7,a,2025-01-02,0.30\n')
+  await rows.saveAsParquet('/days', { types, partitionBy: 'day' })
+  expect(mesh.files.list('/days')).toContainEqual(expect.stringContaining('/day=2025-01-02/'))
+  expect(warnings).toEqual([])
+  await rows.saveAsParquet('/typo', { types: { idd: 'BIGINT' } })
+  expect(warnings).toEqual([expect.stringContaining('"idd", which no row has')])
+})
+
+test.each([
+  ['BIGINT', 1.5],
+  ['TINYINT', 128],
+  ['DATE', '2025-02-30'],
+  ['DATE', new Date(1)],
+  ['DECIMAL(4,2)', 100],
+  ['DECIMAL(4,2)', '1.005'],
+  ['DECIMAL(38,0)', NaN],
+  ['TIMESTAMP', '2025-01-02 03:04:05.000001'],
+  ['TIMESTAMPTZ', '2025-01-02 03:04:05.0000001'],
+  ['MAP(INTEGER, VARCHAR)', { a: 'b' }],
+] as const)('a value that does not fit %s is an error with its column: %j', async (type, x) => {
+  const saved = local()
+    .mesh.parallelize([{ x }])
+    .saveAsTable('t', { types: { x: type } })
+  await expect(saved).rejects.toThrow(`column "x" is ${type} but a row has`)
+})
+
+test.each([
+  [{ types: { x: 'DECIMAL(39,0)' } }, '1 to 38 digits'],
+  [{ types: { x: 'INTERVAL' } }, 'expected one of'],
+  [{ types: ['x'] }, 'types are given by column'],
+  [{ types: {}, columns: {} }, 'pass only one'],
+  [{ nested: 'yes' }, 'nested is true or false'],
+])('%j is refused before a task runs', async (options, message) => {
+  const { mesh } = local()
+  await expect(mesh.parallelize([{ x: 1 }]).saveAsParquet('/out', options as {})).rejects.toThrow(message)
+  expect(mesh.runner.tasksRun.size).toBe(0)
+})
+
+test.each([false, true])('nested infers lists, structs and maps from all partitions: %s', async isMapped => {
+  const { mesh, warnings, typesOf } = local()
+  const given = mesh.parallelize<object>(
+    [
+      { tags: [], geo: { country: 'DE' }, vector: Float32Array.of(1), none: {} },
+      { tags: ['a', 'b'], geo: { seen: [new Date(0)] }, counts: new Map([['a', 1n]]) },
+    ],
+    2,
+  )
+  await (isMapped ? given.map(row => row) : given).saveAsTable('posts', { nested: true })
+  expect(await typesOf('posts')).toEqual([
+    'VARCHAR[]',
+    'STRUCT(country VARCHAR, seen TIMESTAMP WITH TIME ZONE[])',
+    'FLOAT[]',
+    'VARCHAR',
+    'MAP(VARCHAR, BIGINT)',
+  ])
+  expect(await mesh.sql(`select len(tags) n from posts where geo.country = 'DE'`).collect()).toEqual([
+    { n: 0n },
+  ])
+  expect(warnings).toEqual([])
+})
+
+test('nested refuses cycles, keys that are data, and mixed values', async () => {
+  const { mesh } = local()
+  const save = (make: (n: number) => unknown) =>
+    mesh
+      .range(0, 1_001, 1, 2)
+      .map(n => ({ x: make(n) }))
+      .saveAsParquet('/out', { nested: true })
+  await expect(save(n => ({ [`k${n}`]: 1 }))).rejects.toThrow(/"x" .* different keys.*MAP/)
+  await expect(save(n => [n, 'a'])).rejects.toThrow(/at x\[1\].*types: \{ x: 'JSON' \}/)
+  const cyclic = () => {
+    const list: unknown[] = []
+    return list.push(list) && list
+  }
+  await expect(save(cyclic)).rejects.toThrow(/"x" .* cyclic/)
+})
+
+test('JSON text gets one warning where it enters a query or a table', async () => {
+  const { mesh, warnings } = local()
+  const rows = mesh.parallelize([{ tags: ['a', 'b'] }], 2)
+  await rows.saveAsParquet('/out')
+  await rows.saveAsTable('quiet', { nested: false })
+  await rows.saveAsTable('declared', { types: { tags: 'JSON' } })
+  expect(warnings).toEqual([])
+  await rows.saveAsTable('posts')
+  expect(await mesh.sql('select len(tags) n from t', { tables: { t: rows } }).first()).toEqual({ n: 9n })
+  expect(warnings).toEqual([
+    expect.stringMatching(/"tags".*\{ nested: true \}/),
+    expect.stringMatching(/^table t .*"tags".*\{ rows, nested: true \}/),
+  ])
+})
+
+test('the string of toJSON is text without quotes', async () => {
+  const { mesh, warnings } = local()
+  const rows = mesh.range(0, 1, 1, 1).map(() => {
+    const fee = { toJSON: () => '1.1' }
+    return { text: fee, exact: fee, inner: [fee] }
+  })
+  await rows.saveAsTable('fees', { types: { exact: 'DECIMAL(30,2)' }, nested: true })
+  expect(await mesh.table('fees').collect()).toEqual([{ text: '1.1', exact: 1.1, inner: ['1.1'] }])
+  expect(warnings).toEqual([])
+})
+
+test('an empty save without columns writes no file that other engines cannot read', async () => {
+  const { mesh } = local()
+  await mesh
+    .range(0, 2, 1, 2)
+    .flatMap(() => [])
+    .saveAsParquet('/out')
+  expect(mesh.files.list('/out')).toEqual(['/out/_SUCCESS'])
+  expect(await mesh.parquet('/out').collect()).toEqual([])
+})
