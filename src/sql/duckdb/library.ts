@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
 import type * as DuckDB from '@duckdb/node-api'
 import { ShoalError } from '../../base/errors.ts'
 import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
@@ -6,6 +7,7 @@ import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
 export type Library = typeof DuckDB
 
 const require = createRequire(import.meta.url)
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /** The version of DuckDB that is installed beside Shoal, such as '1.5.6', found without loading it. */
 export function duckdbVersion(): string | undefined {
@@ -33,7 +35,9 @@ export function loadLibrary(wanted?: string): Library {
     )
   }
   try {
-    return require('@duckdb/node-api') as Library
+    const library = require('@duckdb/node-api') as Library
+    keepByteOrderMarks()
+    return library
   } catch (cause) {
     const where = wanted === undefined ? 'on this machine' : 'on the peers'
     throw new ShoalError(
@@ -43,4 +47,10 @@ export function loadLibrary(wanted?: string): Library {
       { cause },
     )
   }
+}
+
+/** The library's own decoder drops U+FEFF from the start of every string. A release without this file still works. */
+function keepByteOrderMarks(): void {
+  const path = join(dirname(require.resolve(DUCKDB_PACKAGE)), 'vectors', 'dataAccessors.js')
+  Object.assign(require.cache[path]?.exports ?? {}, { textDecoder: UTF8 })
 }
