@@ -18,6 +18,7 @@ const PARQUET = {
   folderColumns: true,
   integers: true,
   decimals: true,
+  dates: true,
   binary: true,
   version: true,
 } satisfies OptionNames<ParquetOptions>

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import type * as DuckDB from '@duckdb/node-api'
+import type * as Bindings from '@duckdb/node-bindings'
 import { ShoalError } from '../../base/errors.ts'
 import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
 
@@ -53,4 +54,9 @@ export function loadLibrary(wanted?: string): Library {
 function keepByteOrderMarks(): void {
   const path = join(dirname(require.resolve(DUCKDB_PACKAGE)), 'vectors', 'dataAccessors.js')
   Object.assign(require.cache[path]?.exports ?? {}, { textDecoder: UTF8 })
+}
+
+/** DuckDB's C API. It is resolved from the library, whose handles another installed copy would not accept. */
+export function loadBindings(): typeof Bindings {
+  return createRequire(require.resolve(DUCKDB_PACKAGE))('@duckdb/node-bindings') as typeof Bindings
 }

@@ -1,9 +1,13 @@
-import type { DuckDBDecimalValue, DuckDBValue } from '@duckdb/node-api'
+import type { DuckDBDecimalValue, DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import { millisecondsFor, type ToMilliseconds } from '../../rdd/io/formats/stored-values.ts'
 import type { Column, RowOptions } from '../../rdd/plan/fragment.ts'
+import { objectBuilder } from '../../rows/codec/row-builder.ts'
 import type { Database } from '../duckdb/database.ts'
-import type { Library } from '../duckdb/library.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { loadBindings, type Library } from '../duckdb/library.ts'
 import { sqlFailed } from '../duckdb/sql-errors.ts'
 import { identifier, renamed } from '../duckdb/sql-text.ts'
+import { vectorValues } from './vector-values.ts'
 
 /** The JavaScript type of a column's non-null values. */
 export type ValueKind = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes' | 'array' | 'object'
@@ -31,22 +35,31 @@ export async function* rowsOf(
   sql: string,
   columns: readonly Column[],
   options: RowOptions,
-): AsyncGenerator<object[], void> {
+  host: Pick<FragmentHost, 'warn'>,
+): AsyncGenerator<unknown[], void> {
   const items = columns.map(({ name, type }) => {
     const fetched = fetchedType(type, options)
     return identifier(name) + (fetched === type ? '' : `::${fetched}`)
   })
-  const converters = columns.map(({ name }) => converter(database.library, name, options))
-  // Spreading a template creates own properties, even one named __proto__.
-  const blank: Record<string, unknown> = Object.fromEntries(columns.map(({ name }) => [name, null]))
+  const names = columns.map(({ name }) => name)
+  const api = loadBindings()
+  const duckdb = database.library
+  const converters = names.map(name => converter(duckdb, name, options, millisecondsFor(name, options, host)))
+  const build = objectBuilder(names, 'sql')
+  let types: DuckDBType[] | undefined
   for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
-    const rows = Array.from({ length: chunk.rowCount }, () => ({ ...blank }))
-    for (const [index, { name }] of columns.entries()) {
-      const vector = chunk.getColumnVector(index)
-      const convert = converters[index]!
-      for (let row = 0; row < rows.length; row++) rows[row]![name] = convert(vector.getItem(row))
-    }
-    yield rows
+    const rows = Array.from({ length: chunk.rowCount }, (_, row) => row)
+    types ??= names.map((_, index) => chunk.getColumnVector(index).type)
+    const values = types.map((type, index) => {
+      const handle = api.data_chunk_get_vector(chunk.chunk, index)
+      return vectorValues(
+        { duckdb, api, convert: converters[index]! },
+        { handle, type, size: rows.length },
+        rows,
+      )
+    })
+    // This last use keeps the chunk, which owns the vectors' memory, from being collected while they are read.
+    yield build(values, chunk.rowCount)
   }
 }
 
@@ -64,7 +77,12 @@ function fetchedType(type: string, options: RowOptions): string {
 
 const DAY_MS = 86_400_000
 
-function converter(duckdb: Library, column: string, options: RowOptions): (value: DuckDBValue) => unknown {
+function converter(
+  duckdb: Library,
+  column: string,
+  options: RowOptions,
+  toMs: ToMilliseconds,
+): (value: DuckDBValue) => unknown {
   const unfit = (value: DuckDBValue, holder: string, advice: string): never => {
     throw sqlFailed(`column "${column}" has ${String(value)}, which no ${holder} holds exactly; ${advice}`)
   }
@@ -80,7 +98,7 @@ function converter(duckdb: Library, column: string, options: RowOptions): (value
       return (
         numberOf(value) ?? unfit(value, 'number', `read it with { decimals: 'string' }, or cast it to DOUBLE`)
       )
-    const ms = options.dates === 'string' ? undefined : millisecondsOf(duckdb, value)
+    const ms = options.dates === 'string' ? undefined : millisecondsOf(duckdb, value, toMs)
     if (ms !== undefined) {
       const date = new Date(ms)
       return Number.isNaN(date.getTime()) ? unfit(value, 'Date', `read it with { dates: 'string' }`) : date
@@ -102,13 +120,12 @@ function converter(duckdb: Library, column: string, options: RowOptions): (value
 }
 
 /** Epoch milliseconds, rounded down. Undefined unless the value is a date or timestamp. */
-function millisecondsOf(duckdb: Library, value: DuckDBValue): number | undefined {
-  const floor = (count: bigint, perMs: bigint): number => Number(count / perMs) - (count % perMs < 0n ? 1 : 0)
+function millisecondsOf(duckdb: Library, value: DuckDBValue, toMs: ToMilliseconds): number | undefined {
   if (value instanceof duckdb.DuckDBDateValue) return value.days * DAY_MS
   if (value instanceof duckdb.DuckDBTimestampValue || value instanceof duckdb.DuckDBTimestampTZValue)
-    return floor(value.micros, 1_000n)
+    return toMs(value.micros, 1_000n)
   if (value instanceof duckdb.DuckDBTimestampNanosecondsValue)
-    return value.isFinite ? floor(value.nanos, 1_000_000n) : NaN
+    return value.isFinite ? toMs(value.nanos, 1_000_000n) : NaN
   if (value instanceof duckdb.DuckDBTimestampMillisecondsValue) return Number(value.millis)
   return value instanceof duckdb.DuckDBTimestampSecondsValue ? Number(value.seconds) * 1_000 : undefined
 }

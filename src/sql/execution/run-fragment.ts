@@ -70,7 +70,7 @@ async function* outputOf(
 ): AsyncGenerator<readonly unknown[], void> {
   switch (output.kind) {
     case 'rows':
-      return yield* rowsOf(database, sql, columns, output.options)
+      return yield* rowsOf(database, sql, columns, output.options, host)
     case 'columns':
       yield await database.describe(`FROM (${sql})`)
       return

@@ -15,7 +15,10 @@ export interface RowOptions {
   integers?: 'bigint' | 'number'
   /** 'string' gives all digits. @default 'number', which fails, naming the column, where it would change a digit */
   decimals?: 'number' | 'string'
-  /** Dates and timestamps: 'string' gives DuckDB's text, with all digits. @default 'date', to the millisecond */
+  /**
+   * Dates and timestamps: 'string' gives DuckDB's text, with all digits, and 'date' rounds down to the millisecond.
+   * @default as 'date', but with a warning if digits are lost
+   */
   dates?: 'date' | 'string'
   /** Every value is DuckDB's text of it, or null. @default false */
   asText?: boolean

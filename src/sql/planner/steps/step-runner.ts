@@ -101,7 +101,7 @@ export class StepRunner {
     this.reports.push(reportOf(step, this.#action.runsJobs))
     if (!this.#action.runsJobs) return undefined
     await this.#inspect?.(step)
-    const lineage = fragmentOf(step, { kind: 'rows', options: {} }, this.#settings)
+    const lineage = fragmentOf(step, { kind: 'rows', options: { dates: 'date' } }, this.#settings)
     const all = Array.from({ length: step.parts }, (_, part) => part)
     const rows = await this.#collect<Row>(lineage, all, lineage)
     lineage.step.rows = rows.length

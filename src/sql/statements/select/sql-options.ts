@@ -84,13 +84,14 @@ export function parametersOf({ values = [] }: QueryOptions): Map<string, SqlValu
   return new Map(entries)
 }
 
+/** `dates` gets no default, because an explicit 'date' accepts rounding without a warning. */
 export function rowOptionsOf({
   integers = 'bigint',
   decimals = 'number',
-  dates = 'date',
+  dates,
   asText = false,
 }: RowOptions): RowOptions {
-  return { integers, decimals, dates, asText }
+  return { integers, decimals, ...(dates !== undefined && { dates }), asText }
 }
 
 /** @throws SQL_INVALID naming each column that differs from what was declared */

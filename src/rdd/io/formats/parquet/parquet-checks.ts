@@ -8,7 +8,10 @@ import {
   type PageHeader,
 } from 'hyparquet'
 import { parquetHeader } from 'hyparquet/src/column.js'
+import { decompressPage } from 'hyparquet/src/datapage.js'
 import { markGeoColumns } from 'hyparquet/src/geoparquet.js'
+import { readVarInt } from 'hyparquet/src/thrift.js'
+import { snappyUncompressor } from 'hysnappy'
 
 /** Reads the footer, and checks the counts that the library trusts. @throws Error for damage */
 export async function checkedMetadata(file: AsyncBuffer, options: MetadataOptions): Promise<FileMetaData> {
@@ -78,4 +81,20 @@ function countsOf(header: PageHeader): unknown[] {
   const v2 = header.data_page_header_v2
   const levels = [v2?.definition_levels_byte_length, v2?.repetition_levels_byte_length]
   return [...sizes, ...levels, v2?.num_values, v2?.num_nulls, v2?.num_rows]
+}
+
+/** WebAssembly's memory never shrinks, so larger pages are decompressed in JavaScript. */
+const WASM_PAGE_BYTES_MAX = 2 ** 24
+
+/** Snappy in WebAssembly. It trusts the length in the data, and would return stale bytes for a shorter one. */
+export function checkedSnappy(): (bytes: Uint8Array, length: number) => Uint8Array {
+  let uncompress: ReturnType<typeof snappyUncompressor> | undefined
+  return (bytes, length) => {
+    if (length === 0 || length > WASM_PAGE_BYTES_MAX) return decompressPage(bytes, length, 'SNAPPY', {})
+    if (
+      readVarInt({ view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 }) !== length
+    )
+      throw new Error('a page has another length than its header says')
+    return (uncompress ??= snappyUncompressor())(bytes, length)
+  }
 }

@@ -1,12 +1,14 @@
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
-import type { AsyncBuffer, Compressors, RowGroup } from 'hyparquet'
+import type { AsyncBuffer, Compressors, DecodedArray, ParquetParsers, RowGroup } from 'hyparquet'
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { corruptFile } from '../../../../base/content/corrupt-file.ts'
+import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import type { CorruptFileOptions } from '../bad-record-options.ts'
 import { skipCorrupt } from '../corrupt-files.ts'
 import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
 import { parseJsonLine } from '../json-line.ts'
+import { millisecondsFor } from '../stored-values.ts'
 import { converterOf, ParquetValueError, storedSchema, type ParquetValueOptions } from './parquet-values.ts'
 import { fileRows, type TableRows } from './table-rows.ts'
 
@@ -61,6 +63,15 @@ const PARSERS = {
   jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && parseJsonLine(UTF8.decode(bytes)),
 }
 
+function parsersOf(column: string, options: ParquetOptions, input: FileInput): Partial<ParquetParsers> {
+  const toMs = millisecondsFor(column, options, input)
+  return {
+    ...PARSERS,
+    timestampFromMicroseconds: micros => new Date(toMs(micros, 1_000n)),
+    timestampFromNanoseconds: nanos => new Date(toMs(nanos, 1_000_000n)),
+  }
+}
+
 async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> {
   const hasLz4 = groups.some(({ columns }) =>
     columns.some(({ meta_data: meta }) => meta?.codec.startsWith('LZ4')),
@@ -69,6 +80,9 @@ async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> 
   const { decompressLz4, decompressLz4Raw } = await import('hyparquet-compressors')
   return { ...COMPRESSORS, LZ4: decompressLz4, LZ4_RAW: decompressLz4Raw }
 }
+
+/** Rows are built in batches, so that most are garbage before a collection would copy them. */
+const BATCH_ROWS = 2_048
 
 /**
  * Reads rows as objects. It has one row group in memory at a time, and of that only the columns that are wanted. A
@@ -82,13 +96,14 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
     const ofFolders = options.folderColumns === true && table === undefined ? folderColumns(path) : undefined
     const file = new ParquetFile(input)
     // Loaded lazily, because most jobs read no Parquet.
-    const { parquetReadObjects, parquetSchema } = await import('hyparquet')
-    const { checkedMetadata, checkPages } = await import('./parquet-checks.ts')
+    const { parquetSchema } = await import('hyparquet')
+    const { checkedMetadata, checkedSnappy, checkPages } = await import('./parquet-checks.ts')
+    const { groupColumns } = await import('./group-columns.ts')
     const metadata = await file.decode(() => checkedMetadata(file, { parsers: PARSERS }))
     const { children, groups, compressors, stored } = await file.decode(async () => ({
       children: parquetSchema(metadata).children,
       groups: groupsOf(metadata.row_groups, input),
-      compressors: await compressorsOf(metadata.row_groups),
+      compressors: { ...(await compressorsOf(metadata.row_groups)), SNAPPY: checkedSnappy() },
       stored: { ...metadata, schema: storedSchema(metadata.schema) },
     }))
     const names = children.map(({ element }) => element.name)
@@ -108,36 +123,38 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
       }),
     )
     const checksums = input.drops?.ignoresCorruptFiles === true
-    const rowsOf = async ({ group, rowStart, rowEnd }: PlacedGroup): Promise<unknown[]> => {
-      if (fitted?.columns.length === 0)
-        return Array.from({ length: rowEnd - rowStart }, () => fitted.rowOf({}))
+    const columnsOf = async ({
+      group,
+      rowStart,
+      rowEnd,
+    }: PlacedGroup): Promise<Map<string, DecodedArray>> => {
       const wanted = group.columns.flatMap(({ meta_data: meta }) =>
         meta === undefined || columns?.includes(meta.path_in_schema[0]!) === false ? [] : [meta],
       )
       file.check = (bytes, start) => checkPages(bytes, start, wanted, { checksums })
-      const rows = await parquetReadObjects({
-        file,
-        metadata: stored,
-        rowStart,
-        rowEnd,
-        compressors,
-        parsers: PARSERS,
-        utf8: binary === 'string',
-        ...(columns !== undefined && { columns: [...columns] }),
-      })
-      for (const { name, convert } of converters) for (const row of rows) row[name] = convert(row[name])
-      if (ofFolders !== undefined) for (const row of rows) Object.assign(row, ofFolders)
-      return fitted === undefined ? rows : rows.map(fitted.rowOf)
+      const reading = { file, metadata: stored, rowStart, rowEnd, compressors, utf8: binary === 'string' }
+      const values = await groupColumns({ ...reading, ...(columns && { columns: [...columns] }) }, name =>
+        parsersOf(name, options, input),
+      )
+      const count = rowEnd - rowStart
+      for (const { name, convert } of converters) values.set(name, Array.from(values.get(name)!, convert))
+      for (const [name, value] of Object.entries(ofFolders ?? {})) values.set(name, Array(count).fill(value))
+      return fitted?.fit(values, count) ?? values
     }
     for (const placed of groups) {
+      const count = placed.rowEnd - placed.rowStart
+      if (count === 0) continue
       input.hold(Number(placed.group.total_byte_size))
       // Other tasks read the later groups of a large file anyway, so damage costs only its own group.
-      yield await file
-        .decode(() => rowsOf(placed))
-        .catch((error: unknown) => {
-          skipCorrupt(input, error)
-          return []
-        })
+      const values = await file
+        .decode(() => columnsOf(placed))
+        .catch((error: unknown) => skipCorrupt(input, error))
+      if (values === undefined) continue
+      const build = objectBuilder([...values.keys()], 'parquet')
+      for (let row = 0; row < count; row += BATCH_ROWS) {
+        const batch = Array.from(values.values(), column => column.slice(row, row + BATCH_ROWS))
+        yield build(batch, Math.min(BATCH_ROWS, count - row))
+      }
     }
   }
 }

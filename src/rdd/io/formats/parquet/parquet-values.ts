@@ -8,6 +8,8 @@ export interface ParquetValueOptions {
    * be lost
    */
   decimals?: 'number' | 'string'
+  /** Timestamps are rounded down to the millisecond. 'date' accepts that without a warning. */
+  dates?: 'date'
   /** For binary columns that are not annotated as text: 'string' decodes them as UTF-8. @default 'bytes' */
   binary?: 'bytes' | 'string'
 }

@@ -1,3 +1,4 @@
+import type { DecodedArray } from 'hyparquet'
 import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet-values.ts'
 
 /**
@@ -22,11 +23,13 @@ export interface TableRows {
 }
 
 type Row = Record<string, unknown>
+type Columns = Map<string, DecodedArray>
 
 export interface FileRows {
   /** The columns to read from the file. */
   columns: string[]
-  rowOf: (stored: Row) => Row
+  /** The table's columns for `count` rows. */
+  fit: (stored: Columns, count: number) => Columns
 }
 
 /** @param names The columns of the file. @throws ParquetValueError */
@@ -37,22 +40,24 @@ export function fileRows(
   options: ParquetValueOptions,
 ): FileRows {
   const read: string[] = []
-  const makers = columns.map((column): [string, (stored: Row) => unknown] => {
+  const makers = columns.map((column): ((stored: Columns, length: number) => DecodedArray) => {
     const { name, shape, partition } = column
-    if (partition !== undefined) return [name, partitionValue(column, partitions[path]![partition]!, options)]
-    const own = storedName(names, name)
-    if (own === undefined) return [name, () => null]
+    const own = partition === undefined ? storedName(names, name) : undefined
+    if (own === undefined) {
+      const value = partitionValue(
+        column,
+        partition === undefined ? null : partitions[path]![partition]!,
+        options,
+      )
+      return (_, length) => Array.from({ length }, value)
+    }
     read.push(own)
     const fit = fitterOf(shape)
-    return [name, fit === undefined ? stored => stored[own] : stored => fit(stored[own])]
+    return stored => (fit === undefined ? stored.get(own)! : Array.from(stored.get(own)!, fit))
   })
   return {
     columns: read,
-    rowOf(stored) {
-      const row: Row = {}
-      for (const [name, make] of makers) row[name] = make(stored)
-      return row
-    },
+    fit: (stored, count) => new Map(columns.map(({ name }, index) => [name, makers[index]!(stored, count)])),
   }
 }
 

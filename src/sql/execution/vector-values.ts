@@ -1,0 +1,112 @@
+import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import type * as Bindings from '@duckdb/node-bindings'
+import { invariant } from '../../base/errors.ts'
+import { textDecoderOf } from '../../rdd/io/formats/stored-values.ts'
+import { objectBuilder } from '../../rows/codec/row-builder.ts'
+import type { Library } from '../duckdb/library.ts'
+
+/** Reads DuckDB's vectors in the layout of its C API. The library makes a native call for each long string. */
+
+export interface ColumnReader {
+  duckdb: Library
+  api: typeof Bindings
+  /** Converts the library's values to those of rows. */
+  convert: (value: DuckDBValue) => unknown
+}
+
+interface Vector {
+  handle: Bindings.Vector
+  type: DuckDBType
+  size: number
+}
+
+/** A string's entry is its length, then its bytes or a prefix and a pointer. A list's is its offset and length. */
+const ENTRY_BYTES = 16
+const INLINED_BYTES_MAX = 12
+/** Bounds the copy of adjacent strings. */
+const RUN_BYTES_MAX = 2 ** 20
+
+/** The values at the indices `rows`. Other entries and those of nulls may be uninitialized, so they are never read. */
+export function vectorValues(reader: ColumnReader, vector: Vector, rows: number[]): unknown[] {
+  if (rows.length === 0) return []
+  // The bindings return null for a vector without nulls.
+  const validity: Uint8Array | null = reader.api.vector_get_validity(
+    vector.handle,
+    Math.ceil(vector.size / 8),
+  )
+  if (validity === null) return validValues(reader, vector, rows)
+  const isValid = (row: number): boolean => (validity[row >> 3]! & (1 << (row & 7))) !== 0
+  const values = validValues(reader, vector, rows.filter(isValid))
+  let next = 0
+  return values.length === rows.length ? values : rows.map(row => (isValid(row) ? values[next++] : null))
+}
+
+function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows: number[]): unknown[] {
+  const { duckdb, api, convert } = reader
+  const entries = (): Uint32Array => {
+    const { buffer, byteOffset } = api.vector_get_data(handle, size * ENTRY_BYTES)
+    return new Uint32Array(buffer, byteOffset, 4 * size)
+  }
+  if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(api, entries(), rows)
+  if (type.typeId === duckdb.DuckDBTypeId.LIST) {
+    const child = {
+      handle: api.list_vector_get_child(handle),
+      type: type.valueType,
+      size: api.list_vector_get_size(handle),
+    }
+    return lists(entries(), rows, indices => vectorValues(reader, child, indices))
+  }
+  if (type.typeId === duckdb.DuckDBTypeId.STRUCT) {
+    const fields = type.entryTypes.map((field, index) =>
+      vectorValues(reader, { handle: api.struct_vector_get_child(handle, index), type: field, size }, rows),
+    )
+    return objectBuilder(type.entryNames, 'sql')(fields, rows.length)
+  }
+  const items = duckdb.DuckDBVector.create(handle, size, type)
+  return rows.map(row => convert(items.getItem(row)))
+}
+
+/** @param words Four for each entry. DuckDB runs only on little-endian machines. */
+function lists(words: Uint32Array, rows: number[], itemsAt: (indices: number[]) => unknown[]): unknown[] {
+  const indices: number[] = []
+  for (const row of rows)
+    for (let item = 0; item < words[4 * row + 2]!; item++) indices.push(words[4 * row]! + item)
+  const items = itemsAt(indices)
+  let next = 0
+  return rows.map(row => items.slice(next, (next += words[4 * row + 2]!)))
+}
+
+function strings(api: typeof Bindings, words: Uint32Array, rows: number[]): string[] {
+  const { buffer, byteOffset } = words
+  invariant(buffer instanceof ArrayBuffer, 'a vector is not in shared memory')
+  const inlined = textDecoderOf(words)
+  let run = { text: inlined, at: 0, bytes: 0 }
+  return rows.map((row, index) => {
+    const at = ENTRY_BYTES * row
+    const length = words[4 * row]!
+    if (length <= INLINED_BYTES_MAX) return inlined(at + 4, at + 4 + length)
+    if (run.at === run.bytes) {
+      const bytes = runBytes(words, rows, index)
+      run = {
+        text: textDecoderOf(api.get_data_from_pointer(buffer, byteOffset + at + 8, bytes)),
+        at: 0,
+        bytes,
+      }
+    }
+    return run.text(run.at, (run.at += length))
+  })
+}
+
+/** The total length of the long strings from `rows[first]` on that are adjacent in memory. One call fetches them. */
+function runBytes(words: Uint32Array, rows: number[], first: number): number {
+  const start = 4 * rows[first]!
+  let bytes = 0
+  for (let index = first; index < rows.length && bytes < RUN_BYTES_MAX; index++) {
+    const at = 4 * rows[index]!
+    if (words[at]! <= INLINED_BYTES_MAX) continue
+    // The halves are compared separately, because a pointer may exceed 2^53.
+    if (words[at + 2] !== words[start + 2]! + bytes || words[at + 3] !== words[start + 3]) break
+    bytes += words[at]!
+  }
+  return bytes
+}

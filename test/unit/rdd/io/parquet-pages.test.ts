@@ -1,0 +1,81 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, expect, test } from 'vitest'
+import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import { Duck } from '../../../support/sql/duckdb.ts'
+
+const duck = await Duck.open()
+afterAll(() => duck[Symbol.asyncDispose]())
+
+/** Has the result of the query in `/f.parquet`. */
+async function meshWith(query: string, options = 'format parquet') {
+  const path = duck.newPath('.parquet')
+  await duck.query(`copy (${query}) to '${path}' (${options})`)
+  const warnings: string[] = []
+  const files = { '/f.parquet': readFileSync(path) }
+  return Object.assign(createLocal({ files, onWarning: text => warnings.push(text) }), { warnings })
+}
+
+test.each(['compression snappy', 'compression zstd, dictionary_size_limit 0', 'parquet_version v2'])(
+  'columns with no, some and only nulls are read across row groups and batches, with %s',
+  async options => {
+    const values = [
+      `repeat(['a', 'ü', '東', '🐟', chr(65279)][1 + i % 5], i % 17)`,
+      `repeat('x', i % 15) || i`,
+      `'constant'`,
+      'i',
+      'i / 7',
+      'i % 3 = 0',
+      'make_timestamp((i - 99) * 1000000007000)',
+      `[{s: 'tag ' || i, n: nullif(i % 3, 0)}, null][:i % 3]`,
+    ]
+    const items = values.flatMap((value, index) => [
+      `${value} a${index}`,
+      `case when hash(i, ${index}) % 3 = 0 and i > 2500 then ${value} end b${index}`,
+    ])
+    const query = `select ${items.join()} from range(6500) t(i)`
+    await using mesh = await meshWith(query, `${options}, row_group_size 4096`)
+    expect(await mesh.parquet('/f.parquet').collect()).toEqual(await duck.query(query))
+  },
+)
+
+test('names of columns stay text', async () => {
+  const names = ['constructor', '"};throw 1//', '\\', '\n\u2028', '${0}`', 'a.b']
+  const items = names.map((name, index) => `${index} as "${name.replaceAll('"', '""')}"`)
+  await using mesh = await meshWith(`select ${items.join()}`)
+  expect(Object.entries(await mesh.parquet<object>('/f.parquet').first())).toEqual(
+    names.map((name, index) => [name, index]),
+  )
+})
+
+test.each(['parquet', 'sql'])(
+  '%s() rounds times down, and warns once of each column that loses digits',
+  async reader => {
+    const time = `'1969-12-31 23:59:59.9985'`
+    await using mesh = await meshWith(
+      `select ${time}::timestamp micros, ${time}::timestamp_ns nanos, [{t: ${time}::timestamptz}] nested,
+      timestamp '1969-12-31 23:59:59.998' whole from range(5000)`,
+      'row_group_size 2048',
+    )
+    const read = (options: { dates?: 'date' }) =>
+      (reader === 'sql'
+        ? mesh.sql(`from '/f.parquet'`, options)
+        : mesh.parquet('/f.parquet', options)
+      ).collect()
+    const t = new Date(-2)
+    const row = { micros: t, nanos: t, nested: [{ t }], whole: t }
+    expect((await read({ dates: 'date' }))[0]).toEqual(row)
+    expect(mesh.warnings).toEqual([])
+    expect((await read({}))[0]).toEqual(row)
+    const named = mesh.warnings.map(text => /column "(\w+)" has timestamps/.exec(text)?.[1])
+    expect(named).toEqual(['micros', 'nanos', 'nested'])
+  },
+)
+
+test('a Snappy page that is shorter than its header says is refused', () => {
+  const uncompress = checkedSnappy()
+  const literal = Uint8Array.of(2, 4, 7, 8)
+  expect(uncompress(literal, 2)).toEqual(Uint8Array.of(7, 8))
+  expect(() => uncompress(literal, 3)).toThrow('another length')
+  expect(() => uncompress(literal.with(0, 3), 3)).toThrow('premature end')
+})
