@@ -47,7 +47,7 @@ export async function preview(path: string, resolver: FileResolver, signal: Abor
   const warnings: string[] = []
   const table = await tableAt(path, resolver, text => warnings.push(text), signal)
   const { scan } = table
-  const columns = table.columns.slice(0, COLUMNS)
+  const columns = table.columns.slice(0, COLUMNS).map(({ name, type }) => ({ name, type }))
   let isTruncated = firstPieces(table).length < startingPieces(table).length
   const host = hostOf(scan, resolver, () => (isTruncated = true), signal)
   const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(

@@ -1,4 +1,4 @@
-import type { GivenColumn, TableFiles } from '../delta/write/table-layout.ts'
+import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
@@ -28,8 +28,7 @@ export const deltaTableSink: TableSink = {
 type WriteOptions = TableWrite & ActionOptions & { replication?: number }
 
 /** Rows with known columns. */
-interface OpenRows extends Disposable {
-  columns: readonly GivenColumn[]
+interface OpenRows extends GivenRows, Disposable {
   /** The rows have already updated their accumulators. */
   isCounted: boolean
   /** Returns a lineage whose elements are the contents of the data files. */
@@ -43,6 +42,7 @@ export function queryRows(ready: (action: ActionContext) => Promise<SqlQuery>): 
     const query = await ready(action)
     return {
       columns: await query.columns(action),
+      isZoned: query.isZoned,
       isCounted: false,
       lineageOf: files => deferred([], 'sql', probe => query.files(files, false, probe)),
       [Symbol.dispose]() {},
@@ -67,6 +67,7 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
         ...column,
         isNumber: rows.isInferred && column.type === 'DOUBLE',
       })),
+      isZoned: false,
       isCounted: rows.isCached,
       lineageOf: files => source!.files(files),
       [Symbol.dispose]: () => held.dispose(),
@@ -113,6 +114,7 @@ export async function writeToTable(
     let { isCounted } = rows
     return {
       columns: rows.columns,
+      isZoned: rows.isZoned,
       async save(files, directory, prefix) {
         const dataset = { environment, lineage: rows.lineageOf(files) }
         const sink = deltaSink(files.partitionBy, prefix)

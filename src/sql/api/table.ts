@@ -102,7 +102,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   /** The column names and types, in order. Does not run the query. */
   async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
-    return structuredClone(await (await this.#query.get(options)).columns(action))
+    return (await (await this.#query.get(options)).columns(action)).map(({ name, type }) => ({ name, type }))
   }
 
   /** The output of `explain` as data. */

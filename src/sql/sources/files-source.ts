@@ -38,6 +38,8 @@ export interface NamedFiles {
 export interface TableLookup extends AbortOptions {
   resolver: FileResolver
   database: Database
+  /** The query's time zone is not UTC, so instants are read as TIMESTAMPTZ. */
+  isZoned?: boolean
   /** Sends a warning to the requester. */
   warn: (message: string) => void
 }
@@ -58,7 +60,7 @@ const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
   const { paths, format, version, options = new Map<string, string>() } = named
-  const { resolver, database, signal } = lookup
+  const { resolver, signal } = lookup
   for (const path of paths) refuseScheme(path)
   const expected = format ?? formatByName(shownPath(paths[0] ?? ''))
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
@@ -73,11 +75,7 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
       ? await tableOrFiles(resolver, paths, { version, mustBeTable, signal, invalid: sqlInvalid }, resolve)
       : await resolve()
   if (!Array.isArray(found))
-    return await deltaSource(
-      { snapshot: found, isLatest: version === undefined, resolver },
-      options,
-      database,
-    )
+    return await deltaSource({ snapshot: found, isLatest: version === undefined, resolver }, options, lookup)
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const relation = await storedTable(found, plain, directories, lookup)
   return { columns: async () => relation.columns, relation: async () => ({ relation, steps: [] }) }
@@ -91,7 +89,7 @@ async function storedTable(
   listed: FoundFile[],
   { paths, ...named }: NamedFiles & { format?: Scan['format'] | 'xlsx' },
   directories: Lister | undefined,
-  { resolver, database, signal, warn }: TableLookup,
+  { resolver, database, signal, warn, isZoned = false }: TableLookup,
 ): Promise<StoredTable> {
   const shown = paths.map(shownPath)
   if (listed.length === 0)
@@ -108,12 +106,13 @@ async function storedTable(
       {
         ...inspectedFiles(found, resolver, { signal }),
         database,
+        isZoned,
         options: await readerOptions(options, database),
       },
       format,
     )
   const key = createHash('sha256')
-    .update(JSON.stringify([found, format, [...options]]))
+    .update(JSON.stringify([found, format, [...options], isZoned]))
     .digest('hex')
   // The cache key does not include parameter values.
   const isCacheable = !options.values().some(sql => sql.includes('getvariable'))

@@ -1,4 +1,4 @@
-import type { Column } from '../../rdd/plan/fragment.ts'
+import type { SourceColumn } from '../duckdb/instants.ts'
 import type { Relation } from '../planner/steps/relation.ts'
 import type { ActionContext } from '../planner/steps/step-runner.ts'
 import type { SqlStep } from '../planner/steps/step.ts'
@@ -7,7 +7,7 @@ import type { Expression } from '../parser/tree.ts'
 
 /** A table that a query can read. Its schema is known before its rows are computed. */
 export interface TableSource {
-  columns(action: ActionContext): Promise<Column[]>
+  columns(action: ActionContext): Promise<SourceColumn[]>
   relation(action: ActionContext): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
   /**
    * Data skipping: the table without the files that cannot match all conditions, which use unqualified column names.

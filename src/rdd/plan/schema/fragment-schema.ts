@@ -73,6 +73,8 @@ export const reading = z.object({
   options: texts,
   /** Further arguments for the first range of a file. */
   headOptions: texts,
+  /** Parquet: the folded names of TIMESTAMP columns that are read as instants in UTC. Since plan version 3. */
+  instants: texts.exactOptional(),
   /** JSON: the keys were inferred from a sample. */
   mayHaveMore: z.boolean().exactOptional(),
   /** CSV. An empty string means none. */

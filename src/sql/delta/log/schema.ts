@@ -34,6 +34,8 @@ const PRIMITIVES = new Map([
   ['void', 'INTEGER'],
 ])
 const DECIMAL_DIGITS_MAX = 38
+/** The metadata key that marks a `timestamp_ntz` column that holds instants, as their time in UTC. */
+export const INSTANT = 'shoal.instant'
 
 const deltaType: z.ZodType<DeltaType> = z.lazy(() =>
   z.union([
@@ -69,6 +71,10 @@ export function fieldsOf(table: string, schemaString: string): Field[] {
   } catch (error) {
     throw badContent(table, 'the schema in its Delta log is malformed', error)
   }
+}
+
+export function isInstant({ type, metadata }: Field): boolean {
+  return type === 'timestamp_ntz' && metadata[INSTANT] === true
 }
 
 /** Undefined for other types. */

@@ -10,7 +10,7 @@ import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
 import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
 import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
 import { rowTypeOf } from '../../duckdb/sql-types.ts'
-import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
+import { duckTypeOf, isInstant, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
@@ -56,7 +56,12 @@ export function parquetSource(
     const all =
       fields === undefined
         ? await typesOfFiles(lineage.marks.files ?? [], resolver, { signal })
-        : Object.fromEntries(fields.map(({ name, type }) => [name, rowTypeOf(duckTypeOf(type))]))
+        : Object.fromEntries(
+            fields.map(field => [
+              field.name,
+              isInstant(field) ? 'TIMESTAMP' : rowTypeOf(duckTypeOf(field.type)),
+            ]),
+          )
     const isRead = (name: string, type: string): boolean =>
       options.columns?.includes(name) !== false && !(options.binary === 'string' && /\bBLOB\b/.test(type))
     return Object.fromEntries(Object.entries(all).filter(([name, type]) => isRead(name, type)))

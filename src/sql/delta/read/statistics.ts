@@ -1,5 +1,5 @@
 import type { Add } from '../log/actions.ts'
-import { decimalOf, type Field } from '../log/schema.ts'
+import { decimalOf, INSTANT, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
 
 /** Per-file min/max statistics for data skipping. Writers round and truncate them, so the bounds are widened. */
@@ -50,7 +50,9 @@ export function textKey(text: string): string {
   return Buffer.from(text).toString('latin1')
 }
 
-function columnStatistics({ name, type }: Field, { stats }: Add): ColumnStatistics {
+function columnStatistics({ name, type: read, metadata }: Field, { stats }: Add): ColumnStatistics {
+  // Instants are stored without a zone, however they are read.
+  const type = read === 'timestamp' && metadata[INSTANT] === true ? 'timestamp_ntz' : read
   if (typeof type !== 'string') return { hasNoNulls: false, hasOnlyNulls: false }
   const all = parsed(stats)
   const nulls = member(member(all, 'nullCount'), name)

@@ -2,8 +2,9 @@ import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
-import { duckTypeOf, fieldNamed, type Field } from '../log/schema.ts'
+import { duckTypeOf, fieldNamed, INSTANT, isInstant, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
+import { atUtc, type SourceColumn } from '../../duckdb/instants.ts'
 import { schemaFor } from './delta-types.ts'
 import { checkedCast } from './checked-cast.ts'
 import { partitionText } from './partition-values.ts'
@@ -26,9 +27,16 @@ export interface TableFiles {
   select(sql: string): string
 }
 
-export interface GivenColumn extends Column {
+export interface GivenColumn extends SourceColumn {
   /** The values are JavaScript numbers, so integers convert to text without `.0`. */
   isNumber?: boolean
+}
+
+export interface GivenRows {
+  /** Empty for a dataset without rows. */
+  columns: readonly GivenColumn[]
+  /** They are computed in another time zone than UTC. */
+  isZoned: boolean
 }
 
 /** By name, by position, or to the listed columns in turn. The table's other columns get NULL. */
@@ -40,11 +48,12 @@ export function schemaOf({ fields, metadata }: Snapshot): TableSchema {
 
 /** The schema of a table that these columns define. @throws SQL_INVALID */
 export function newSchema(
-  columns: readonly Column[],
+  columns: readonly GivenColumn[],
   partitionBy: readonly string[],
   notNull: readonly string[],
 ): TableSchema {
   const fields = schemaFor(columns)
+  for (const [at, field] of fields.entries()) if (columns[at]!.isInstant) field.metadata[INSTANT] = true
   for (const name of notNull) named(fields, name, 'the query').nullable = false
   const partitionFields = partitionBy.map(name =>
     named(fields, name, 'cannot partition the table: the query'),
@@ -62,7 +71,7 @@ export function newSchema(
 export function tableFiles(
   table: string,
   { fields, partitionFields }: TableSchema,
-  columns: readonly GivenColumn[],
+  { columns, isZoned }: GivenRows,
   match: ColumnMatch,
 ): TableFiles {
   const targets = targetsOf(table, fields, columns, match)
@@ -74,12 +83,7 @@ export function tableFiles(
     if (at < 0 && !field.nullable)
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
-    const { type, isNumber = false } = columns[at]!
-    const value =
-      isNumber && field.type === 'string'
-        ? checkedCast(`regexp_replace(__c${at}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
-        : checkedCast(`__c${at}`, type, field)
-    return `${value} AS ${identifier(field.name)}`
+    return `${storedValue(`__c${at}`, columns[at]!, field, isZoned)} AS ${identifier(field.name)}`
   })
   const items = [
     ...stored.map(({ name }) => identifier(name)),
@@ -96,6 +100,13 @@ export function tableFiles(
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
   }
+}
+
+function storedValue(value: string, { type, isNumber }: GivenColumn, field: Field, isZoned: boolean): string {
+  if (isZoned && isInstant(field)) return atUtc(checkedCast(value, type, { ...field, type: 'timestamp' }))
+  if (isNumber && field.type === 'string')
+    return checkedCast(`regexp_replace(${value}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
+  return checkedCast(value, type, field)
 }
 
 /** The field of each column. */

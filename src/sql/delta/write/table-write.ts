@@ -20,7 +20,7 @@ import {
   schemaOf,
   tableFiles,
   type ColumnMatch,
-  type GivenColumn,
+  type GivenRows,
   type TableFiles,
   type TableSchema,
 } from './table-layout.ts'
@@ -47,9 +47,7 @@ export interface WrittenTable {
   rowCount: number
 }
 
-export interface TableRows extends Disposable {
-  /** Empty for a dataset without rows. */
-  columns: readonly GivenColumn[]
+export interface TableRows extends GivenRows, Disposable {
   /** Runs a job that saves the files below `prefix` in a new directory. @returns the tables that it has read */
   save(files: TableFiles, directory: string, prefix: string): Promise<TableVersion[]>
 }
@@ -151,7 +149,7 @@ async function writeOnce(
   const isDefining = base === undefined || (mode === 'overwrite' && columns.length > 0)
   const schema = isDefining ? newSchema(columns, partitionBy, notNull) : schemaOf(base)
   const layout =
-    columns.length === 0 ? undefined : tableFiles(path, schema, columns, isDefining ? 'position' : match)
+    columns.length === 0 ? undefined : tableFiles(path, schema, rows, isDefining ? 'position' : match)
   const id = randomUUID()
   using staged = new StagedWrite(files, id, options)
   const read = layout === undefined ? [] : await rows.save(layout, staged.directory, staged.prefix)

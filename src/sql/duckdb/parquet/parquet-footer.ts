@@ -1,6 +1,7 @@
 import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
+import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
 
 /** Bytes [start, end). */
@@ -39,6 +40,13 @@ export interface RowGroup extends Extent {
   encoded: Uint8Array
 }
 
+interface SchemaElement {
+  name: string
+  children: number
+  convertedType?: number
+  hasLogicalType?: boolean
+}
+
 export const PARQUET_MAGIC = Buffer.from('PAR1')
 /** The footer's length and the magic. */
 const TAIL_BYTES = 8
@@ -49,8 +57,10 @@ const FOOTER_BYTES_MAX = 256 * 2 ** 20
 const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
 /** Field ids from parquet.thrift. */
-const FILE = { schema: 2, rows: 3, rowGroups: 4 } as const
-const ELEMENT = { name: 4, children: 5 } as const
+const FILE = { schema: 2, rows: 3, rowGroups: 4, metadata: 5 } as const
+const ELEMENT = { name: 4, children: 5, convertedType: 6, logicalType: 10 } as const
+const KEY = 1
+const TIMESTAMP_MILLIS = 9
 export const GROUP = { chunks: 1, rows: 3 } as const
 export const CHUNK_METADATA = 3
 export const METADATA = {
@@ -77,6 +87,8 @@ export class ParquetFooter {
   groups: RowGroup[] = []
   /** The raw footer, without the trailing length and magic. */
   readonly bytes: Buffer
+  /** The columns that its key-value metadata marks as instants. */
+  marked: string[] = []
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
 
@@ -96,7 +108,7 @@ export class ParquetFooter {
           .list(() => rowGroup(reader, bytes, keepsBloomFilters))
           .filter(({ rows }) => rows > 0)
         this.#groupsAt = { start, end: reader.at }
-      }
+      } else if (field === FILE.metadata) this.marked = reader.list(() => markedColumn(reader)).flat()
     })
     if (this.#rowsAt.end === 0 || this.#groupsAt.start < this.#rowsAt.end)
       throw new RangeError('it has no row groups')
@@ -143,23 +155,37 @@ export class ParquetFooter {
 
   /** The names of the top-level columns. */
   names(): string[] {
+    return this.#columns().map(({ name }) => name)
+  }
+
+  /** The columns of `Date` values. Shoal writes them without a logical type, and marks those that DuckDB writes. */
+  instants(): string[] {
+    const own = this.#columns().filter(
+      each => each.convertedType === TIMESTAMP_MILLIS && !each.hasLogicalType,
+    )
+    return [...own.map(({ name }) => name), ...this.marked]
+  }
+
+  #columns(): SchemaElement[] {
     const reader = new ThriftReader(Buffer.from(this.schema, 'latin1'))
     const elements = reader.list(() => {
-      const element = { name: '', children: 0 }
+      const element: SchemaElement = { name: '', children: 0 }
       reader.struct(field => {
         if (field === ELEMENT.name) element.name = reader.binary().toString()
         else if (field === ELEMENT.children) element.children = reader.integer()
+        else if (field === ELEMENT.convertedType) element.convertedType = reader.integer()
+        else if (field === ELEMENT.logicalType) element.hasLogicalType = true
       })
       return element
     })
-    const names: string[] = []
+    const columns: SchemaElement[] = []
     let below = 0
-    for (const { name, children } of elements.slice(1)) {
-      if (below === 0) names.push(name)
+    for (const element of elements.slice(1)) {
+      if (below === 0) columns.push(element)
       else below--
-      below += children
+      below += element.children
     }
-    return names
+    return columns
   }
 
   /** The footer, length and magic for a file with only these row groups, at their original offsets. */
@@ -177,6 +203,12 @@ export class ParquetFooter {
     tail.writeUInt32LE(tail.length - TAIL_BYTES, tail.length - TAIL_BYTES)
     return tail
   }
+}
+
+function markedColumn(reader: ThriftReader): string[] {
+  let key = ''
+  reader.struct(field => field === KEY && (key = reader.binary().toString()))
+  return key.startsWith(INSTANT_KEY) ? [key.slice(INSTANT_KEY.length)] : []
 }
 
 function rowGroup(reader: ThriftReader, bytes: Buffer, keepsBloomFilters: boolean): RowGroup {

@@ -1,4 +1,5 @@
 import { fitsTable } from '../../duckdb/exchange-types.ts'
+import { folded } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import type {
   FragmentInput,
@@ -9,7 +10,7 @@ import type {
 import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
 import { traceOf } from './loads.ts'
 import { weightOfAll, type Piece } from './relation.ts'
-import { isPartitioned, plannedPeers, type Step } from './step.ts'
+import { isPartitioned, plannedPeers, type Input, type Step } from './step.ts'
 
 export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
 
@@ -59,12 +60,18 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   return {
     op: 'fragment',
     label: labelOf(step),
-    marks: { cachedAs: new Set() },
+    marks: { cachedAs: new Set(), ...(step.inputs.some(convertsInstants) && { planVersion: 3 }) },
     parents,
     fragment,
     partitions: step.parts,
     step: traceOf(step),
   }
+}
+
+/** Peers of 0.3.0 would take these times for local ones. */
+function convertsInstants({ relation, columns }: Input): boolean {
+  const readings = relation.kind === 'stored' ? relation.scan.readings : []
+  return readings.some(({ instants }) => columns.some(({ name }) => instants?.includes(folded(name))))
 }
 
 /** The maximum length of a step's description in job and stage names. */

@@ -63,6 +63,33 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
+const ROWS = '__rows'
+
+/** One task for each bucket. */
+export function bucketByBucket(relation: Exchange, what: string): Step {
+  const { columns, filled } = relation
+  const buckets = filled.length === 0 ? [[]] : filled.map(bucket => [bucket])
+  return {
+    ...reading(relation, what),
+    how: 'in place',
+    parts: buckets.length,
+    inputs: [{ name: ROWS, columns, relation, buckets }],
+  }
+}
+
+/** One task for all buckets. */
+export function reading(relation: Exchange, what: string): Step {
+  const { columns } = relation
+  return {
+    how: 'merge',
+    what,
+    parts: 1,
+    sql: `FROM ${ROWS}`,
+    columns,
+    inputs: [allOf({ name: ROWS, columns }, relation)],
+  }
+}
+
 /** Whether tasks read different parts of the input. */
 export function isPartitioned(input: Input): boolean {
   return ('pieces' in input ? input.pieces : input.buckets).length > 1

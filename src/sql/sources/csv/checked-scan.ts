@@ -9,6 +9,7 @@ import type { Staged } from '../files/joined-files.ts'
 import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
+import { atUtc } from '../../duckdb/instants.ts'
 import type { Staging } from '../files/staged-files.ts'
 import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from '../inference/value-checks.ts'
 
@@ -147,6 +148,7 @@ export class CheckedScan {
     if (this.#values !== undefined) return this.#values.get(name) ?? 'NULL'
     if (!this.#reading.names.some(each => folded(each) === folded(name))) return 'NULL'
     const raw = identifier(name)
+    if (this.#reading.instants?.includes(folded(name))) return atUtc(raw)
     if (guessedWhole.includes(name)) {
       const failure = `error(${notWholeText(ofFile(this.files.map(({ path }) => path)), name, raw)})`
       return `CASE WHEN ${raw} <> trunc(${raw}) OR abs(${raw}) > ${Number.MAX_SAFE_INTEGER} THEN ${failure} ELSE ${raw} END`

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { duckTypeOf, fieldNamed } from '../../delta/log/schema.ts'
+import { duckTypeOf, fieldNamed, isInstant, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
 import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
 import { rowCountOf } from '../../delta/read/statistics.ts'
@@ -17,6 +17,7 @@ import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
 import { inspectedFiles, inspectEach, SMALL_FILE_BYTES } from '../files/file-inspection.ts'
 import { filesMatching } from './file-skipping.ts'
 import { readerOptions } from '../files/reader-options.ts'
+import { marked } from '../../duckdb/instants.ts'
 import { RowGroups } from '../parquet/row-groups.ts'
 import type { TableSource } from '../table-source.ts'
 
@@ -44,9 +45,9 @@ interface DeltaTable {
 export async function deltaSource(
   given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'resolver'>,
   options: ReadonlyMap<string, string>,
-  database: Database,
+  { database, isZoned = false }: { database: Database; isZoned?: boolean },
 ): Promise<TableSource> {
-  const { snapshot } = given
+  const snapshot = isZoned ? withZonedInstants(given.snapshot) : given.snapshot
   const { path, fields } = snapshot
   const odd = options.keys().find(name => !OPTIONS.includes(name))
   if (odd !== undefined)
@@ -55,11 +56,12 @@ export async function deltaSource(
   if (filename !== undefined && fieldNamed(fields, filename) !== undefined)
     throw sqlInvalid(`${path} has a column "${filename}" of its own: name another, as in filename = 'path'`)
   // The planner compares types in DuckDB's spelling.
-  const columns = await database.describe(
+  const described = await database.describe(
     noRows(fields.map(({ name, type }) => ({ name, type: duckTypeOf(type) }))),
   )
+  const columns = described.map((each, at) => marked(each, isInstant(fields[at]!)))
   if (filename !== undefined) columns.push({ name: filename, type: 'VARCHAR' })
-  const table = { ...given, columns, filename }
+  const table = { ...given, snapshot, columns, filename }
   return {
     columns: async () => columns,
     relation: async ({ options: { signal } }) => ({
@@ -69,6 +71,17 @@ export async function deltaSource(
     skipping: async (conditions, binder, { options: { signal } }) =>
       await relationOf(table, await filesMatching(snapshot, conditions, binder), { signal }),
   }
+}
+
+/** Times without a zone in the files and partition values of a `timestamp` column are read as UTC. */
+function withZonedInstants(snapshot: Snapshot): Snapshot {
+  if (!snapshot.fields.some(isInstant)) return snapshot
+  const fields = snapshot.fields.map((field): Field =>
+    isInstant(field) ? { ...field, type: 'timestamp' } : field,
+  )
+  // Parsed partition values are cached by the map of files.
+  const files = partitionFields(snapshot).some(isInstant) ? new Map(snapshot.files) : snapshot.files
+  return { ...snapshot, fields, files }
 }
 
 async function relationOf(

@@ -25,6 +25,7 @@ export interface InspectedFiles {
 export interface InspectionContext extends InspectedFiles {
   options: ReaderOptions
   database: Database
+  isZoned: boolean
 }
 
 export interface InspectionResult extends Pick<

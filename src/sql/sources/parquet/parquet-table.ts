@@ -12,42 +12,56 @@ import {
   type InspectionResult,
 } from '../files/file-inspection.ts'
 import { passedOn } from '../files/reader-options.ts'
+import { marked, withZones } from '../../duckdb/instants.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
 export async function parquetTable(inspection: InspectionContext): Promise<InspectionResult> {
-  const { files, database } = inspection
+  const { files, database, isZoned } = inspection
   const options = passedOn(inspection.options)
   const footers = await inspectEach(inspection, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
   const kinds = new Map<
     string,
-    { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
+    {
+      index: number
+      path: string
+      columns: Column[]
+      instants: string[]
+      empty: Set<string>
+      hasRows: boolean
+    }
   >()
   const groups = new RowGroups()
   const pieces: Piece[][] = []
+  const readingOf = files.map(() => -1)
   for (const [index, footer] of footers.entries()) {
     const file = files[index]!
-    let kind = kinds.get(footer.schema)
+    const key = [footer.schema, ...footer.marked].join()
+    let kind = kinds.get(key)
     if (kind === undefined) {
       const sample = database.newPath()
       await writeFile(sample, [PARQUET_MAGIC, footer.tailFor([])])
-      const columns = await withSampleErrors(
+      const described = await withSampleErrors(
         'parquet',
         file.path,
         sample,
         database.describe(`FROM ${reader('parquet', [sample], options)}`),
       )
+      const instants = footer.instants()
+      const columns = described.map(each => marked(each, instants.includes(each.name)))
       kinds.set(
-        footer.schema,
+        key,
         (kind = {
           index: kinds.size,
           path: file.path,
-          columns,
+          columns: isZoned ? withZones(columns) : columns,
+          instants: columns.filter(each => each.isInstant).map(({ name }) => folded(name)),
           empty: new Set(columns.map(({ name }) => name)),
           hasRows: false,
         }),
       )
     }
+    readingOf[index] = kind.index
     const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
     kind.hasRows ||= footer.groups.length > 0
     for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
@@ -75,17 +89,19 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     reader: 'read_parquet',
   })
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
+  const instants = new Set(schemas.flatMap(kind => kind.instants))
   return {
     ...groups.sizes(),
-    columns: common.columns,
+    columns: common.columns.map(each => marked(each, instants.has(folded(each.name)))),
     warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
     readings: [...kinds.values()].map(kind => ({
       names: kind.columns.map(({ name }) => name),
       options,
       headOptions: [],
+      ...(isZoned && kind.instants.length > 0 && { instants: kind.instants }),
       checks: wideningChecks(kind, types),
     })),
-    readingOf: footers.map(({ schema }) => kinds.get(schema)!.index),
+    readingOf,
     pieces: pieces.flat(),
   }
 }

@@ -9,13 +9,16 @@ import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
 import type { TableLookup } from '../../sources/files-source.ts'
+import { atUtc, withZones, type SourceColumn } from '../../duckdb/instants.ts'
+import { resultOf } from '../../planner/inner-queries.ts'
 import type { TableSource } from '../../sources/table-source.ts'
+import { withInstants } from './with-instants.ts'
 import { withoutSkippedFiles } from './skipped-files.ts'
 import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
 import { countOf, type Workers } from '../../planner/steps/locality.ts'
 import { withFooters, type Relation } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
-import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { allOf, bucketByBucket, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { budgetOf } from '../../planner/steps/traffic.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 import { bindError } from '../../parser/bind-error.ts'
@@ -36,6 +39,8 @@ export interface QuerySpec {
   text: string
   parameters: ReadonlyMap<string, unknown>
   settings: QuerySettings
+  /** Its time zone is not UTC. */
+  isZoned: boolean
   tuning: SqlTuning
   tables: NamedTables
   environment: FreezeEnvironment & { onWarning: (text: string) => void }
@@ -44,7 +49,7 @@ export interface QuerySpec {
 
 /** A query whose columns are known. */
 export interface BoundQuery {
-  columns: Column[]
+  columns: SourceColumn[]
   /** Whether it provably gives the same rows each time. */
   isDeterministic(): Promise<boolean>
   /** Runs all steps but the last. @param rowsMax Only the first `rowsMax` rows are guaranteed. */
@@ -133,7 +138,13 @@ class QueryRun {
 
   get #lookup(): TableLookup {
     const { files: resolver, onWarning: warn } = this.#spec.environment
-    return { resolver, database: this.#binder.database, signal: this.#action.options.signal, warn }
+    const { isZoned } = this.#spec
+    return { resolver, database: this.#binder.database, signal: this.#action.options.signal, warn, isZoned }
+  }
+
+  async #columnsOf(source: TableSource): Promise<SourceColumn[]> {
+    const columns = await source.columns(this.#action)
+    return this.#spec.isZoned ? withZones(columns) : columns
   }
 
   async #bindTree(tree: Query, named: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
@@ -141,20 +152,23 @@ class QueryRun {
     const { tables, tuning } = this.#spec
     const catalog = new QueryCatalog(binder)
     const declared = new Map<string, TableSource>()
+    const schemas = new Map<string, SourceColumn[]>()
     const known = new Set<string>()
     wrapSummarize(tree)
     await pinColumnNames(tree, binder)
     const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, action: this.#action })
     for (const table of outerTables(tree)) {
       const source = sources.get(nameOf(table))!
-      const columns = await source.columns(this.#action)
+      const columns = await this.#columnsOf(source)
       for (const { name } of columns) known.add(folded(name))
       table.alias ||= tables.aliasOf(nameOf(table), this.#statement)
       Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
       declared.set(table.table_name, source)
+      schemas.set(table.table_name, columns)
     }
     await pinCurrentTime(tree, known, binder)
-    const columns = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    const described = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    const columns = await withInstants(await binder.print(tree), described, schemas, binder)
     return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
@@ -185,7 +199,7 @@ class QueryRun {
     if (!columns.some(mayDiffer)) return columns
     const tables = new Map<string, string>()
     for (const [name, source] of sources) {
-      const items = (await source.columns(this.#action)).map(
+      const items = (await this.#columnsOf(source)).map(
         each => `NULL::${each.type} AS ${identifier(each.name)}`,
       )
       tables.set(folded(name), `${identifier(name)} AS (SELECT ${items.join(', ')})`)
@@ -211,7 +225,9 @@ class QueryRun {
       ([name, source], index, all) =>
         index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
     )
-    for (const [name, source] of named) await this.#binder.declare(name, await source.columns(this.#action))
+    const schemas = new Map<string, SourceColumn[]>()
+    for (const [name, source] of named) schemas.set(name, await this.#columnsOf(source))
+    for (const [name, columns] of schemas) await this.#binder.declare(name, columns)
     const step = async (): Promise<Step> => {
       const inputs = []
       for (const [name, source] of named) {
@@ -226,7 +242,11 @@ class QueryRun {
         : await this.#binder.describeText(sql).catch(async (error: unknown) => {
             throw await bindError(error, this.#statement, this.#binder)
           })
-    return this.#bound(withUniqueNames(columns), undefined, step)
+    return this.#bound(
+      await withInstants(sql, withUniqueNames(columns), schemas, this.#binder),
+      undefined,
+      step,
+    )
   }
 
   #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {
@@ -265,13 +285,25 @@ class QueryRun {
     ) {
       // DESCRIBE needs no row.
       const { relation } = await source.relation({ ...this.#action, runsJobs: false })
-      return relation.kind === 'stored' ? { ...relation, pieces: [] } : { ...relation, filled: [], bytes: 0 }
+      if (relation.kind === 'stored') return { ...relation, pieces: [] }
+      return { ...relation, columns: await this.#columnsOf(source), filled: [], bytes: 0 }
     }
     const { relation, steps } = await source.relation(this.#action)
     if (relation.kind === 'exchange') this.#runner.expectChanges()
     this.#runner.reports.push(...steps)
-    this.#relations.set(source, relation)
-    return relation
+    const converted = await this.#converted(relation, await source.columns(this.#action))
+    this.#relations.set(source, converted)
+    return converted
+  }
+
+  /** Outside UTC, converts the instants of a dataset or another query. Scans convert those of files. */
+  async #converted(relation: Relation, columns: readonly SourceColumn[]): Promise<Relation> {
+    const { isZoned, tuning } = this.#spec
+    const names = columns.filter(({ isInstant }) => isInstant).map(({ name }) => identifier(name))
+    if (!isZoned || relation.kind === 'stored' || names.length === 0) return relation
+    const step = bucketByBucket(relation, 'Dates as TIMESTAMPTZ')
+    const sql = `SELECT * REPLACE (${names.map(name => `${atUtc(name)} AS ${name}`).join(', ')}) ${step.sql}`
+    return await resultOf({ ...step, sql, columns: withZones(columns) }, { runner: this.#runner, tuning })
   }
 }
 

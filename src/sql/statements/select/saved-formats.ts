@@ -8,6 +8,8 @@ import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
+import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import { atUtc, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 /** A format that DuckDB writes, with the options that datasets have for it. */
@@ -37,11 +39,11 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
     partitionBy,
   )
   const columns = all.filter(({ name }) => stored.includes(name))
-  const items = columns.map(
-    ({ name, type }) =>
-      identifier(name) +
-      (step.columns.some(each => each.name === name && each.type === type) ? '' : `::${type}`),
-  )
+  const items = columns.map(({ name, type, isInstant }) => {
+    if (findColumn(step.columns, name).type === type) return identifier(name)
+    return isInstant ? atUtc(identifier(name)) : `${identifier(name)}::${type}`
+  })
+  const options = copyOptions(saved, columns)
   const keys = partitionBy.map(name => folderText(findColumn(step.columns, name), all))
   const chosen = {
     ...step,
@@ -51,7 +53,7 @@ export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: St
   const isEscaped = saved.format === 'csv' && saved.escapeFormulas === true
   return {
     step: isEscaped ? withFormulasEscaped(chosen, partitionBy) : chosen,
-    output: { kind: 'file', options: copyOptions(saved), ...(partitionBy.length > 0 && { partitionBy }) },
+    output: { kind: 'file', options, ...(partitionBy.length > 0 && { partitionBy }) },
   }
 }
 
@@ -86,7 +88,7 @@ function withFormulasEscaped(step: Step, partitionBy: readonly string[]): Step {
   }
 }
 
-function findColumn(all: readonly Column[], name: string): Column {
+function findColumn(all: readonly SourceColumn[], name: string): SourceColumn {
   const found = all.find(each => each.name === name)
   if (found !== undefined) return found
   throw sqlInvalid(
@@ -94,30 +96,32 @@ function findColumn(all: readonly Column[], name: string): Column {
   )
 }
 
-function columnsOf(all: Column[], saved: SavedFormat): Column[] {
-  const find = (name: string): Column => findColumn(all, name)
+function columnsOf(all: Column[], saved: SavedFormat): SourceColumn[] {
+  const find = (name: string): SourceColumn => findColumn(all, name)
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
-  const declared = Object.entries(saved.columns ?? saved.types ?? {}).map(([name, type]) => ({
-    ...find(name),
-    type: sqlTypeOf(name, type),
-  }))
+  const declared = Object.entries(saved.columns ?? saved.types ?? {}).map(([name, type]) => {
+    const { type: given, isInstant = given === TIMESTAMPTZ } = find(name)
+    return marked({ name, type: sqlTypeOf(name, type) }, isInstant && !/NTZ/i.test(type))
+  })
   if (saved.columns !== undefined) return declared
   // DuckDB would write HUGEINT, the type of all integer sums, as DOUBLE.
   const exact = (type: string): string =>
     type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
       /^['"]/.test(found) ? found : 'DECIMAL(38,0)',
     )
-  return all.map(({ name, type }) => declared.find(each => each.name === name) ?? { name, type: exact(type) })
+  return all.map(own => declared.find(({ name }) => name === own.name) ?? { ...own, type: exact(own.type) })
 }
 
-function copyOptions(saved: SavedFormat): string[] {
+function copyOptions(saved: SavedFormat, columns: readonly SourceColumn[] = []): string[] {
   const options = [
     `format ${literal(saved.format)}`,
     ...(saved.codec === undefined ? [] : [`compression ${literal(saved.codec.toLowerCase())}`]),
   ]
   if (saved.format === 'parquet' && saved.rowGroupRows !== undefined)
     options.push(`row_group_size ${literal(String(saved.rowGroupRows))}`)
+  const marks = columns.filter(each => each.isInstant).map(({ name }) => `${literal(INSTANT_KEY + name)}: ''`)
+  if (saved.format === 'parquet' && marks.length > 0) options.push(`kv_metadata {${marks.join(', ')}}`)
   if (saved.format !== 'csv') return options
   const { header = true, delimiter = ',', quote = '"' } = saved
   return [

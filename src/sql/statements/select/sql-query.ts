@@ -13,6 +13,7 @@ import { NamedTables, type SharedLookup, type TableNames } from '../../sources/c
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
 import { savedAs, type SavedFormat } from './saved-formats.ts'
+import { marked, type SourceColumn } from '../../duckdb/instants.ts'
 import type { TableSource } from '../../sources/table-source.ts'
 import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'
 import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
@@ -20,11 +21,13 @@ import { reportOf } from '../../planner/steps/loads.ts'
 import type { Exchange } from '../../planner/steps/relation.ts'
 import { StepRunner, type ActionContext } from '../../planner/steps/step-runner.ts'
 import { planText } from '../../planner/steps/step-text.ts'
-import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { bucketByBucket, reading, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import type { ColumnTypes } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import { rowTypeOf, sqlTypeOf } from '../../duckdb/sql-types.ts'
+
+const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i
 
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
@@ -52,7 +55,7 @@ export class SqlQuery implements ComputedSource {
   #spec: QuerySpec
   readonly #options: QueryOptions
   readonly #store: Store
-  #columns: Column[] | undefined
+  #columns: SourceColumn[] | undefined
   #planned: Planned | undefined
   #result: Result | undefined
   #isDeterministic: boolean | undefined
@@ -88,7 +91,7 @@ export class SqlQuery implements ComputedSource {
       names instanceof NamedTables
         ? names
         : new NamedTables(names, shared, view === undefined ? [] : [folded(view)])
-    this.#spec = { ...context, text, parameters, settings, tuning, tables }
+    this.#spec = { ...context, text, parameters, settings, tuning, tables, isZoned: !UTC.test(timeZone) }
     this.#options = options
     this.#store = store
   }
@@ -97,14 +100,21 @@ export class SqlQuery implements ComputedSource {
     return this.#isStored || this.#storedRows !== undefined
   }
 
-  async columns(action: ActionContext): Promise<Column[]> {
+  get isZoned(): boolean {
+    return this.#spec.isZoned
+  }
+
+  async columns(action: ActionContext): Promise<SourceColumn[]> {
     return this.#columns ?? (await this.#bound(action, async ({ columns }) => columns))
   }
 
   /** The types that its rows keep when they are saved, or read by another query. */
   async rowTypes(action: ActionContext): Promise<ColumnTypes> {
     const columns = this.#options.asText === true ? [] : await this.columns(action)
-    return Object.fromEntries(columns.map(({ name, type }) => [name, rowTypeOf(type)]))
+    // Strings may have microseconds, which the type of a Date lacks.
+    const typeOf = ({ type, isInstant }: SourceColumn): string =>
+      isInstant && this.#options.dates !== 'string' ? type : rowTypeOf(type)
+    return Object.fromEntries(columns.map(each => [each.name, typeOf(each)]))
   }
 
   async steps(action: ActionContext): Promise<SqlStep[]> {
@@ -272,7 +282,9 @@ export function datasetSource(
   partitions: number,
   context: DatasetSpec,
 ): DatasetSource {
-  const columns = Object.entries(types).map(([name, type]) => ({ name, type: sqlTypeOf(name, type) }))
+  const columns = Object.entries(types).map(([name, type]) =>
+    marked({ name, type: sqlTypeOf(name, type) }, !/NTZ/i.test(type)),
+  )
   const filled = Array.from({ length: partitions }, (_, partition) => partition)
   const files: Exchange = {
     kind: 'exchange',
@@ -332,32 +344,6 @@ async function stored({ relation, steps }: Result, store: Store, action: ActionC
   return {
     relation: { ...relation, lineage, filled: [...filled.keys()] },
     steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
-  }
-}
-
-const ROWS = '__rows'
-
-/** One task for each bucket. */
-function bucketByBucket(relation: Exchange, what: string): Step {
-  const { columns, filled } = relation
-  const buckets = filled.length === 0 ? [[]] : filled.map(bucket => [bucket])
-  return {
-    ...reading(relation, what),
-    how: 'in place',
-    parts: buckets.length,
-    inputs: [{ name: ROWS, columns, relation, buckets }],
-  }
-}
-
-function reading(relation: Exchange, what: string): Step {
-  const { columns } = relation
-  return {
-    how: 'merge',
-    what,
-    parts: 1,
-    sql: `FROM ${ROWS}`,
-    columns,
-    inputs: [allOf({ name: ROWS, columns }, relation)],
   }
 }
 

@@ -1,6 +1,6 @@
 import type { SchemaElement, SchemaTree } from 'hyparquet'
 import type { FileInput } from '../file-input.ts'
-import { structType, type ColumnTypes } from './parquet-types.ts'
+import { INSTANT_KEY, structType, type ColumnTypes } from './parquet-types.ts'
 
 /** Enough for most footers. */
 const FIRST_READ = { initialFetchSize: 1 << 16, geoparquet: false }
@@ -34,8 +34,15 @@ export async function fileTypes(input: FileInput): Promise<ColumnTypes> {
     byteLength: input.sizeBytes,
     slice: async (start: number, end = input.sizeBytes) => (await input.gather(start, end)).buffer,
   }
-  const { children } = parquetSchema(await checkedMetadata(file, FIRST_READ))
-  return Object.fromEntries(typesOf(children))
+  const metadata = await checkedMetadata(file, FIRST_READ)
+  const keys = new Set(metadata.key_value_metadata?.map(({ key }) => key))
+  const types = typesOf(parquetSchema(metadata).children)
+  return Object.fromEntries(
+    types.map(([name, type]) => [
+      name,
+      type === 'TIMESTAMP_NTZ' && keys.has(INSTANT_KEY + name) ? 'TIMESTAMP' : type,
+    ]),
+  )
 }
 
 function typesOf(fields: readonly SchemaTree[]): [string, string][] {

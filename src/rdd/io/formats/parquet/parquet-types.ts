@@ -22,6 +22,9 @@ export const SQL_NAMES = {
   UUID: 'UUID',
 } as const
 
+/** With a column's name, the key of Parquet metadata that marks a TIMESTAMP which DuckDB wrote as that of a `Date`. */
+export const INSTANT_KEY = 'shoal.instant.'
+
 export type ScalarType = keyof typeof SQL_NAMES
 type ItemType = ScalarType | (typeof SQL_NAMES)[ScalarType] | `${'DECIMAL' | 'STRUCT' | 'MAP'}(${string})`
 
