@@ -3,6 +3,8 @@ import { isRounded } from './exact-number.ts'
 
 /** Finds numbers that a double may not hold: 16 digits with 12 before the point, or more than any double is printed with. */
 const LONG_DIGITS = /[^\d.](?:\d{12}[\d.]{4}|[\d.]{19})/
+/** Rules out most lines in a tenth of that time: V8 skips ahead in the text only for a pattern that is spelled out. */
+const SIXTEEN_DIGITS = new RegExp('[\\d.]'.repeat(16))
 /** Matches NaN and Infinity as Python writes them. Strings are matched too, to skip their content. */
 const TEXT_OR_NO_NUMBER = /"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g
 
@@ -123,7 +125,9 @@ export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
 function parsed(text: string, line: string, revive: Reviver): unknown {
   try {
     const isRevived =
-      revive === decimalsAsText || LONG_DIGITS.test(text) || (text.length > 15 && isDigit(text.charCodeAt(0)))
+      revive === decimalsAsText ||
+      (SIXTEEN_DIGITS.test(text) && LONG_DIGITS.test(text)) ||
+      (text.length > 15 && isDigit(text.charCodeAt(0)))
     return isRevived ? JSON.parse(text, revive) : JSON.parse(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error

@@ -20,6 +20,21 @@ describe('a line of JSON', () => {
     })
   })
 
+  test('keeps a whole number of any length exact, wherever it is in the line', () => {
+    const wholes = fc.integer({ min: 13, max: 20 }).chain(digits => {
+      const max = 10n ** BigInt(digits)
+      return fc.bigInt({ min: -max, max })
+    })
+    fc.assert(
+      fc.property(fc.stringMatching(/^[\d.a é]{0,40}$/), wholes, (text, whole) => {
+        const value = Number.isSafeInteger(Number(whole)) ? Number(whole) : whole
+        expect(parseJsonLine(`["${text}",${whole}]`)).toEqual([text, value])
+        expect(parseJsonLine(`[${whole},"${text}"]`)).toEqual([value, text])
+      }),
+      { seed: 5, numRuns: 300 },
+    )
+  })
+
   test('has the names that are there, whatever objects were read before', () => {
     // What JSON.parse itself makes of these depends on the first one.
     const lines = [
