@@ -389,3 +389,16 @@ export const DETACHED_CLIENT = {
   /** Attempts at a request about a detached job while peers are lost. They last about half a minute. */
   triesMax: 12,
 } as const
+
+export const PROFILES = {
+  /** A worker ends a CPU profile after this time. A task that still runs starts the next one. */
+  durationMs: 60_000,
+  /** The compressed profiles that a peer holds. Further ones are dropped. */
+  peerBytesMax: 32 * 1024 * 1024,
+  /** How long a peer holds a profile. */
+  retentionMs: 3_600_000,
+  /** How long a peer waits for its workers to end their profiles. */
+  stopTimeoutMs: 5_000,
+  /** How long a closing program waits for the profiles of all peers. */
+  collectTimeoutMs: 30_000,
+} as const

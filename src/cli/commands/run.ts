@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
 
 export function runCommand(): Command {
@@ -15,17 +15,24 @@ export function runCommand(): Command {
       'with --detach: save the RDD as text in this mesh directory instead of collecting it',
     )
     .option('--print', 'print the return value, one array element per line (default: only on a terminal)')
+    .addOption(
+      new Option(
+        '--profile <dir>',
+        "save the workers' CPU profiles in this local directory, and print the costliest functions",
+      ).conflicts('detach'),
+    )
     .passThroughOptions()
   return shared(
     command,
     'shoal run examples/word-count.ts /books/moby-dick.txt',
     'shoal run --peer p2 job.ts',
+    'shoal run --profile profiles job.ts',
     'shoal run --detach --save /out job.ts',
   ).action(
     async (
       file: string,
       args: string[],
-      options: { detach?: true; save?: string; print?: true },
+      options: { detach?: true; save?: string; print?: true; profile?: string },
       self: Command,
     ) => {
       if (options.detach === true) {

@@ -4,14 +4,16 @@ import { connect as connectAnywhere, type ConnectOptions, type Mesh } from '../.
 export * from '../../index.ts'
 
 let onMesh: (mesh: Mesh) => void = () => {}
+let defaults: ConnectOptions = {}
 
 export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
-  const mesh = await connectAnywhere(options)
+  const mesh = await connectAnywhere({ ...defaults, ...options })
   onMesh(mesh)
   return mesh
 }
 
-/** Internal to the CLI: registers the listener for each mesh that a job opens. */
-export function watchMeshes(listener: (mesh: Mesh) => void): void {
+/** Internal to the CLI: registers the listener and the default options for each mesh that a job opens. */
+export function watchMeshes(options: ConnectOptions, listener: (mesh: Mesh) => void): void {
+  defaults = options
   onMesh = listener
 }

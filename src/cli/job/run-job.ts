@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { Mesh } from '../../node/index.ts'
+import type { ConnectOptions, Mesh } from '../../node/index.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { reportError } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
@@ -16,6 +16,8 @@ const UNCLOSED_WARNING_MS = 5_000
 export interface RunOptions {
   /** Print the job's return value. @default only on a terminal, because another program may be parsing the output */
   print?: boolean
+  /** The directory for the workers' CPU profiles. @default no profiling */
+  profile?: string
 }
 
 /**
@@ -36,7 +38,7 @@ export async function runJob(
   const bar = new JobBar()
   const skew = new SkewWarnings()
   const meshes = new Map<Mesh, RunningJobs>()
-  library.watchMeshes(mesh => {
+  library.watchMeshes(await profiling(options.profile), mesh => {
     meshes.set(
       mesh,
       new RunningJobs(mesh, event => {
@@ -74,6 +76,15 @@ export async function runJob(
     bar[Symbol.dispose]()
   }
   warnIfUnclosed(file, meshes)
+}
+
+/** The report waits for the exit, because a module may close its meshes at any time. */
+async function profiling(directory: string | undefined): Promise<ConnectOptions> {
+  if (directory === undefined) return {}
+  const { ProfileReport } = await import('./profile-report.ts')
+  const report = new ProfileReport(directory)
+  process.once('exit', () => note(report.toString()))
+  return { onProfile: report.add }
 }
 
 function printResult(returned: unknown, file: string, options: RunOptions, settings: Settings): void {

@@ -30,6 +30,7 @@ const CONNECT_OPTIONS = {
   onStale: true,
   onLocalFile: true,
   onTaskOutput: true,
+  onProfile: true,
   onWarning: true,
 } satisfies OptionNames<ConnectOptions>
 

@@ -18,6 +18,7 @@ import { ProgramEnvironment } from '../jobs/requester/program-environment.ts'
 import { BundleUploader } from '../packages/bundle-uploader.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClosableAccess } from '../access/closable-access.ts'
+import { collectProfiles, type ProfileListener } from './collect-profiles.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
@@ -44,6 +45,8 @@ export interface MeshOptions extends ControlOptions {
    * @default writes it to stderr, with a label (formatTaskOutput)
    */
   onTaskOutput?: (output: TaskOutput) => void
+  /** Turns on CPU profiling of this program's tasks. `close()` calls it with each profile of each worker. */
+  onProfile?: ProfileListener
 }
 
 /**
@@ -59,11 +62,12 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
   readonly #detached: DetachedClient
   readonly #onWarning: (text: string) => void
   readonly #onClose: () => Promise<void>
+  readonly #collectProfiles: () => Promise<void> | undefined
 
   constructor(given: MeshAccess, log: Logger, options: MeshOptions & { onClose?: () => Promise<void> } = {}) {
     const closable = new ClosableAccess(withLeaderRetry(given, options))
     const { access } = closable
-    const { onStale, onTaskOutput } = options
+    const { onStale, onTaskOutput, onProfile } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })
     const { fs } = control
     const { onLocalFile, defaultPartitions, speculation, globals, onClose, onWarning = emitWarning } = options
@@ -74,6 +78,7 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
       onTaskOutput,
       environment,
       isOneMachine: oneMachine(control),
+      isProfiled: onProfile !== undefined,
     })
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
@@ -102,6 +107,9 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
     this.#sessionFiles = sessionFiles
     this.#detached = detached
     this.#log = log
+    let collected: Promise<void> | undefined
+    this.#collectProfiles = () =>
+      onProfile && (collected ??= collectProfiles(access, client.session, { onProfile, onWarning }))
     this.#onClose = async () => {
       closable.close()
       await onClose?.()
@@ -166,6 +174,8 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
   }
 
   async close(): Promise<void> {
+    // First, because workers that hold state of this program end with its session.
+    await this.#collectProfiles()
     await this.closeJobs()
     await this.#sessionFiles.close()
     await this.#onClose()

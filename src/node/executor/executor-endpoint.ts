@@ -24,6 +24,7 @@ import {
   type Inventory,
 } from '../../rdd/index.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import { fetchProfiles } from '../messages/profile-messages.ts'
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import { installedNeeds } from './executor-jobs.ts'
 import type { WorkerPool } from './pool/worker-pool.ts'
@@ -105,6 +106,10 @@ export class ExecutorEndpoint {
     })
     this.#transport.handle(fetchBuckets, ({ head, onProgress }) => shuffles.serve(head, onProgress))
     this.#transport.handle(fetchResult, ({ head }) => results.serve(head))
+    this.#transport.handle(fetchProfiles, async ({ head }) => {
+      const { bytes, lost } = await this.#parts.profiles.fetch(head.session)
+      return { head: { lost }, body: inChunks(bytes) }
+    })
     this.#transport.handle(acceptResult, async ({ head }) => {
       await this.#parts.onIdentityTaken(head.jobId, head.partition)
       return {}

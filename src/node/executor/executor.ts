@@ -11,6 +11,7 @@ import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
 import { LinkReports } from './link-reports.ts'
 import type { WorkerUsage } from './pool/task-host.ts'
 import { WorkerPool, type TaskCounters } from './pool/worker-pool.ts'
+import { ProfileStore } from './profile-store.ts'
 import { AccumulatorSender } from './results/accumulator-sender.ts'
 import { OutcomeHandler } from './results/outcome-handler.ts'
 import { ResultSender, type ResultOwner } from './results/result-sender.ts'
@@ -138,7 +139,8 @@ export class Executor {
       log,
     })
 
-    const workerParts = { broadcasts, cached, jobs, output, packages, parts, shuffles }
+    const profiles = new ProfileStore()
+    const workerParts = { broadcasts, cached, jobs, output, packages, parts, profiles, shuffles }
     const hosts = setUpWorkers(ports, options, workerParts)
     const pool = (this.#pool = new WorkerPool({
       workers,

@@ -8,6 +8,7 @@ import type { TaskHosts } from './pool/task-host.ts'
 import { WorkerProcesses } from './pool/worker-processes.ts'
 import type { WorkerServices } from './pool/worker-services.ts'
 import { WorkerThreads } from './pool/worker-threads.ts'
+import type { ProfileStore } from './profile-store.ts'
 import type { TaskOutputSink } from './results/task-output-sender.ts'
 import type { TaskParts } from './results/task-parts.ts'
 import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
@@ -24,6 +25,7 @@ export interface WorkerParts {
   output: TaskOutputSink
   packages: Packages
   parts: TaskParts
+  profiles: ProfileStore
   shuffles: ShuffleExchange
 }
 
@@ -55,7 +57,7 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
 
 function workerServices(
   ports: ExecutorPorts,
-  { broadcasts, cached, jobs, output, parts, shuffles }: WorkerParts,
+  { broadcasts, cached, jobs, output, parts, profiles, shuffles }: WorkerParts,
 ): WorkerServices {
   const { cache } = cached
   return {
@@ -92,6 +94,7 @@ function workerServices(
       output.add(job, attempt.jobId, attempt.id, errors)
     },
     onConsole: text => ports.log.info({ from: 'task' }, text.trimEnd()),
+    profiles,
     onWorkerEnd: prefix => cached.onWorkerExit(prefix),
   }
 }

@@ -33,6 +33,7 @@ import type { Deliver } from '../access/mesh-access.ts'
 import { keyRound, keyStep } from '../messages/key-messages.ts'
 import { meshVersion, peerStatus } from '../messages/log-messages.ts'
 import { relayToClient, relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
+import { fetchProfiles } from '../messages/profile-messages.ts'
 import { peerHistory } from '../messages/history-messages.ts'
 
 /**
@@ -55,7 +56,16 @@ const TO_LEADER = table(
   takeResult,
   meshVersion,
 )
-const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, peerHistory, keyRound, keyStep)
+const TO_PEER = table(
+  fetchResult,
+  acceptResult,
+  jobEvents,
+  peerStatus,
+  peerHistory,
+  keyRound,
+  keyStep,
+  fetchProfiles,
+)
 /** The messages that peers may send to a client. */
 const TO_CLIENT = table(jobUpdate, resultReady, accumulatorUpdates, taskOutput, wantBroadcast)
 

@@ -154,6 +154,51 @@ test('jobs run from any folder, as a function of the mesh or attaching by themse
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
 })
 
+/** A job whose tasks spend their time in the function `name`, which is in the second line. */
+function busyJob(name: string, after = ''): string {
+  return `import { connect } from 'shoal'
+    function ${name}(n: number): number {
+      for (let i = 0; i < 3e7; i++) n = (n * 31 + i) % 1_000_003
+      return n
+    }
+    await using mesh = await connect()
+    await mesh.range(0, 6, 1, 6).map(${name}).sum()
+    ${after}`
+}
+
+test('run --profile saves the profiles of its own tasks, and names their costliest function', async () => {
+  const names = isFull ? ['first', 'second'] : ['first']
+  await Promise.all(
+    names.map(async name => {
+      await writeFile(join(cwd, `${name}.ts`), busyJob(`${name}Loop`))
+      const { code, stdout, stderr } = await run('run', '--profile', `profiles/${name}`, `${name}.ts`)
+      expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: '' })
+      expect(stderr).toMatch(new RegExp(`^ *\\d+ ms +[\\d.]+ % +${name}Loop  ${name}\\.ts:2$`, 'm'))
+      expect(stderr).not.toContain('warning')
+      const folder = join(cwd, 'profiles', name)
+      const files = readdirSync(folder)
+      for (const file of files) expect(file).toMatch(/^\d+T\d+-p[123]-process-\d+-\d+\.cpuprofile$/)
+      const texts = files.map(file => readFileSync(join(folder, file), 'utf8')).join()
+      expect(new Set(texts.match(/(?:first|second)Loop/g))).toEqual(new Set([`${name}Loop`]))
+    }),
+  )
+})
+
+test.runIf(isFull)(
+  'run --profile reports after a failure, and names the profiles that died with workers',
+  async () => {
+    await writeFile(
+      join(cwd, 'dies.ts'),
+      busyJob('loop', 'await mesh.range(1).map(() => process.abort()).count()'),
+    )
+    const { code, stderr } = await run('run', '--profile', 'profiles/dies', 'dies.ts')
+    expect(code).toBe(1)
+    expect(stderr).toMatch(/profiles of p\d are missing: \d+ dropped, by a worker's exit/)
+    expect(stderr).toMatch(/TASK_POISON[^]*(?:SELF TIME|no profiles)/)
+    expect((await run('run', '--profile', 'dies.ts/below', 'dies.ts')).stderr).toMatch(/^error LOCAL_FILE/)
+  },
+)
+
 test.runIf(isFull)('the examples answer', async () => {
   const [words, delays] = await Promise.all([
     run('run', join(EXAMPLES, 'word-count.ts')),

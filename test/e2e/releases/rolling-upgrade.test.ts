@@ -159,6 +159,11 @@ test(
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
     await expectJobs(mesh, 'old-leader', first)
+    const profiled = ['run', '--peer', first, '--profile', 'profiles', oldProgram('jobs.mjs'), '/profiled']
+    expect(await shoal(profiled, { cwd, timeoutMs: 180_000 })).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(`profiles of ${last} are missing: it or the attached peer runs 0.3.0`),
+    })
 
     await restart(mesh, second, PROGRAM)
     // A leader that stops hands over, so a new peer leads afterwards.

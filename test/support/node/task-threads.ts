@@ -45,6 +45,7 @@ const services: WorkerServices = {
   onUncaught() {},
   onConsole() {},
   onWorkerEnd() {},
+  profiles: { add() {} },
 }
 
 const SETTINGS = {

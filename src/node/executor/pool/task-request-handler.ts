@@ -51,7 +51,10 @@ export class TaskRequestHandler {
   }
 
   onMessage(
-    message: Exclude<FromWorker, { type: 'ready' | 'ended' | 'retiring' | 'uncaught' | 'used' }>,
+    message: Exclude<
+      FromWorker,
+      { type: 'ready' | 'ended' | 'retiring' | 'uncaught' | 'used' | `profile-${string}` }
+    >,
   ): void {
     const { task } = this
     const services = this.#services

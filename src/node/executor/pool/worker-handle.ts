@@ -34,6 +34,7 @@ export class WorkerHandle implements TaskHost {
   /** Serves the first unfinished task of the batch. */
   #current: TaskRequestHandler | undefined
   #environment: WorkerEnvironment | undefined
+  #endProfile: ((gzipped: Uint8Array | undefined) => void) | undefined
   #isReady = false
   #dead = false
 
@@ -138,6 +139,15 @@ export class WorkerHandle implements TaskHost {
       case 'uncaught':
         this.#services.onUncaught(message.attempt, message.text)
         break
+      case 'profile-started': {
+        const ended = new Promise<Uint8Array | undefined>(resolve => void (this.#endProfile = resolve))
+        const stop = (): void => this.#post({ type: 'stop-profile' })
+        this.#services.profiles.add(message.session, this.#link.filePrefix.slice(0, -1), stop, ended)
+        break
+      }
+      case 'profile-ended':
+        this.#endProfile?.(message.gzipped)
+        break
       case 'used':
         this.#services.usedPartition(message.key, message.damaged)
         break
@@ -158,6 +168,7 @@ export class WorkerHandle implements TaskHost {
 
   #onExit(end: WorkerEnd): void {
     this.#dead = true
+    this.#endProfile?.(undefined)
     const current = this.#current
     if (end.unreportedLines > 0) current?.onPrinted([{ suppressed: end.unreportedLines }])
     const begun = this.#isReady ? this.#batch.begunAtDeath(end.begun) : 0

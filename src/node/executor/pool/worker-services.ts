@@ -1,5 +1,6 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type { CacheContent, CacheKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
+import type { ProfileStore } from '../profile-store.ts'
 import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
@@ -38,6 +39,7 @@ export interface WorkerServices {
   onUncaught(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
   /** Output that bypassed `console`, or was printed while no task ran. */
   onConsole(text: string): void
+  profiles: Pick<ProfileStore, 'add'>
   /** The worker has exited, so its unfinished files with this prefix can be deleted. */
   onWorkerEnd(filePrefix: string): void
 }

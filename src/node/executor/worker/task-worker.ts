@@ -31,6 +31,7 @@ import { SpillFiles } from './spill-files.ts'
 import { UncaughtErrors } from './uncaught-errors.ts'
 import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
+import { TaskProfiler } from './task-profiler.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
 import {
@@ -109,6 +110,9 @@ const uncaughtErrors = new UncaughtErrors({
   nowMs: () => performance.now(),
 })
 uncaughtErrors.install()
+const profiler = new TaskProfiler(post)
+/** The session of the running task, if it is profiled. */
+let profiledSession: string | undefined
 
 function post(message: FromWorker, transfer: TransferListItem[] = []): void {
   port.post(message, transfer)
@@ -151,6 +155,7 @@ const ports: TaskPorts = {
   },
   cancelled() {
     taskConsole.tick()
+    profiler.follow(profiledSession)
     return uncaught !== undefined || isStopped(cells, running.batch, running.number)
   },
   memoryLimitBytes: settings.memoryLimitBytes,
@@ -287,6 +292,8 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
   output.begin()
   try {
     const plan = await planOf(jobId)
+    profiledSession = plan.profiledSession
+    profiler.follow(profiledSession)
     taskConsole.begin()
     if (plan.closures.length > 0) warnOfEnvironment()
     const outcome = await compute(jobId, plan, input)
@@ -369,6 +376,9 @@ port.listen(message => {
       break
     case 'broadcast':
       broadcasts.set(message.id, { bytes: message.bytes })
+      break
+    case 'stop-profile':
+      profiler.stop()
       break
     case 'forget-copies':
       cache.forgetCopies()

@@ -134,6 +134,7 @@ export type ToWorker =
   | { type: 'forget-broadcasts'; ids: string[] }
   /** Drops the copies of cached partitions under memory pressure. */
   | { type: 'forget-copies' }
+  | { type: 'stop-profile' }
   | ({ type: 'chunk'; stream: number } & StreamChunk)
   | { type: 'end'; stream: number }
   | { type: 'error'; stream: number; error: WireError }
@@ -147,6 +148,8 @@ export type FromWorker =
   | { type: 'ended'; outcome: TaskOutcome }
   /** The worker starts no more tasks, because an earlier one may have corrupted its state. */
   | { type: 'retiring' }
+  | { type: 'profile-started'; session: string }
+  | { type: 'profile-ended'; gzipped?: Uint8Array }
   /** An uncaught error that belongs to a finished attempt, or to none. */
   | { type: 'uncaught'; attempt: Attempt | undefined; text: string }
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }

@@ -56,6 +56,7 @@ export class JobClient implements JobRunner {
   readonly #output: OutputClient
   readonly #environment: ProgramEnvironment | undefined
   readonly #isOneMachine: (() => Promise<boolean>) | undefined
+  readonly #isProfiled: boolean
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
   /** Jobs whose last resubmission failed. The leader may know them, but not where their requester is now. */
@@ -75,11 +76,13 @@ export class JobClient implements JobRunner {
       onTaskOutput?: ((output: TaskOutput) => void) | undefined
       environment?: ProgramEnvironment
       isOneMachine?: () => Promise<boolean>
+      isProfiled?: boolean
     } = {},
   ) {
     this.#access = access
     this.#environment = options.environment
     this.#isOneMachine = options.isOneMachine
+    this.#isProfiled = options.isProfiled === true
     this.#log = log
     this.#closer = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#submitter = new JobSubmitter(access, this.session, this.#closer)
@@ -143,7 +146,8 @@ export class JobClient implements JobRunner {
     const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
     const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
     using offered = this.#shared.rows.offer(plan, isOneMachine)
-    const bytes = encodePlan({ ...offered.plan, ...(runtimeEnv && { runtimeEnv }) })
+    const profiling = this.#isProfiled && { profiledSession: this.session }
+    const bytes = encodePlan({ ...offered.plan, ...profiling, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {

@@ -309,6 +309,8 @@ export const plan = z.object({
   modules: z.object({ files: z.array(text), bytes }).exactOptional(),
   /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
   runtimeEnv: runtimeEnv.exactOptional(),
+  /** The requester's session, if it wants CPU profiles of the tasks. Peers of 0.3.0 ignore it. */
+  profiledSession: text.exactOptional(),
   /**
    * Added on each run of a plan that reads from S3 or the web. It contains secrets unless the job is detached. `urls` has
    * those with a query or a password, by block id.

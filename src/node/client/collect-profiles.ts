@@ -1,0 +1,41 @@
+import { gunzipSync } from 'node:zlib'
+import { asPeerId, collect, hasCode, inParallel, toWire, unpack, withDeadline } from '../../base/index.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
+import { PROFILES, REPORT } from '../config.ts'
+import { peerStatus } from '../messages/log-messages.ts'
+import { fetchProfiles, workerProfiles } from '../messages/profile-messages.ts'
+
+/** Receives the text of a `.cpuprofile` file, and the names of its peer and worker. */
+export type ProfileListener = (profile: { peer: string; worker: string; json: string }) => void
+
+/** Fetches the profiles of a session from all peers. Never rejects: what is missing becomes a warning. */
+export async function collectProfiles(
+  access: MeshAccess,
+  session: string,
+  { onProfile, onWarning }: { onProfile: ProfileListener; onWarning: (text: string) => void },
+): Promise<void> {
+  using signal = withDeadline('collecting profiles', PROFILES.collectTimeoutMs)
+  const warn = (peer: string, error: unknown): void => {
+    const isOld = hasCode(error, 'UNKNOWN_MESSAGE')
+    const reason = isOld ? 'it or the attached peer runs 0.3.0, and needs an upgrade' : toWire(error).message
+    onWarning(`profiles of ${peer} are missing: ${reason}`)
+  }
+  const collectFrom = async (peerId: string, peer: string): Promise<void> => {
+    const { head, body } = await access.callPeer(asPeerId(peerId), fetchProfiles, { session }, { signal })
+    const profiles = workerProfiles.parse(unpack(await collect(body, 2 * PROFILES.peerBytesMax)))
+    for (const { worker, gzipped } of profiles) {
+      const json = gunzipSync(gzipped, { maxOutputLength: 4 * PROFILES.peerBytesMax }).toString()
+      onProfile({ peer, worker, json })
+    }
+    if (head.lost > 0) warn(peer, new Error(`${head.lost} dropped, by a worker's exit or at a limit`))
+  }
+  try {
+    const { members } = (await access.callAttached(peerStatus, {}, { signal })).head
+    const up = members.filter(({ state }) => state === 'up')
+    await inParallel(up, REPORT.parallel, signal, ({ peerId, name }) =>
+      collectFrom(peerId, name).catch((error: unknown) => warn(name, error)),
+    )
+  } catch (error) {
+    warn('the mesh', error)
+  }
+}
