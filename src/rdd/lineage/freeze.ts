@@ -1,6 +1,7 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { hasCode, toWire } from '../../base/errors.ts'
 import { JOBS } from '../config.ts'
+import { folderColumns } from '../io/formats/folder-columns.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf, undividedBlocks, type FoundFile } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
@@ -158,6 +159,18 @@ class Freezer {
     return this.#nodes.get(lineage)!
   }
 
+  /** A column that the source's own paths name is no surprise. */
+  #warnOfFolderColumns(source: Lineage & { paths: readonly string[] }, files: { path?: string }[]): void {
+    if (source.omitsFolderColumns !== true) return
+    const all = new Set(files.flatMap(({ path = '' }) => Object.keys(folderColumns(path))))
+    const omitted = [...all].filter(name => !source.paths.some(path => path.includes(`${name}=`)))
+    if (omitted.length === 0) return
+    this.#environment.onWarning(
+      `${source.label}() omits the partition columns in folder names: "${omitted.join('", "')}". ` +
+        'Pass { folderColumns: true } to read them, or false to omit them without this warning',
+    )
+  }
+
   async #freeze(lineage: Lineage): Promise<FrozenNode> {
     const saved = lineage.marks.checkpoint?.lineage
     // A checkpoint made during this freeze has no node, so the RDD is computed once more.
@@ -179,6 +192,7 @@ class Freezer {
         // If two actions resolve concurrently, the first result wins.
         if (marks.splits === undefined) {
           const found = await this.#environment.files.resolveText(paths, minPartitions, { signal, isWhole })
+          this.#warnOfFolderColumns(lineage, found)
           marks.splits ??= groupSmallParts(found, splitBytes, minPartitions).map(joinedSplits)
         }
         const splits = marks.splits
@@ -205,6 +219,7 @@ class Freezer {
           const how = { signal, undividedBlocks: undividedBlocks(layout), ...(cut && { cut }) }
           const resolve = (): Promise<FoundFile[]> => this.#environment.files.resolveFiles(paths, how)
           const found = (await lineage.find?.(resolve, { signal })) ?? { files: await resolve() }
+          if (found.table === undefined) this.#warnOfFolderColumns(lineage, found.files)
           if (marks.files === undefined) Object.assign(marks, found)
           marks.files ??= found.files
         }

@@ -70,6 +70,8 @@ interface LineageBase {
   /** Where the user called it: "job.ts:12". */
   at?: string
   marks: Marks
+  /** A source whose options do not say whether to read partition columns. */
+  omitsFolderColumns?: boolean
 }
 
 /** The mutable attributes of an RDD: its name, its storage level and memoized metadata. Its data never changes. */

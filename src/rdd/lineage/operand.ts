@@ -47,8 +47,15 @@ export function partitionedBy(
   return partitioning(operator, numPartitions, fn)
 }
 
+const ORDER_BY_KEY = /^(?:sortBy|sortByKey|repartitionAndSortWithinPartitions|min|max|top|takeOrdered)$/
+
 function captured({ environment }: Operand, fn: UserFunction, operator: string): TracedClosure {
   checkFunction(fn, operator)
+  // `parseInt` is a key function, although it declares a radix.
+  if (ORDER_BY_KEY.test(operator) && fn.length === 2 && fn !== parseInt)
+    environment.onWarning(
+      `${operator}() takes a key function, not a comparator, and passes one argument: write row => row.price`,
+    )
   const closure = captureFunction(fn, { ...environment.capture, operator })
   for (const warning of closure.warnings) environment.onWarning(`${operator}(): ${warning}`)
   return closure

@@ -95,7 +95,8 @@ export function jsonLines(
   const { decimals, folderColumns = false } = options
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
-  const lines = textFile(path, options, least, label)
+  const omitsFolderColumns = options.folderColumns === undefined
+  const lines = { ...textFile(path, options, least, label), omitsFolderColumns }
   // Only the source knows the file and line of a record, so it parses them itself.
   const json = decimals === undefined ? {} : { decimals }
   if (folderColumns) return { ...lines, json: { ...json, folderColumns, isStrict: !isDropping(options) } }
@@ -139,6 +140,7 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const given = { ...options }
   return {
     ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
+    omitsFolderColumns: given.folderColumns === undefined && (given.header === true || 'columns' in given),
     async find(resolve, abort) {
       const found = await resolve()
       if (found.length < 2 || !isInferring(given)) return { files: found }
@@ -161,7 +163,11 @@ function isWide(operator: string, encoding: string): boolean {
 
 export function parquet(path: Paths, options: ParquetOptions): Lineage & { op: 'files' } {
   const layout = { by: 'block', cuts: ['binary', 'lines', 'csv'] } as const
-  return files('parquet', path, layout, builtin('readParquet', [], [{ ...options }]), options)
+  const source = files('parquet', path, layout, builtin('readParquet', [], [{ ...options }]), options)
+  return {
+    ...source,
+    omitsFolderColumns: options.folderColumns === undefined && options.columns === undefined,
+  }
 }
 
 function files(

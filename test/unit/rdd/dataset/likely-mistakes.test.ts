@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+type Local = ReturnType<typeof createLocal>
+
+async function warningsOf(program: (mesh: Local) => Promise<unknown>): Promise<string[]> {
+  const warnings: string[] = []
+  await program(createLocal({ onWarning: text => warnings.push(text) }))
+  return warnings
+}
+
+test('a comparator in place of a key function gets a warning with the remedy', async () => {
+  const comparator = (a: number, b?: number): number => a - b!
+  const warnings = await warningsOf(async mesh => {
+    const numbers = mesh.parallelize([3, 1, 2])
+    const pairs = numbers.keyBy(n => n)
+    numbers.sortBy(comparator)
+    pairs.sortByKey(true, 1, comparator)
+    await numbers.min(comparator)
+    await numbers.max(comparator)
+    await numbers.top(1, comparator)
+    await numbers.takeOrdered(1, comparator)
+  })
+  const operators = warnings.map(text => /^(\w+)\(\).* not a comparator.* row => row\.price/.exec(text)?.[1])
+  expect(operators).toEqual(['sortBy', 'sortByKey', 'min', 'max', 'top', 'takeOrdered'])
+})
+
+test('key functions and reducers get no warning', async () => {
+  const warnings = await warningsOf(async mesh => {
+    const texts = mesh.parallelize(['10', '9'])
+    expect(await texts.sortBy(parseInt).collect()).toEqual(['9', '10'])
+    await texts.max((text, radix = 10) => parseInt(text, radix))
+    await texts.reduce((a, b) => a + b)
+  })
+  expect(warnings).toEqual([])
+})
+
+const FORMATS = [
+  ['parquet', 'saveAsParquet', {}],
+  ['csv', 'saveAsCsv', { header: true }],
+  ['jsonLines', 'saveAsJsonLines', {}],
+] as const
+
+test.each(FORMATS)('%s() warns once of the partition columns that it omits', async (source, save, given) => {
+  const read = (path: string, options: object = {}): Promise<string[]> =>
+    warningsOf(async mesh => {
+      const rows = mesh.parallelize([{ n: 1, shop: 'a', day: 'x' }], 1)
+      await rows[save]('/env=test/sales', { ...given, partitionBy: ['shop', 'day'] })
+      const saved = mesh[source](`/env=test/sales${path}`, { ...given, ...options })
+      expect([await saved.count(), await saved.count()]).toEqual([1, 1])
+    })
+  expect(await read('')).toEqual([expect.stringMatching(/: "shop", "day"\. .*folderColumns: true/)])
+  expect(await read('/shop=a')).toEqual([expect.stringMatching(new RegExp(`^${source}\\(\\).*: "day"\\.`))])
+  expect(await read('/shop=*/day=x')).toEqual([])
+  expect(await read('', { folderColumns: true })).toEqual([])
+  expect(await read('', { folderColumns: false })).toEqual([])
+  if (source === 'parquet') expect(await read('', { columns: ['n'] })).toEqual([])
+})
