@@ -39,17 +39,19 @@ export class InputViews {
   readonly #inputs: readonly FragmentInput[]
   /** The task returns whole structs, not just fields that the query names. */
   readonly #givesStructs: boolean
+  readonly #mayCallMax: boolean
   readonly #scans: CheckedScan[] = []
 
   constructor(
     database: Database,
-    { inputs, columns, output }: Fragment,
+    { inputs, columns, output, sql }: Fragment,
     host: FragmentHost,
     signal: AbortSignal,
   ) {
     this.#database = database
     this.#inputs = inputs
     this.#givesStructs = output.kind !== 'exchange' && columns.some(hasStruct)
+    this.#mayCallMax = /\bmax\b/i.test(sql)
     this.#host = host
     this.#signal = signal
   }
@@ -60,6 +62,10 @@ export class InputViews {
     for (const { name, columns, source, where } of this.#inputs) {
       const selects =
         source.kind === 'files' ? await this.#stored(source, columns) : await this.#exchanged(source, columns)
+      // DuckDB answers max() over one scan from its statistics, where can_have_nan puts NaN. A union makes it read the rows.
+      const isParquet = source.kind === 'files' && source.scan.format === 'parquet'
+      if (this.#mayCallMax && isParquet && columns.some(({ type }) => type === 'DOUBLE' || type === 'FLOAT'))
+        selects.push(noRows(columns))
       const rows = selects.join(' UNION ALL ') || noRows(columns)
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
       views.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)

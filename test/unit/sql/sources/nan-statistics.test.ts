@@ -30,6 +30,17 @@ test('NaN is the maximum, and sorts last', async () => {
   ])
 })
 
+test.for(['double', 'float'])('the maximum of a %s column without NaN is a number', async type => {
+  await mesh.execute(
+    `create table ${type}s as select unnest([9, 100])::${type} x; copy ${type}s to '/${type}.parquet'`,
+  )
+  for (const from of [`${type}s`, `'/${type}.parquet'`])
+    expect(await mesh.sql(`select min(x) low, max(x) high from ${from}`).first()).toEqual({
+      low: 9,
+      high: 100,
+    })
+})
+
 test('small files are joined into one input, also where the query names the option', async () => {
   using run = vi.spyOn(Database.prototype, 'run')
   expect(await mesh.sql(`from read_parquet('/t', can_have_nan = true) where d > 5`).count()).toBe(2)
