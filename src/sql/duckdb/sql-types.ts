@@ -9,6 +9,9 @@ export type SqlType = { text: string } & (
   | { kind: 'struct'; fields: { name: string; type: SqlType }[] }
 )
 
+/** The only column of a table without rows whose columns are unknown. SQL has no tables without columns. */
+export const NO_COLUMNS = '(no columns)'
+
 const QUOTED = /"(?:[^"]|"")*"|'(?:[^']|'')*'/.source
 
 export function parseSqlType(text: string): SqlType {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { badContent } from '../../base/content/bad-content.ts'
+import { unescapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { tableOrFiles } from '../delta/read/delta-path.ts'
@@ -16,6 +17,7 @@ import type { StoredTable } from '../planner/steps/relation.ts'
 import { withoutWorkbooks } from './workbook/workbook-files.ts'
 import { csvTable } from './csv/csv-table.ts'
 import { deltaSource } from './delta/delta-source.ts'
+import { emptySave, holdsSave } from './files/empty-save.ts'
 import { fileConstants } from './files/file-constants.ts'
 import { inspectedFiles, type InspectionContext } from './files/file-inspection.ts'
 import { jsonTable } from './json/json-table.ts'
@@ -92,8 +94,18 @@ async function storedTable(
   { resolver, database, signal, warn, isZoned = false }: TableLookup,
 ): Promise<StoredTable> {
   const shown = paths.map(shownPath)
-  if (listed.length === 0)
-    throw new ShoalError('NOT_FOUND', { path: shown.join(',') }, `there is no file in ${shown.join(', ')}`)
+  const withoutColumns = async (directory: string, error: Error): Promise<StoredTable> => {
+    if (!(await holdsSave(directory, resolver, { signal }))) throw error
+    return emptySave(shown, warn)
+  }
+  if (listed.length === 0) {
+    const error = new ShoalError(
+      'NOT_FOUND',
+      { path: shown.join(',') },
+      `there is no file in ${shown.join(', ')}`,
+    )
+    return await withoutColumns(unescapeGlob(paths[0] ?? ''), error)
+  }
   const { found, format, options } = await withoutWorkbooks(listed, named, {
     resolver,
     database,
@@ -101,7 +113,7 @@ async function storedTable(
     warn,
   })
   if (directories !== undefined) await warnOfTableFormats(found, directories, warn, { signal })
-  const inspect = async (): Promise<StoredTable> =>
+  const inspect = async (): Promise<StoredTable | undefined> =>
     tableOf(
       {
         ...inspectedFiles(found, resolver, { signal }),
@@ -117,20 +129,31 @@ async function storedTable(
   // The cache key does not include parameter values.
   const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
   const table = tableCache.get(key) ?? (await inspect())
+  if (table === undefined) {
+    const { path } = found[0]!
+    return await withoutColumns(
+      path.replace(/[^/]*$/, ''),
+      badContent(path, 'it is empty, so it has no columns'),
+    )
+  }
   if (isCacheable)
     tableCache.set(key, table, { size: (table.pieces.length + found.length) * table.columns.length + 1 })
   for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
   return found === listed ? { ...table, scan: { ...table.scan, paths: shown } } : table
 }
 
+/** Undefined if no file has columns. */
 async function tableOf(
   inspection: InspectionContext,
   named: Scan['format'] | undefined,
-): Promise<StoredTable> {
+): Promise<StoredTable | undefined> {
   const format = named ?? (await formatOf(inspection))
   checkOptionsFor(format, inspection.options)
-  const { columns: stored, readings, readingOf, ...layout } = await TABLES[format](inspection)
-  const constants = await fileConstants(inspection)
+  const inspected = await TABLES[format](inspection)
+  if (inspected === undefined) return undefined
+  const { columns: stored, readings, readingOf, ...layout } = inspected
+  const constants = await fileConstants(inspection, new Set(layout.pieces.map(({ file }) => file)))
+  const warnings = [...layout.warnings, ...constants.flatMap(({ warning }) => warning ?? [])]
   const columns = new Map(stored.map(column => [folded(column.name), column]))
   const { filename, encoding } = inspection.options
   if (filename !== undefined && columns.has(folded(filename)))
@@ -153,7 +176,7 @@ async function tableOf(
     constants: constants.map(({ name }) => name),
     guessedWhole: [],
   }
-  return { kind: 'stored', columns: [...columns.values()], scan, ...layout }
+  return { kind: 'stored', columns: [...columns.values()], scan, ...layout, warnings }
 }
 
 async function formatOf({ files }: InspectionContext): Promise<Scan['format']> {

@@ -1,4 +1,3 @@
-import { badContent } from '../../../base/content/bad-content.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { Piece } from '../../planner/steps/relation.ts'
@@ -19,7 +18,7 @@ const RETAINED_HEAD_CHARS = 8_192
 const HEADER_ROWS = 100
 
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
-export async function csvTable(context: InspectionContext): Promise<InspectionResult> {
+export async function csvTable(context: InspectionContext): Promise<InspectionResult | undefined> {
   const { files, options } = context
   const heads = await inspectEach(context, HEAD_BYTES, async file => {
     const head = await headOf(file, 'csv', options.encoding)
@@ -33,7 +32,7 @@ export async function csvTable(context: InspectionContext): Promise<InspectionRe
     groups.push(group)
     left = left.filter(index => readingOf[index]! < 0)
   }
-  if (groups.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
+  if (groups.length === 0) return undefined
   return {
     ...(await csvColumns(groups, context)),
     readingOf,

@@ -7,6 +7,7 @@ import type { InspectionContext } from './file-inspection.ts'
 export interface FileConstant extends Column {
   /** One value per file. */
   values: (string | null)[]
+  warning?: string | undefined
 }
 
 /** A Hive partition column gets the first type that fits all values. Numbers with leading zeros stay text. */
@@ -15,22 +16,29 @@ const FOLDER_TYPES = [
   ['DATE', /^\d{4}-\d\d-\d\d$/],
   ['TIMESTAMP', /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?$/],
 ] as const
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]\d+)?$/
 
-/** The columns that come from the paths of files: `filename`, and those of folders such as `year=2025`. */
-export async function fileConstants({
-  files,
-  options,
-  database,
-}: InspectionContext): Promise<FileConstant[]> {
+/**
+ * The columns that come from the paths of files: `filename`, and those of folders such as `year=2025`.
+ * @param filled The indexes of the files with data. The others may lie in any folder.
+ */
+export async function fileConstants(
+  { files, options, database }: InspectionContext,
+  filled: ReadonlySet<number>,
+): Promise<FileConstant[]> {
   const constants: FileConstant[] = []
   if (options.filename !== undefined)
     constants.push({ name: options.filename, type: 'VARCHAR', values: files.map(({ path }) => path) })
   const folders = files.map(({ path }) => folderColumns(path, true))
-  const names = Object.keys(folders[0]!).sort()
-  const odd = folders.findIndex(each => Object.keys(each).sort().join('/') !== names.join('/'))
+  const [first = 0] = filled
+  const names = Object.keys(folders[first]!).sort()
+  const odd = folders.findIndex(
+    (each, at) =>
+      (filled.has(at) || filled.size === 0) && Object.keys(each).sort().join('/') !== names.join('/'),
+  )
   if (odd >= 0 && options.hasFolders === true)
     throw sqlInvalid(
-      `hive_partitioning: the folders of ${files[odd]!.path} name other columns than those of ${files[0]!.path}`,
+      `hive_partitioning: the folders of ${files[odd]!.path} name other columns than those of ${files[first]!.path}`,
     )
   if (odd >= 0 || options.hasFolders === false) return constants
   for (const name of names) {
@@ -43,8 +51,25 @@ export async function fileConstants({
     const [described] =
       named === undefined
         ? []
-        : await database.describe(`SELECT from_json(NULL, ${literal(JSON.stringify(named))})`)
-    constants.push({ name, type: described?.type ?? fitting?.[0] ?? 'VARCHAR', values })
+        : await database.describe(`SELECT from_json('null', ${literal(JSON.stringify(named))})`)
+    const type = described?.type ?? fitting?.[0]
+    const warning =
+      type === undefined && options.infersFolderTypes ? fractionWarning(name, values, files) : undefined
+    constants.push({ name, type: type ?? 'VARCHAR', values, warning })
   }
   return constants
+}
+
+/** Fractions stay text, because `1.10` may be a version. */
+function fractionWarning(
+  name: string,
+  values: (string | null)[],
+  files: InspectionContext['files'],
+): string | undefined {
+  const at = values.findIndex(value => value !== null && /[.e]/.test(value))
+  if (at < 0 || !values.every(value => value === null || NUMBER.test(value))) return undefined
+  return (
+    `${files[at]!.path}: column "${name}" has fractions in folder names, so it is read and compared as text, in which '9.5' > '19'; ` +
+    `the reader's option hive_types = {${literal(name)}: 'DOUBLE'} reads numbers, and 'VARCHAR' keeps the text without this warning`
+  )
 }

@@ -22,13 +22,13 @@ const SAMPLED_FILES = 32
 type Form = 'empty' | 'lines' | 'document'
 
 /** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
-export async function jsonTable(context: InspectionContext): Promise<InspectionResult> {
+export async function jsonTable(context: InspectionContext): Promise<InspectionResult | undefined> {
   const { files, options } = context
   const forms = await inspectEach(context, HEAD_BYTES, async file =>
     formOf(await headOf(file, 'json', options.encoding)),
   )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
-  if (filled.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
+  if (filled.length === 0) return undefined
   const isNamed = options.passed.has('columns')
   const sampled = isNamed
     ? filled.slice(0, 1)

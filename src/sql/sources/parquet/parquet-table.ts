@@ -16,7 +16,7 @@ import { marked, withZones } from '../../duckdb/instants.ts'
 import { RowGroups } from './row-groups.ts'
 
 /** Reads the footers of all files. DuckDB describes each distinct schema once. */
-export async function parquetTable(inspection: InspectionContext): Promise<InspectionResult> {
+export async function parquetTable(inspection: InspectionContext): Promise<InspectionResult | undefined> {
   const { files, database, isZoned } = inspection
   const options = passedOn(inspection.options)
   const footers = await inspectEach(inspection, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
@@ -35,6 +35,8 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
   const pieces: Piece[][] = []
   const readingOf = files.map(() => -1)
   for (const [index, footer] of footers.entries()) {
+    // Releases up to 0.3.0 saved an empty dataset as files without columns, which DuckDB refuses.
+    if (footer.groups.length === 0 && footer.names().length === 0) continue
     const file = files[index]!
     const key = [footer.schema, ...footer.marked].join()
     let kind = kinds.get(key)
@@ -69,6 +71,7 @@ export async function parquetTable(inspection: InspectionContext): Promise<Inspe
     // Rows are numbered from the first row group that DuckDB sees.
     pieces.push(groups.add(file, index, footer, columns, !inspection.options.passed.has('file_row_number')))
   }
+  if (kinds.size === 0) return undefined
   // The schema of an empty file is used only if it cannot cause a mismatch error.
   const filled = kinds.values().find(({ hasRows }) => hasRows)
   const namesOf = (columns: Column[]): string =>
