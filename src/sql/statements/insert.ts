@@ -105,6 +105,9 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
     next === undefined && (isWord(token, 'null', 'default') || script.boundTo(token!) === null)
   const isBoundNumber = ([token, next]: Tokens): boolean =>
     next === undefined && typeof script.boundTo(token!) === 'number'
+  const isNested = (item: Tokens): boolean =>
+    (isSign(item[0], '[', '{') && isSign(item.at(-1), ']', '}')) ||
+    (item.length === 1 && Array.isArray(script.boundTo(item[0]!)))
   return types.flatMap((type, column) => {
     const items = rows.flatMap(row => row.slice(column, column + 1))
     const values = items.filter(item => !isNull(item))
@@ -112,10 +115,18 @@ function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (str
     // A column of NULLs would be an INTEGER.
     if (type !== undefined && values.length === 0)
       return items.flatMap(item => wrapping(item, 'CAST(', ` AS ${type})`))
+    // The write converts a single value itself, and warns of a number.
+    if (type === 'VARCHAR' && values.length === 1) return []
+    if (type === 'VARCHAR')
+      return others.flatMap(item =>
+        isNested(item)
+          ? wrapping(item, 'CAST(to_json(', ') AS VARCHAR)')
+          : wrapping(item, 'CAST(', ' AS VARCHAR)'),
+      )
     const mayChange = /^(?:STRUCT|MAP)|\]$/.test(type ?? '')
       ? /\b(?:VARCHAR|BIGINT)\b/.test(type!) && others.some(hasFraction)
       : /^(?:BIGINT|DECIMAL)/.test(type ?? '') && !others.every(isNumeral) && !others.every(isBoundNumber)
-    const needsText = type === 'VARCHAR' || (mayChange && others.length > 1) || others.length < values.length
+    const needsText = (mayChange && others.length > 1) || others.length < values.length
     return needsText ? others.flatMap(item => wrapping(item, 'CAST(', ' AS VARCHAR)')) : []
   })
 }

@@ -2,6 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
+import { jsonValue } from './json-value.ts'
 
 /**
  * Schema enforcement: SQL that casts values to a table's column types, and fails with the column's name if the cast is
@@ -76,6 +77,8 @@ function castScalar(source: Source, target: Target, type: string): string {
   const to = duckTypeOf(type)
   const isTime = /^(?:DATE|TIMESTAMP)/.test(to)
   if (from === to) return isTime ? checked(source, target, `isfinite(${value})`, value) : value
+  if (to === 'VARCHAR' && source.type.kind !== 'scalar')
+    return `${jsonValue(value, source.type, target.depth)}::VARCHAR`
   if (to === 'VARCHAR') return `${value}::VARCHAR`
   if (source.type.kind !== 'scalar') return checked(source, target, 'false', 'NULL')
   if (from.startsWith('ENUM(')) return castScalar({ value: `${value}::VARCHAR`, type: TEXT }, target, type)

@@ -3,12 +3,15 @@ import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
+import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
 import { fieldNamed } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
+import { statisticsOf } from '../read/statistics.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions } from './commit-actions.ts'
 import { commit } from './commit.ts'
@@ -140,7 +143,7 @@ async function writeOnce(
   { signal, warn }: WriteOptions,
 ): Promise<WrittenTable | undefined> {
   const { mode, partitionBy = base?.metadata.partitionColumns ?? [], notNull = [], match = 'name' } = write
-  const { columns } = rows
+  const columns = rows.columns.length === 1 && rows.columns[0]!.name === NO_COLUMNS ? [] : rows.columns
   const options = { signal }
   if (base === undefined && columns.length === 0)
     throw sqlInvalid(
@@ -171,6 +174,7 @@ async function writeOnce(
   const version = await commit(files, { path, id, staged, readSet }, options)
   if (version === undefined) return undefined
 
+  for (const warning of textWarnings(path, layout?.asText ?? [], adds)) warn(warning)
   // The write is committed, so later errors must not fail it.
   if (base !== undefined && adds.length === 0)
     await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
@@ -179,6 +183,22 @@ async function writeOnce(
       warn(`version ${version} of ${path} was written, but its checkpoint was not: ${String(error)}`),
     )
   return { version, rowCount }
+}
+
+/** Only columns that got values count, because a NULL literal is described as INTEGER. */
+function textWarnings(path: string, asText: TableFiles['asText'], adds: readonly Add[]): string[] {
+  return asText
+    .filter(({ field }) =>
+      adds.some(add => add.partitionValues[field.name] !== null && !statisticsOf(field)(add).hasOnlyNulls),
+    )
+    .map(({ field: { name }, type }) => {
+      const [table, column] = [literal(path), identifier(name)]
+      return (
+        `column "${name}" of ${path} is VARCHAR, so its new ${type} values are stored as text, in which '9' > '100': ` +
+        `write strings, or change its type with CREATE OR REPLACE TABLE ${table} AS SELECT * REPLACE (${column}::${type} AS ${column}) FROM ${table}. ` +
+        `The option types declares a column that is null in the first save`
+      )
+    })
 }
 
 function replacedBy(

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+/** Values of other types that are written to a VARCHAR column. */
+
+function local() {
+  const warnings: string[] = []
+  const mesh = createLocal({ onWarning: warning => warnings.push(warning) })
+  const textsOf = async (table: string) =>
+    (await mesh.sql<{ v: string | null }>(`select v from ${table} order by id`).collect()).map(({ v }) => v)
+  return { mesh, warnings, textsOf }
+}
+
+test('nested values have the same JSON text as those of an RDD without nested', async () => {
+  const { mesh, warnings, textsOf } = local()
+  const v = {
+    numbers: [1, 1.5, null, -20],
+    text: 'a "b", ü\n',
+    at: new Date('2025-06-01T23:30:00.120Z'),
+    bytes: new Uint8Array([1, 255]),
+    inner: [{ big: 2n ** 60n, on: true }, null],
+    byKey: new Map([['a', [2]]]),
+  }
+  await mesh.parallelize([{ id: 1, v }]).saveAsTable('t', { nested: false })
+  await mesh
+    .parallelize([
+      { id: 2, v },
+      { id: 3, v: null },
+    ])
+    .saveAsTable('t', { mode: 'append', nested: true })
+  const [first, ...others] = await textsOf('t')
+  expect(others).toEqual([first, null])
+  expect(warnings).toEqual([])
+})
+
+test('INSERT stores lists, maps and structs as JSON', async () => {
+  const { mesh, textsOf } = local()
+  await mesh.execute(
+    `create table t (id int, v varchar);
+    insert into t select 1, {d: [1.50, 100.00], small: -0.5::decimal(1,1), pair: (1, 'a'), m: map {1: 'x'}};
+    insert into t select 0, [timestamp '2025-01-01', null]::timestamp[2];
+    insert into t values (2, [timestamptz '2025-06-02 01:30:00.000001']);
+    insert into t values (3, ['a b']), (4, {k: 'c'}), (5, $1), (6, 'plain'), (7, 2), (8, 1.5)`,
+    { values: [['d']], timeZone: 'Europe/Berlin' },
+  )
+  expect(await textsOf('t')).toEqual([
+    '["2025-01-01T00:00:00.000Z",null]',
+    '{"d":[1.5,100],"small":-0.5,"pair":[1,"a"],"m":{"1":"x"}}',
+    '["2025-06-01T23:30:00.000001Z"]',
+    '["a b"]',
+    '{"k":"c"}',
+    '["d"]',
+    'plain',
+    '2',
+    '1.5',
+  ])
+})
+
+test('numbers get one warning, whose statement repairs the column', async () => {
+  const { mesh, warnings } = local()
+  await mesh.parallelize([{ id: 1, refund: null }]).saveAsTable('orders')
+  await mesh
+    .parallelize([9, 100], 2)
+    .map(refund => ({ id: 2, refund }))
+    .saveAsTable('orders', { mode: 'append' })
+  expect(warnings).toEqual([expect.stringMatching(/^column "refund" of \/tables\/orders is VARCHAR/)])
+  await mesh.execute(/CREATE OR REPLACE.* FROM '[^']*'/.exec(warnings[0]!)![0])
+  expect(await mesh.sql('select max(refund) m from orders').first()).toEqual({ m: 100 })
+})
+
+test('INSERT warns of numbers and booleans, but not of NULL, text or no rows', async () => {
+  const { mesh, warnings } = local()
+  await mesh.execute(`create table t (id int, v varchar, part varchar) partitioned by (part);
+    insert into t select 1, null, null; insert into t select 1, 2, 3 where false; insert into t select 1, 2::text, 'a'`)
+  expect(warnings).toEqual([])
+  await mesh.execute('insert into t values (1, true, $1)', { values: [7] })
+  expect(warnings).toEqual([expect.stringMatching(/"v".*BOOLEAN/), expect.stringMatching(/"part"/)])
+})
