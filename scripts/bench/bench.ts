@@ -21,6 +21,9 @@ import { network } from './network/network.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
+import { RECORD_JOB_NAMES } from './records/jobs.ts'
+import { records, type RecordsOptions } from './records/records.ts'
+import { SHAPE_NAMES } from './records/shapes.ts'
 import { restore } from './failures/restore.ts'
 import { deltaLog } from './sql/delta-log.ts'
 import { scans } from './sql/scans.ts'
@@ -43,6 +46,7 @@ import { threePeers } from './scale/three-peers.ts'
 
 type BenchOptions = MemoryOptions &
   PeersOptions &
+  RecordsOptions &
   ScaleOptions &
   SqlMemoryOptions &
   TablesOptions &
@@ -69,6 +73,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   notebook,
   packages,
   placement,
+  records,
   restore,
   saves,
   scale,
@@ -94,6 +99,11 @@ function size(name: string, text: string, what: string): Option {
   return new Option(`${name} <size>`, what).argParser(parse).default(parse(text), text)
 }
 
+function names(name: string, what: string, all: readonly string[]): Option {
+  const choices = [...new Set(all)]
+  return new Option(`${name} <names...>`, what).choices(choices).default(choices, 'all')
+}
+
 function listOf(parse: (text: string) => number): (text: string) => number[] {
   return text => text.split(',').map(parse)
 }
@@ -112,8 +122,11 @@ const program = new Command('npm run bench --')
   .option('--tpcds-scale <factor>', 'of TPC-DS', numberFrom('--tpcds-scale', 0.01, 100), 0.1)
   .option('--queries <list>', 'of TPC-DS (default: all)', listOf(wholeNumber('--queries', 1, 99)))
   .option('--tpcds <folder>', 'keeps the tables of TPC-DS for the next time')
-  .addOption(new Option('--jobs <names...>', 'of peers, growth, cores').choices(JOB_NAMES).default(JOB_NAMES))
+  .addOption(names('--jobs', 'of peers, growth, cores and records', [...JOB_NAMES, ...RECORD_JOB_NAMES]))
   .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
+  .addOption(names('--shapes', 'of the data of records', SHAPE_NAMES))
+  .option('--rows <list>', 'sizes of records', listOf(wholeNumber('--rows', 1_000, 1e8)), [1e6])
+  .option('--no-restart', 'keeps the engines of records running from job to job')
   .option('--sizes <list>', 'numbers of peers in scale', listOf(wholeNumber('--sizes', 1, 256)), [8, 32, 64])
   .addOption(new Option('--tasks <where>', 'of scale').choices(['processes', 'threads']).default('processes'))
   .option('--no-faults', 'kills no peers in scale')
@@ -122,9 +135,7 @@ const program = new Command('npm run bench --')
     'leaves the last release out of scale, main-thread, saves, small-files and wide-shuffle',
   )
   .addOption(
-    new Option('--engines <names...>', 'that peers compares with; node always runs')
-      .choices(['node', ...RIVALS])
-      .default(RIVALS),
+    names('--engines', 'that peers and records compare with; peers always runs node', ['node', ...RIVALS]),
   )
 try {
   program.parse()

@@ -1,7 +1,14 @@
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NODE, report, SHOAL, type Result } from '../../scripts/bench/peers/report.ts'
 import { TOKENISERS } from '../../scripts/bench/peers/workloads.ts'
+import { weight } from '../../scripts/bench/records/jobs.ts'
+import { firstRow, RecordFiles, savedAnswer } from '../../scripts/bench/records/record-files.ts'
+import { DUCKDB, statementsOf } from '../../scripts/bench/records/record-sql.ts'
+import { SHAPE_NAMES } from '../../scripts/bench/records/shapes.ts'
 import { capture, encodeClosure, tokeniserOf } from '../../src/closure/index.ts'
+import { tempFolder } from '../support/temp-folder.ts'
 
 test('the engine recognises the tokenisers of two word counts, and not that of the third', () => {
   const recognised = Object.entries(TOKENISERS)
@@ -36,4 +43,26 @@ test('the report has wins and losses against each rival, over the jobs that the 
     '| a | 1,000 | 1.0 s / 0.50 s | 12 / 4.0 | – |',
     '| b | 1,000 | 4.0 s / 4.0 s | 0.50 / 0.25 | 0.25 / 0.50 |',
   ])
+})
+
+test.each(SHAPE_NAMES)('%s records have the same weight in JavaScript and in SQL', async shape => {
+  await using files = new RecordFiles(shape, 50)
+  const order = await files.orderOf('deduplicate')
+  const lines = (await readFile(order.inputs[0], 'utf8')).trimEnd().split('\n')
+  const distinct = [...new Set(lines)]
+  expect(distinct.length).toBeLessThan(lines.length)
+  const statements = statementsOf(DUCKDB, { ...order, output: '' })
+  expect(await firstRow(statements.join(';'))).toEqual([weight(distinct.map(line => JSON.parse(line)))])
+})
+
+test('the checksum of saved records depends on their values, not on their order or notation', async () => {
+  await using folder = await tempFolder('saved-records')
+  const answerOf = async (...rows: string[]): Promise<number[]> => {
+    const header = 'id,customer,created,kind,country,page,amount,gross'
+    await writeFile(join(folder.path, 'part-0.csv'), [header, ...rows].join('\n'))
+    return await savedAnswer({ job: 'csv-out', shape: 'flat', inputs: [''], output: folder.path })
+  }
+  const answer = await answerOf('a,u,1,view,DE,/x,4,5', 'b,v,2,cart,FR,/y,8,10')
+  expect(await answerOf('b,v,2,cart,FR,/y,8.0,10.0', 'a,u,1,view,DE,/x,4.0,5.0')).toEqual(answer)
+  expect(await answerOf('a,u,1,view,FR,/x,4,5', 'b,v,2,cart,DE,/y,8,10')).not.toEqual(answer)
 })

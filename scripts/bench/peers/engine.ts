@@ -17,15 +17,15 @@ export interface Turn extends Cost {
 }
 
 /** An engine whose processes stay from run to run. */
-export interface Engine extends AsyncDisposable {
+export interface Engine<O = Order> extends AsyncDisposable {
   readonly name: string
-  run(order: Order): Promise<Turn>
+  run(order: O): Promise<Turn>
 }
 
 /** An engine that can be restarted. */
-export interface Contender {
+export interface Contender<O = Order> {
   name: string
-  start(): Promise<Engine>
+  start(): Promise<Engine<O>>
   /** @default all */
   jobs?: readonly string[]
   /** It takes too long to start for more than one first run of each job. */

@@ -70,6 +70,11 @@ class Sql(WordCounts):
     def row(self, query):
         return self.rows(query)[0]
 
+    def statements(self, texts, **_):
+        """Runs SQL that the benchmark `records` has written. The answer is the last statement's row, if it has one."""
+        results = [self.rows(text) for text in texts]
+        return results[-1][0] if results[-1] else []
+
     def count_words(self, path, pattern):
         self.lines(path)
         words = self.MATCHES.format(pattern) if pattern else self.SPLIT

@@ -2,9 +2,10 @@
  * The jobs as a careful programmer writes them for one thread. Lines are parsed as Shoal's jobs parse them. The
  * process reads an order from each line of its input, and prints a line with the answer.
  */
-import { createReadStream, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { linesOf } from '../support/bench-rows.ts'
 import { assign, emptyClusters, meansOf } from './k-means.ts'
 import {
   CENTRES,
@@ -17,15 +18,6 @@ import {
   type JobName,
   type Order,
 } from './workloads.ts'
-
-async function* linesOf(path: string): AsyncGenerator<string[], void, undefined> {
-  let rest = ''
-  for await (const chunk of createReadStream(path, 'utf8')) {
-    const lines = `${rest}${chunk}`.split('\n')
-    rest = lines.pop()!
-    yield lines
-  }
-}
 
 const JOBS: Record<JobName, (order: Order) => Promise<number[]> | number[]> = {
   words: order => wordCount(order, TOKENISERS.words),

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { z } from 'zod'
-import { checksumOf, JOB_TIMEOUT_MS, measured, type Contender, type Engine } from './engine.ts'
+import { checksumOf, JOB_TIMEOUT_MS, measured, type Contender, type Engine, type Turn } from './engine.ts'
 import { NODE } from './report.ts'
 
 /** `id` is the name in `--engines` and in engines.py. */
@@ -24,8 +24,19 @@ export const plainNode: Contender = {
   start: () => start(NODE, process.execPath, [join(import.meta.dirname, 'node-jobs.ts')]),
 }
 
-/** Those of the chosen engines that are installed. */
 export function pythonEngines(ids: readonly string[], threads: number): Contender[] {
+  return installedEngines(ids, threads).map(({ name, args, isSpark }) => ({
+    name,
+    start: () => start(name, PYTHON, args),
+    startsOnce: isSpark,
+  }))
+}
+
+/** Those of the chosen engines that are installed, with the arguments of Python that start them. */
+export function installedEngines(
+  ids: readonly string[],
+  threads: number,
+): { name: string; args: string[]; isSpark: boolean }[] {
   return PYTHON_ENGINES.filter(({ id }) => ids.includes(id)).flatMap(({ id, name, module }) => {
     const isSpark = module === 'pyspark'
     if (!hasModule(module)) {
@@ -39,7 +50,7 @@ export function pythonEngines(ids: readonly string[], threads: number): Contende
       return []
     }
     const args = [join(import.meta.dirname, 'engines.py'), id, String(threads)]
-    return [{ name, start: () => start(name, PYTHON, args), startsOnce: isSpark }]
+    return [{ name, args, isSpark }]
   })
 }
 
@@ -51,8 +62,30 @@ function succeeds(program: string, ...args: string[]): boolean {
   return spawnSync(program, args, { timeout: PROBE_TIMEOUT_MS }).status === 0
 }
 
-/** Starts a process that prints its version, and then answers each order with a line. */
 async function start(name: string, program: string, args: string[]): Promise<Engine> {
+  const child = await startProcess(name, program, args)
+  return {
+    name: child.name,
+    async run(order) {
+      await using outputs = await mkdtempDisposable(join(tmpdir(), 'shoal-bench-output-'))
+      const output = join(outputs.path, order.output)
+      const turn = await child.ask({ ...order, output })
+      if (order.job !== 'sort') return turn
+      const paths = (await readdir(output)).map(file => join(output, file))
+      return { ...turn, answer: await checksumOf(paths, createReadStream) }
+    },
+    [Symbol.asyncDispose]: () => child[Symbol.asyncDispose](),
+  }
+}
+
+interface EngineProcess extends AsyncDisposable {
+  /** With its version. */
+  name: string
+  ask(order: object): Promise<Turn>
+}
+
+/** Starts a process that prints its version, and then answers each order with a line. */
+export async function startProcess(name: string, program: string, args: string[]): Promise<EngineProcess> {
   const folder = await mkdtempDisposable(join(tmpdir(), 'shoal-bench-engine-'))
   const child = spawn(program, args, { cwd: folder.path, stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = once(child, 'exit')
@@ -66,17 +99,11 @@ async function start(name: string, program: string, args: string[]): Promise<Eng
   const version = String(await next())
   return {
     name: `${name} ${version}`,
-    async run(order) {
-      await using outputs = await mkdtempDisposable(join(folder.path, 'job-'))
-      const output = join(outputs.path, order.output)
-      const turn = await measured([child.pid!], async () => {
-        child.stdin.write(`${JSON.stringify({ ...order, output })}\n`)
+    ask: order =>
+      measured([child.pid!], async () => {
+        child.stdin.write(`${JSON.stringify(order)}\n`)
         return z.array(z.number()).parse(await next())
-      })
-      if (order.job !== 'sort') return turn
-      const paths = (await readdir(output)).map(file => join(output, file))
-      return { ...turn, answer: await checksumOf(paths, createReadStream) }
-    },
+      }),
     async [Symbol.asyncDispose]() {
       child.kill()
       await ended

@@ -5,13 +5,14 @@ import { RELEASE_NAME, releasedShoal } from './released-engine.ts'
 import { NODE, report, SHOAL, table, type Result } from './report.ts'
 import { PEERS, startShoal } from './shoal-engine.ts'
 import { Trial } from './trial.ts'
-import { WORKLOADS, type JobName } from './workloads.ts'
+import { JOB_NAMES, WORKLOADS, type JobName } from './workloads.ts'
 
 /** What `peers` can compare with, beside plain Node. */
 export const RIVALS = [...PYTHON_ENGINES.map(({ id }) => id), 'release']
 
 export interface PeersOptions {
-  jobs: JobName[]
+  /** May name jobs of other benchmarks too. */
+  jobs: string[]
   engines: string[]
   /** Of the sizes in workloads.ts. */
   part: number
@@ -22,7 +23,7 @@ export interface PeersOptions {
 const GROWTH = [0.1, 0.3, 1]
 const WORKERS = [1, 2, 4]
 /** Two measurements of the same differ by up to this factor. */
-const NOISE = 1.15
+export const NOISE = 1.15
 
 /** The highest allowed ratio of a first run to that of the release. */
 const FIRST_RUN_MAX = 1.2
@@ -40,7 +41,7 @@ export async function peers(figures: Figures, options: PeersOptions): Promise<vo
     ...(release === undefined ? [] : [release]),
   ]
   const results: Result[] = []
-  for (const job of options.jobs) {
+  for (const job of chosenJobs(options)) {
     const { title, target } = WORKLOADS[job]
     console.log(`  ${title}`)
     using trial = await Trial.prepare(job, options.part)
@@ -56,14 +57,18 @@ export async function peers(figures: Figures, options: PeersOptions): Promise<vo
   console.log(`\n${report(results)}`)
 }
 
+function chosenJobs({ jobs }: PeersOptions): JobName[] {
+  return JOB_NAMES.filter(job => jobs.includes(job))
+}
+
 /** A first run is the first job of a new engine, without its start. Warm runs follow the last of them. Engines take turns. */
-async function firstAndWarm(
-  contenders: readonly Contender[],
-  trial: Trial,
+export async function firstAndWarm<O extends { job: string }>(
+  contenders: readonly Contender<O>[],
+  trial: Trial<O>,
   rounds: number,
 ): Promise<Result['costs']> {
   await using running = new AsyncDisposableStack()
-  const entries = contenders.map((contender): Entry => ({ contender, first: [], warm: [] }))
+  const entries = contenders.map((contender): Entry<O> => ({ contender, first: [], warm: [] }))
   for (let round = 1; round <= rounds; round++) {
     for (const entry of entries.filter(({ engine }) => engine === undefined)) {
       await using started = new AsyncDisposableStack()
@@ -89,10 +94,10 @@ async function firstAndWarm(
   )
 }
 
-interface Entry {
-  contender: Contender
+interface Entry<O> {
+  contender: Contender<O>
   /** The one that stays for the warm runs. */
-  engine?: Engine
+  engine?: Engine<O>
   first: Cost[]
   warm: Cost[]
 }
@@ -108,7 +113,7 @@ function seconds({ processorSeconds, wallSeconds }: Cost): string {
 /** Runs each job over 1, 3 and 10 times the data. Costs are those of a tenth of the largest. */
 export async function growth(figures: Figures, options: PeersOptions): Promise<void> {
   await using shoal = await startShoal(1)
-  await series(figures, options.jobs, ['1 ×', '3 ×', '10 ×'], async job => {
+  await series(figures, chosenJobs(options), ['1 ×', '3 ×', '10 ×'], async job => {
     const costs: Cost[] = []
     // The largest comes first, so that the smallest does not pay for cold code.
     for (const part of GROWTH.toReversed()) {
@@ -129,7 +134,7 @@ export async function cores(figures: Figures, options: PeersOptions): Promise<vo
   const meshes: Engine[] = []
   for (const workers of WORKERS) meshes.push(running.use(await startShoal(workers)))
   const partitions = PEERS * Math.max(...WORKERS)
-  await series(figures, options.jobs, ['1 worker', '2 workers', '4 workers'], job =>
+  await series(figures, chosenJobs(options), ['1 worker', '2 workers', '4 workers'], job =>
     contest(meshes, job, options, partitions),
   )
 }
@@ -173,7 +178,7 @@ function medianOf(costs: readonly Cost[]): Cost {
   }
 }
 
-function compare(figures: Figures, name: string, cost: Cost, base: Cost, atMost: number): void {
+export function compare(figures: Figures, name: string, cost: Cost, base: Cost, atMost: number): void {
   figures.add({
     name: `${name}: processor time`,
     value: `${cost.processorSeconds.toFixed(2)} s`,

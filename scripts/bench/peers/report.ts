@@ -40,7 +40,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   return [header, header.map(() => '---'), ...rows].map(cells => `| ${cells.join(' | ')} |`).join('\n')
 }
 
-function range(results: readonly Result[], rival: string, run: Run): string {
+export function range(results: readonly Result[], rival: string, run: Run): string {
   const ratios = results
     .filter(({ costs }) => costs.has(rival))
     .map(result => ({ title: result.title, value: ratio(result, SHOAL, rival, run) }))
@@ -49,11 +49,11 @@ function range(results: readonly Result[], rival: string, run: Run): string {
   return `${ends.join(' to ')}; faster in ${ratios.filter(({ value }) => value < 1).length} of ${ratios.length}`
 }
 
-function ratio({ costs }: Result, name: string, base: string, run: Run): number {
+export function ratio({ costs }: Result, name: string, base: string, run: Run): number {
   return costs.get(name)![run].processorSeconds / costs.get(base)![run].processorSeconds
 }
 
 /** Two significant digits: runs differ by more than the third. */
-function rounded(value: number): string {
+export function rounded(value: number): string {
   return value >= 9.95 ? value.toFixed(0) : value.toPrecision(2)
 }

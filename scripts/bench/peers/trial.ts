@@ -6,12 +6,13 @@ import { WORKLOADS, writeInputs, type JobName, type Order } from './workloads.ts
 const TOLERANCE = 1e-8
 
 /** One job with its input files. Every engine that runs it must give the answer of the first. */
-export class Trial implements Disposable {
-  readonly order: Order
-  readonly #files: DisposableStack
+export class Trial<O extends { job: string } = Order> implements Disposable {
+  readonly order: O
+  readonly #files: Disposable | undefined
   #expected: number[] | undefined
 
-  private constructor(order: Order, files: DisposableStack) {
+  /** @param files The inputs, if they end with the trial. */
+  constructor(order: O, files?: Disposable) {
     this.order = order
     this.#files = files
   }
@@ -23,7 +24,7 @@ export class Trial implements Disposable {
     return new Trial({ job, size, inputs, output: '/sorted', partitions }, files.move())
   }
 
-  async run(engine: Engine): Promise<Cost> {
+  async run(engine: Engine<O>): Promise<Cost> {
     const { answer, ...cost } = await engine.run(this.order)
     const expected = (this.#expected ??= answer)
     assert.ok(
@@ -34,7 +35,7 @@ export class Trial implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#files.dispose()
+    this.#files?.[Symbol.dispose]()
   }
 }
 

@@ -1,0 +1,106 @@
+import type { Event, ShapeName } from './shapes.ts'
+
+export const RECORD_JOB_NAMES = [
+  'sql-map-sql',
+  'sql-objects',
+  'json-parquet',
+  'json-table',
+  'parquet-objects',
+  'group',
+  'deduplicate',
+  'join',
+  'sort',
+  'array-keys',
+  'csv-in',
+  'csv-out',
+  'filter-sum',
+] as const
+export type RecordJobName = (typeof RECORD_JOB_NAMES)[number]
+
+export type Input = 'events.jsonl' | 'events.parquet' | 'events.csv' | 'customers.jsonl'
+
+export interface RecordJob {
+  title: string
+  /** The processor time that Shoal aims at on a million flat records, where 0.3.0 spends 1. */
+  target: number
+  inputs: readonly [Input, ...Input[]]
+  /** The format of the files that it saves. They are its answer. */
+  saves?: 'parquet' | 'csv'
+}
+
+export const RECORD_JOBS: Record<RecordJobName, RecordJob> = {
+  'sql-map-sql': { title: 'SQL → `map` → SQL', target: 0.3, inputs: ['events.parquet'] },
+  'sql-objects': { title: 'SQL → objects', target: 0.35, inputs: ['events.parquet'] },
+  'json-parquet': {
+    title: 'JSON → `map` → Parquet',
+    target: 0.45,
+    inputs: ['events.jsonl'],
+    saves: 'parquet',
+  },
+  'json-table': { title: 'JSON → `map` → table', target: 0.45, inputs: ['events.jsonl'], saves: 'parquet' },
+  'parquet-objects': { title: 'Parquet → objects', target: 0.6, inputs: ['events.parquet'] },
+  group: { title: '`groupBy`', target: 0.7, inputs: ['events.jsonl'] },
+  deduplicate: { title: 'deduplication', target: 0.7, inputs: ['events.jsonl'] },
+  join: { title: 'join', target: 0.7, inputs: ['events.jsonl', 'customers.jsonl'] },
+  sort: { title: 'sort', target: 0.7, inputs: ['events.jsonl'] },
+  'array-keys': { title: 'sums by array keys', target: 0.7, inputs: ['events.jsonl'] },
+  'csv-in': { title: 'CSV → objects', target: 0.7, inputs: ['events.csv'] },
+  'csv-out': { title: 'JSON → `map` → CSV', target: 0.7, inputs: ['events.jsonl'], saves: 'csv' },
+  'filter-sum': { title: 'JSON → filter → sum', target: 0.8, inputs: ['events.jsonl'] },
+}
+
+/** What an engine is asked to compute. */
+export interface RecordOrder {
+  job: RecordJobName
+  shape: ShapeName
+  /** The paths of the job's inputs. */
+  inputs: [string, ...string[]]
+}
+
+/** An order with a folder for its files, which does not exist yet. */
+export type PlacedOrder = RecordOrder & { output: string }
+
+/** The `map` of the jobs that have one. */
+export function withGross(event: Event): Event & { gross: number } {
+  return { ...event, gross: event.amount * 1.25 }
+}
+
+/** A small integer that depends on every field, so that no engine can skip a column. `weightSql` is its twin. */
+export function weight(value: unknown): number {
+  if (typeof value === 'string') return value.length
+  if (typeof value === 'number') return Math.floor(value) % 1_000
+  if (typeof value === 'bigint') return Number(value) % 1_000
+  let sum = 0
+  if (Array.isArray(value)) for (const item of value) sum += weight(item)
+  else if (isObject(value)) for (const name in value) sum += weight(value[name])
+  return sum
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null
+}
+
+/** Sorts the events of one customer by time, and gives a number that depends on their order. */
+export function historyWeight(events: Event[]): number {
+  return events
+    .sort((a, b) => a.created - b.created)
+    .reduce((sum, event, at) => sum + (at + 1) * weight(event), 0)
+}
+
+/** Consecutive rows of a sort. `byRank` sums each row's value times its rank, and so depends on their order. */
+export interface SortedRun {
+  count: number
+  sum: number
+  byRank: number
+}
+
+export function sortedRun(events: Iterable<Event>): SortedRun {
+  const run = { count: 0, sum: 0, byRank: 0 }
+  for (const event of events) {
+    // The remainder keeps the sum exact for ten million rows.
+    const value = weight(event) % 100
+    run.sum += value
+    run.byRank += ++run.count * value
+  }
+  return run
+}

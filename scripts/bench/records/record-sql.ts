@@ -1,0 +1,117 @@
+import { quotedString } from '@duckdb/node-api'
+import { RECORD_JOBS, type Input, type PlacedOrder, type RecordJobName } from './jobs.ts'
+import { CUSTOMER, mappedColumns, SHAPES, type Columns, type ColumnType } from './shapes.ts'
+
+/** Where the SQL of DuckDB and of Spark differ. */
+export interface Dialect {
+  typeName(type: ColumnType): string
+  /** The sum of a term over the items of a list, which the term calls `item`. */
+  listSum(list: string, term: string): string
+  view(name: string, input: Input, path: string, columns: Columns): string
+  save(query: string, format: 'parquet' | 'csv', folder: string): string
+}
+
+export const DUCKDB: Dialect = {
+  typeName(type) {
+    if (typeof type === 'string') return type
+    return 'list' in type ? `${DUCKDB.typeName(type.list)}[]` : `struct(${fieldList(DUCKDB, type.struct)})`
+  },
+  listSum: (list, term) => `cast(list_sum(list_transform(${list}, lambda item: ${term})) as bigint)`,
+  view(name, input, path, columns) {
+    const types = Object.entries(columns).map(([column, type]) => `${column}: '${DUCKDB.typeName(type)}'`)
+    const typed = `${quotedString(path)}, columns = {${types.join(', ')}}`
+    const readers = {
+      jsonl: `read_ndjson(${typed})`,
+      csv: `read_csv(${typed}, header = true, auto_detect = false)`,
+      parquet: `read_parquet(${quotedString(path)})`,
+    }
+    return `create or replace temporary view ${name} as from ${readers[FORMATS[input]]}`
+  },
+  save: (query, format, folder) =>
+    `copy (${query}) to ${quotedString(folder)} (format ${format}, per_thread_output)`,
+}
+
+export const SPARK: Dialect = {
+  typeName(type) {
+    if (typeof type === 'string') return type === 'VARCHAR' ? 'string' : type
+    return 'list' in type ? `array<${SPARK.typeName(type.list)}>` : `struct<${fieldList(SPARK, type.struct)}>`
+  },
+  listSum: (list, term) => `aggregate(${list}, 0L, (total, item) -> total + ${term})`,
+  view(name, input, path, columns) {
+    const format = FORMATS[input] === 'jsonl' ? 'json' : FORMATS[input]
+    const source = `using ${format} options (path ${quotedString(path)}, header true)`
+    return `create or replace temporary view ${name} (${fieldList(SPARK, columns)}) ${source}`
+  },
+  save: (query, format, folder) =>
+    `insert overwrite directory ${quotedString(folder)} using ${format} options (header true) ${query}`,
+}
+
+const FORMATS = {
+  'events.jsonl': 'jsonl',
+  'events.parquet': 'parquet',
+  'events.csv': 'csv',
+  'customers.jsonl': 'jsonl',
+} as const satisfies Record<Input, string>
+
+function fieldList(dialect: Dialect, columns: Columns): string {
+  return Object.entries(columns)
+    .map(([name, type]) => `${name} ${dialect.typeName(type)}`)
+    .join(', ')
+}
+
+/** `weight` of a row with these columns. @param prefix Qualifies their names. */
+export function weightSql(dialect: Dialect, columns: Columns, prefix = ''): string {
+  const termOf = (value: string, type: ColumnType): string => {
+    if (type === 'VARCHAR') return `length(${value})`
+    if (type === 'BIGINT') return `cast(${value} as bigint) % 1000`
+    if (type === 'DOUBLE') return `cast(floor(${value}) as bigint) % 1000`
+    if ('struct' in type) return weightSql(dialect, type.struct, `${value}.`)
+    return dialect.listSum(value, termOf('item', type.list))
+  }
+  return Object.entries(columns)
+    .map(([name, type]) => `coalesce(${termOf(prefix + name, type)}, 0)`)
+    .join(' + ')
+}
+
+/** The rows of `from` with the given types. Nested columns may be JSON text there, as Shoal 0.3.0 stores them. */
+export function castSql(columns: Columns, from: string): string {
+  const casts = Object.entries(columns).map(
+    ([name, type]) =>
+      `${name}${typeof type === 'string' ? '' : '::json'}::${DUCKDB.typeName(type)} as ${name}`,
+  )
+  return `select ${casts.join(', ')} from ${from}`
+}
+
+/** A job in SQL alone. The last statement saves the files, or gives the answer. */
+export function statementsOf(dialect: Dialect, { job, shape, inputs, output }: PlacedOrder): string[] {
+  const { columns } = SHAPES[shape]
+  const views = RECORD_JOBS[job].inputs.map((input, at) =>
+    input === 'customers.jsonl'
+      ? dialect.view('customers', input, inputs[at]!, CUSTOMER)
+      : dialect.view('events', input, inputs[at]!, columns),
+  )
+  const weight = weightSql(dialect, columns)
+  const mapped = 'select *, amount * 1.25e0 as gross from events'
+  const scan = `select sum(${weight}) from events`
+  const ranked = (window: string): string =>
+    `(select ${weight} as weight, row_number() over (${window}) as place from events)`
+  const queries: Record<RecordJobName, string | undefined> = {
+    'sql-map-sql': `select sum(${weightSql(dialect, mappedColumns(shape))}) from (${mapped})`,
+    'sql-objects': scan,
+    'json-parquet': dialect.save(mapped, 'parquet', output),
+    'json-table': undefined,
+    'parquet-objects': scan,
+    group: `select sum(place * weight) from ${ranked('partition by customer order by created')}`,
+    deduplicate: `select sum(${weight}) from (select distinct * from events)`,
+    join: `select sum((${weight}) * tier + length(name)) from events join customers using (customer)`,
+    sort: `select sum(place * (weight % 100)) from ${ranked('order by created')}`,
+    'array-keys': `select sum(total % 1000) from
+      (select sum(cast(floor(amount) as bigint)) as total from events group by customer, kind)`,
+    'csv-in': scan,
+    'csv-out': dialect.save(mapped, 'csv', output),
+    'filter-sum': `select sum(amount) from events where kind = 'purchase'`,
+  }
+  const query = queries[job]
+  if (query === undefined) throw new Error(`${job} has no counterpart in SQL`)
+  return [...views, query]
+}
