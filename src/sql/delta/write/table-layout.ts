@@ -11,8 +11,6 @@ import { partitionText } from './partition-values.ts'
 
 /** Maps the columns of a query to those of a table's data files. */
 
-const NUMBER_OR_BOOLEAN = /^(?:[A-Z]*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([\d,]+\)|BOOLEAN)$/
-
 export interface TableSchema {
   fields: Field[]
   /** Some of the fields, in the order of their folders. */
@@ -25,8 +23,8 @@ export interface TableFiles {
   /** The data columns, followed by the partition columns as text. */
   columns: Column[]
   partitionBy: string[]
-  /** The text columns that get numbers or booleans, with the type of these. */
-  asText: { field: Field; type: string }[]
+  /** The columns that get values, with the type of these before any cast. */
+  given: { field: Field; type: string }[]
   /** Wraps a query so that it returns `columns`. */
   select(sql: string): string
 }
@@ -101,9 +99,7 @@ export function tableFiles(
       ...partitionFields.map(({ name }) => ({ name, type: 'VARCHAR' })),
     ],
     partitionBy: partitionFields.map(({ name }) => name),
-    asText: targets
-      .map((field, at) => ({ field, type: columns[at]!.type }))
-      .filter(({ field, type }) => field.type === 'string' && NUMBER_OR_BOOLEAN.test(type)),
+    given: targets.map((field, at) => ({ field, type: columns[at]!.type })),
     select: sql =>
       `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
   }

@@ -3,7 +3,6 @@ import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { identifier, literal } from '../../duckdb/sql-text.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
@@ -11,7 +10,6 @@ import type { Add } from '../log/actions.ts'
 import { fieldNamed } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
-import { statisticsOf } from '../read/statistics.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions } from './commit-actions.ts'
 import { commit } from './commit.ts'
@@ -27,6 +25,7 @@ import {
   type TableFiles,
   type TableSchema,
 } from './table-layout.ts'
+import { textWarnings } from './text-warnings.ts'
 import { checkWritable } from './writer-features.ts'
 import type { TableMode } from '../../../rdd/dataset/table-sink.ts'
 
@@ -174,7 +173,7 @@ async function writeOnce(
   const version = await commit(files, { path, id, staged, readSet }, options)
   if (version === undefined) return undefined
 
-  for (const warning of textWarnings(path, layout?.asText ?? [], adds)) warn(warning)
+  if (layout !== undefined) for (const warning of textWarnings(path, schema, layout, adds)) warn(warning)
   // The write is committed, so later errors must not fail it.
   if (base !== undefined && adds.length === 0)
     await files.store.remove(`${path}/${staged.folder}`, { signal, skipTrash: true }).catch(() => undefined)
@@ -183,22 +182,6 @@ async function writeOnce(
       warn(`version ${version} of ${path} was written, but its checkpoint was not: ${String(error)}`),
     )
   return { version, rowCount }
-}
-
-/** Only columns that got values count, because a NULL literal is described as INTEGER. */
-function textWarnings(path: string, asText: TableFiles['asText'], adds: readonly Add[]): string[] {
-  return asText
-    .filter(({ field }) =>
-      adds.some(add => add.partitionValues[field.name] !== null && !statisticsOf(field)(add).hasOnlyNulls),
-    )
-    .map(({ field: { name }, type }) => {
-      const [table, column] = [literal(path), identifier(name)]
-      return (
-        `column "${name}" of ${path} is VARCHAR, so its new ${type} values are stored as text, in which '9' > '100': ` +
-        `write strings, or change its type with CREATE OR REPLACE TABLE ${table} AS SELECT * REPLACE (${column}::${type} AS ${column}) FROM ${table}. ` +
-        `The option types declares a column that is null in the first save`
-      )
-    })
 }
 
 function replacedBy(

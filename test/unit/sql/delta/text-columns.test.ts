@@ -68,6 +68,18 @@ test('numbers get one warning, whose statement repairs the column', async () => 
   expect(await mesh.sql('select max(refund) m from orders').first()).toEqual({ m: 100 })
 })
 
+test('the statement also repairs nested text, and keeps NOT NULL and the partitioning', async () => {
+  const { mesh, warnings } = local()
+  await mesh.execute(`create table t (id int not null, s struct(l varchar[], name varchar)) partitioned by (id);
+    insert into t select 1, {l: [], name: null}`)
+  expect(warnings).toEqual([])
+  await mesh.parallelize([{ id: 2, s: { l: [9, 100] } }]).saveAsTable('t', { mode: 'append', nested: true })
+  const statement = /CREATE OR REPLACE.* FROM '[^']*'/.exec(warnings.join())![0]
+  expect(statement).toContain('("id" NOT NULL, "s") PARTITIONED BY ("id")')
+  await mesh.execute(statement)
+  expect(await mesh.sql('from t where id = 2').collect()).toEqual([{ id: 2, s: { l: [9, 100], name: null } }])
+})
+
 test('INSERT warns of numbers and booleans, but not of NULL, text or no rows', async () => {
   const { mesh, warnings } = local()
   await mesh.execute(`create table t (id int, v varchar, part varchar) partitioned by (part);
