@@ -35,7 +35,7 @@ export function readColumn(reader: BatchReader, count: number, depth: number, of
     case COLUMN.float64:
       return numbers(reader, reader.float64Array(count), 'f', ofLists)
     case COLUMN.boolean:
-      return { values: Array.from(reader.uint8Array(count), byte => byte === 1), kind: 'a' }
+      return { values: readBooleans(reader, count), kind: 'a' }
     case COLUMN.string:
       return { values: readStrings(reader, count), kind: 'a' }
     case COLUMN.tuple:
@@ -134,6 +134,13 @@ function plainArray(values: ArrayLike<unknown>): unknown[] {
     return floats
   }
   return Array.from(values)
+}
+
+function readBooleans(reader: BatchReader, count: number): boolean[] {
+  const bytes = reader.uint8Array(count)
+  const booleans = new Array<boolean>(count)
+  for (let i = 0; i < count; i++) booleans[i] = bytes[i] === 1
+  return booleans
 }
 
 function readStrings(reader: BatchReader, count: number): string[] {

@@ -19,6 +19,7 @@ import { hasHiddenProperties, hasNamedProperties, isBare } from './extra-propert
 import { asArray, type ColumnValues } from './column-builder.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
+import { objectSplitter } from './row-builder.ts'
 import { writeTexts } from './text-pairs.ts'
 
 /**
@@ -32,6 +33,8 @@ let scratch = new Float64Array(0)
 let isExtended = false
 /** Shorter columns are written value by value, which is cheaper than creating a typed array. */
 const FEW_NUMBERS = 16
+/** Fewer objects are not worth generated code. */
+const FEW_OBJECTS = 16
 
 /** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the unserializable value */
 export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array {
@@ -339,12 +342,11 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
     writer.uint16(name.length)
     writer.text(name, 'ucs2', name.length * 2)
   }
-  for (const name of names) {
-    const column = new Array<unknown>(count)
-    for (let i = 0; i < count; i++) column[i] = rows[i]![name]
-    if (!writeColumn(column, count, depth + 1)) return false
-  }
-  return true
+  const columns =
+    count < FEW_OBJECTS
+      ? names.map(name => rows.slice(0, count).map(row => row[name]))
+      : objectSplitter(names)(rows, count)
+  return columns.every(column => writeColumn(column, count, depth + 1))
 }
 
 /**

@@ -1,37 +1,61 @@
 import { generateFunction } from './generated-function.ts'
 
 /**
- * Generates functions that assemble rows from columns. Each shape gets its own literal, and so one hidden class and
- * monomorphic type feedback.
+ * Generates functions that assemble rows from columns, and split them. Each shape gets its own code, and so one hidden
+ * class and monomorphic type feedback.
  */
 
 /** Builds `count` rows from columns. */
 export type RowBuilder = (columns: readonly ArrayLike<unknown>[], count: number) => unknown[]
+/** Builds one object from its values. */
+export type RecordBuilder = (values: readonly unknown[]) => Record<string, unknown>
+/** Returns the columns of the first `count` rows. */
+type ObjectSplitter = (rows: readonly unknown[], count: number) => unknown[][]
 
-/** The cache is cleared at this size. A builder takes only microseconds to regenerate. */
+/** A cache is cleared at this size. A builder takes only microseconds to regenerate. */
 const SHAPES_MAX = 512
-const builders = new Map<string, RowBuilder>()
+const rowBuilders = new Map<string, RowBuilder>()
+const recordBuilders = new Map<string, RecordBuilder>()
+const splitters = new Map<string, ObjectSplitter>()
 
 /** @param kinds One letter per column. Each combination gets its own builder. */
 export function tupleBuilder(kinds: string): RowBuilder {
   const shape = `tuple ${kinds}`
-  return cachedBuilder(shape, () => generate(kinds.length, values => `[${values.join(',')}]`, shape))
+  return cached(rowBuilders, shape, () => generate(kinds.length, values => `[${values.join(',')}]`, shape))
 }
 
 export function objectBuilder(names: readonly string[], kinds: string): RowBuilder {
   const shape = `object ${kinds} ${JSON.stringify(names)}`
   const property = (value: string, i: number): string => `${propertyName(names[i]!)}:${value}`
-  return cachedBuilder(shape, () =>
+  return cached(rowBuilders, shape, () =>
     generate(names.length, values => `{${values.map(property).join(',')}}`, kinds),
   )
 }
 
-function cachedBuilder(shape: string, make: () => RowBuilder): RowBuilder {
-  const known = builders.get(shape)
+/** Several times faster than assigning by name in a loop, which also turns wide objects into hash tables. */
+export function recordBuilder(names: readonly string[]): RecordBuilder {
+  return cached(recordBuilders, JSON.stringify(names), () => {
+    const properties = names.map((name, i) => `${propertyName(name)}:values[${i}]`)
+    return generateFunction(['values'], `return {${properties.join(',')}}`, 'record') as RecordBuilder
+  })
+}
+
+export function objectSplitter(names: readonly string[]): ObjectSplitter {
+  return cached(splitters, JSON.stringify(names), () => {
+    const create = names.map((_, j) => `const c${j}=new Array(count);`).join('')
+    const copy = names.map((name, j) => `c${j}[i]=row[${literal(name)}];`).join('')
+    const columns = names.map((_, j) => `c${j}`).join(',')
+    const body = `${create}for(let i=0;i<count;i++){const row=rows[i];${copy}}return [${columns}]`
+    return generateFunction(['rows', 'count'], body, 'columns') as ObjectSplitter
+  })
+}
+
+function cached<Code>(cache: Map<string, Code>, shape: string, make: () => Code): Code {
+  const known = cache.get(shape)
   if (known !== undefined) return known
-  if (builders.size >= SHAPES_MAX) builders.clear()
+  if (cache.size >= SHAPES_MAX) cache.clear()
   const made = make()
-  builders.set(shape, made)
+  cache.set(shape, made)
   return made
 }
 

@@ -388,3 +388,19 @@ describe('row codec', () => {
     expect(encoder.finish().length).toBe(0)
   })
 })
+
+it('many objects of one shape keep their values, whatever their names', () => {
+  const names = fc.uniqueArray(fc.oneof(name, fc.constantFrom('"', '\\', '\n', '\ud800')), { maxLength: 5 })
+  const column = fc.oneof(fc.array(leaf, { minLength: 1 }), fc.array(fc.boolean(), { minLength: 1 }))
+  fc.assert(
+    fc.property(names, column, fc.nat(100), (keys, values, count) => {
+      const rows = Array.from({ length: count }, (_, i) =>
+        Object.fromEntries(keys.map((key, j) => [key, values[(i + j) % values.length]])),
+      )
+      // A row of another shape makes the batch a tagged one.
+      for (const all of [rows, [...rows, { other: 1 }, ...rows]])
+        deepStrictEqual(decodeRows(encodeRows(all)), all)
+    }),
+    { seed: 42, numRuns: 100 },
+  )
+})
