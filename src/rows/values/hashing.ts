@@ -85,7 +85,9 @@ function hashSequence(seed: number, values: Iterable<unknown>, depth: number): n
 function hashObject(seed: number, value: Record<string, unknown>, depth: number): number {
   checkKeyDepth(depth)
   let sum = seed
-  for (const name of Object.keys(value)) {
+  // In this form, V8 reads the properties by their position.
+  for (const name in value) {
+    if (!Object.prototype.hasOwnProperty.call(value, name)) continue
     sum = (sum + tableMix(combine(hashString(name), hashContent(value[name], depth)))) | 0
   }
   return sum

@@ -1,4 +1,4 @@
-import { asNumber, checkKeyDepth, KIND, kindOf, sortedNames, viewBytes } from './value-kind.ts'
+import { asNumber, checkKeyDepth, KIND, kindOf, viewBytes } from './value-kind.ts'
 
 /**
  * Compares keys by content: arrays, plain objects (in any key order), dates, typed arrays of one type, maps and sets
@@ -55,9 +55,13 @@ function equalArrays(left: readonly unknown[], right: readonly unknown[], depth:
 
 function equalObjects(left: Record<string, unknown>, right: Record<string, unknown>, depth: number): boolean {
   checkKeyDepth(depth)
-  const names = sortedNames(left)
-  const others = sortedNames(right)
+  const names = Object.keys(left)
+  const others = Object.keys(right)
   if (names.length !== others.length) return false
+  if (names.some((name, i) => name !== others[i])) {
+    names.sort()
+    others.sort()
+  }
   return names.every((name, i) => name === others[i] && equalContent(left[name], right[name], depth))
 }
 

@@ -26,21 +26,17 @@ export const KEY_DEPTH_MAX = 64
  */
 export function kindOf(value: unknown): number {
   if (typeof value === 'object') return value === null ? KIND.null : kindOfObject(value)
-  const kind = PRIMITIVE_KINDS[typeof value]
-  if (kind === undefined) throw refusedKey(`a ${typeof value}`)
-  return kind
-}
-
-const PRIMITIVE_KINDS: Partial<Record<string, number>> = {
-  boolean: KIND.boolean,
-  number: KIND.number,
-  bigint: KIND.bigint,
-  string: KIND.string,
-  undefined: KIND.undefined,
+  if (typeof value === 'string') return KIND.string
+  if (typeof value === 'number') return KIND.number
+  if (typeof value === 'boolean') return KIND.boolean
+  if (typeof value === 'bigint') return KIND.bigint
+  if (value === undefined) return KIND.undefined
+  throw refusedKey(`a ${typeof value}`)
 }
 
 function kindOfObject(value: object): number {
   if (Array.isArray(value)) return KIND.array
+  if (Object.getPrototypeOf(value) === Object.prototype && !(Symbol.toStringTag in value)) return KIND.object
   if (types.isDate(value)) return KIND.date
   if (ArrayBuffer.isView(value)) return KIND.bytes
   if (types.isMap(value)) return KIND.map

@@ -57,6 +57,20 @@ describe('keys', () => {
     )
   })
 
+  it('objects are the same key in any order of their own properties', () => {
+    class Point {
+      y = 'é'
+      x = 1
+    }
+    Object.assign(Point.prototype, { inherited: 1 })
+    for (const same of [{ x: 1, y: 'é' }, { y: 'é', x: 1n }, new Point()]) {
+      expect(keyEquals({ x: 1, y: 'é' }, same)).toBe(true)
+      // As 0.3.0 hashes it.
+      expect(hashKey(same)).toBe(-1332566971)
+    }
+    expect(keyEquals({ x: 1, y: undefined }, { x: 1, z: undefined })).toBe(false)
+  })
+
   it('are in a total order', () => {
     fc.assert(
       fc.property(key, key, key, (a, b, c) => {
