@@ -98,12 +98,12 @@ function insertionSort(keys: Uint32Array, rows: Uint32Array, start: number, end:
   }
 }
 
-/** After `radixSort`: orders the rows of each run of equal keys by comparing them. */
-export function sortTies({ keys, rows }: KeyedRows, compare: (left: number, right: number) => number): void {
+/** After `radixSort`: calls `sort` with each run of rows that have equal keys. */
+export function sortTies({ keys, rows }: KeyedRows, sort: (tied: Uint32Array) => void): void {
   for (let start = 0, i = 1; i <= rows.length; i++) {
     if (i < rows.length && keys[2 * i] === keys[2 * start] && keys[2 * i + 1] === keys[2 * start + 1])
       continue
-    if (i - start > 1) rows.subarray(start, i).sort(compare)
+    if (i - start > 1) sort(rows.subarray(start, i))
     start = i
   }
 }

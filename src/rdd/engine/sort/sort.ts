@@ -1,11 +1,18 @@
+import { types } from 'node:util'
 import { ENGINE } from '../../task/config.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { radixSort, sortTies } from './radix-sort.ts'
 
 /**
- * Stable sorting by keys in the default order, ascending or descending. Numbers are radix sorted on all 64 bits.
- * Strings are radix sorted on the 64 bits after their common prefix, and ties are compared. All other keys use TimSort.
+ * Stable sorting by keys in the default order, ascending or descending. Numbers and dates are radix sorted on all 64
+ * bits. Strings are radix sorted on the 64 bits after their common prefix, and so are long runs of ties. All other keys
+ * use TimSort.
  */
+
+/** Shorter runs of ties are compared. */
+const RADIX_TIES_MIN = 32
+/** Bounds the recursion for keys that split off a few at a time. */
+const RADIX_DEPTH_MAX = 4
 
 /** Returns the rows in key order. `keys[i]` belongs to `rows[i]`. */
 export function sortRows<T>(rows: ArrayLike<T>, keys: readonly unknown[], ascending: boolean): T[] {
@@ -22,7 +29,11 @@ export function sortOrder(keys: readonly unknown[], ascending: boolean): Uint32A
   const type = commonType(keys)
   if (type === 'number') return sortNumbers(keys as readonly number[], order, ascending)
   if (type === 'string' && keys.length >= ENGINE.radixKeysMin) {
-    return sortStrings(keys as readonly string[], order, ascending)
+    return sortStrings(keys as readonly string[], order, ascending, 1)
+  }
+  if (type === 'object' && keys.every(types.isDate)) {
+    const times = keys.map(date => date.getTime())
+    return sortNumbers(times, order, ascending)
   }
   return sortByComparing(keys, order, ascending)
 }
@@ -63,21 +74,35 @@ function sortNumbers(
   return order
 }
 
+/** @param order The indices of some or all keys, ascending. It is sorted in place. */
 function sortStrings(
   keys: readonly string[],
-  order: Uint32Array<ArrayBuffer>,
+  order: Uint32Array,
   ascending: boolean,
+  depth: number,
 ): Uint32Array {
-  const skipped = commonPrefix(keys)
-  const keyed = { keys: prefixesOf(keys, skipped, ascending ? 0 : -1), rows: order }
+  const some = order.length === keys.length ? keys : keysAt(keys, order)
+  const keyed = { keys: prefixesOf(some, commonPrefix(some), ascending ? 0 : -1), rows: order }
   radixSort(keyed)
   const sign = ascending ? 1 : -1
-  sortTies(keyed, (left, right) => {
+  const compare = (left: number, right: number): number => {
     const a = keys[left]!
     const b = keys[right]!
     return a < b ? -sign : a > b ? sign : left - right
+  }
+  sortTies(keyed, tied => {
+    // A run with equal ends is likely one key, which comparing confirms in one pass.
+    const isSplit = tied.length >= RADIX_TIES_MIN && keys[tied[0]!] !== keys[tied.at(-1)!]
+    if (isSplit && depth < RADIX_DEPTH_MAX) sortStrings(keys, tied, ascending, depth + 1)
+    else tied.sort(compare)
   })
   return order
+}
+
+function keysAt(keys: readonly string[], indices: Uint32Array): string[] {
+  const some = new Array<string>(indices.length)
+  for (let i = 0; i < indices.length; i++) some[i] = keys[indices[i]!]!
+  return some
 }
 
 /** Counts the UTF-16 units that all keys begin with. */

@@ -151,7 +151,7 @@ export class TextSort {
     const scratch = scratchFor(keyed)
     radixSort(keyed, scratch)
     const sign = this.#ascending ? 1 : -1
-    sortTies(keyed, (a, b) => {
+    const compare = (a: number, b: number): number => {
       const order = compareKeyBytes(
         batches[a >>> ROW_BITS]!,
         a & ROW_MASK,
@@ -159,7 +159,8 @@ export class TextSort {
         b & ROW_MASK,
       )
       return order === 0 ? a - b : sign * order
-    })
+    }
+    sortTies(keyed, tied => tied.sort(compare))
     this.#free(keyed.keys, scratch.keys, scratch.rows)
     return keyed.rows
   }

@@ -30,6 +30,8 @@ const kinds: [string, fc.Arbitrary<unknown>][] = [
     'Latin-1 strings',
     fc.string({ unit: fc.integer({ min: 0, max: 255 }).map(unit => String.fromCharCode(unit)) }),
   ],
+  ['dates', fc.date({ noInvalidDate: false })],
+  ['dates and nulls', fc.option(fc.date())],
   [
     'mixed keys',
     fc.oneof(fc.integer(), fc.string(), fc.constantFrom(null, undefined, true), fc.array(fc.integer())),
@@ -64,6 +66,16 @@ describe('sort', () => {
     )
     for (const keys of [numbers, numbers.map(String)])
       expect([...sortOrder(keys, false)].join()).toBe(naive(keys, false).join())
+  })
+
+  it('orders strings that tie again and again on their next eight units', () => {
+    const random = seededRandom(2)
+    const parts = ['aaaaaaaa', 'aaaaaaaa', 'aaaaaaaa', 'aaaaaaab', '', '\0', 'aaaaaaa€']
+    for (const ascending of [true, false]) {
+      const part = (): string => parts[Math.floor(random.next() * (parts.length - Number(ascending)))]!
+      const keys = many([0]).map(() => Array.from({ length: 7 }, part).join(''))
+      expect([...sortOrder(keys, ascending)].join()).toBe(naive(keys, ascending).join())
+    }
   })
 
   it('moves rows with their keys', () => {
