@@ -1,4 +1,7 @@
 const ISO = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?$/
+/** The usual times in UTC, whose fields have fixed positions and valid ranges. */
+const USUAL_ISO =
+  /^[1-9]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?:[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{3,9})?Z?)?$/
 const DAY_MS = 86_400_000
 /** The serial number of 1970-01-01 in spreadsheets. */
 const SERIAL_OF_EPOCH = 25_569
@@ -25,13 +28,30 @@ const FIELDS: Readonly<Record<string, string>> = {
 
 /** Parses ISO 8601. Times without a zone are UTC, regardless of the local time zone. */
 export function readIsoDate(text: string): Date | undefined {
-  if (!ISO.test(text)) return undefined
-  const day = Number(text.slice(8, 10))
-  if (day > 28 && !isDay(Number(text.slice(0, 4)), Number(text.slice(5, 7)), day)) return undefined
+  const isUsual = USUAL_ISO.test(text)
+  if (!isUsual && !ISO.test(text)) return undefined
+  const year = digitsAt(text, 0, 4)
+  const month = digitsAt(text, 5, 2)
+  const day = digitsAt(text, 8, 2)
+  if (day > 28 && !isDay(year, month, day)) return undefined
+  if (isUsual) return new Date(Date.UTC(year, month - 1, day) + timeOfDayMs(text))
   const iso = text.replace(' ', 'T')
   const hasZone = iso.length === 10 || /[Z+-]/.test(iso.slice(16))
   const date = new Date(hasZone ? iso : `${iso}Z`)
   return Number.isNaN(date.getTime()) ? undefined : date
+}
+
+/** @param text Matches `USUAL_ISO`. */
+function timeOfDayMs(text: string): number {
+  if (text.length === 10) return 0
+  const seconds = 3_600 * digitsAt(text, 11, 2) + 60 * digitsAt(text, 14, 2) + digitsAt(text, 17, 2)
+  return 1_000 * seconds + (text.length > 20 ? digitsAt(text, 20, 3) : 0)
+}
+
+function digitsAt(text: string, start: number, count: number): number {
+  let value = 0
+  for (let at = start; at < start + count; at++) value = 10 * value + text.charCodeAt(at) - 0x30
+  return value
 }
 
 /** Rewrites the zones that databases print, `+01` and ` UTC`, as ISO 8601 has them. */

@@ -22,8 +22,27 @@ const NOT_FINITE = new Map([
 /** Reads a number as JavaScript writes it. Whole numbers beyond 2^53 are refused: they would change. */
 export function readNumber(text: string): number | undefined {
   if (!NUMBER.test(text)) return NOT_FINITE.get(text.toLowerCase())
-  const value = Number(text)
+  const value = shortDecimal(text) ?? Number(text)
   return Math.abs(value) > Number.MAX_SAFE_INTEGER && !/[.e]/i.test(text) ? undefined : value
+}
+
+/**
+ * Converts a match of `NUMBER` faster than `Number`. Up to 15 digits and their power of ten are exact doubles, so the
+ * quotient is rounded correctly. Undefined for a longer text, or an exponent.
+ */
+function shortDecimal(text: string): number | undefined {
+  if (text.length > 15) return undefined
+  const isNegative = text[0] === '-'
+  let digits = 0
+  let divisor = 0
+  for (let at = isNegative ? 1 : 0; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 0x30
+    if (digit > 9) return undefined
+    // The only other character is the point.
+    divisor = digit < 0 ? 1 : 10 * divisor
+    if (digit >= 0) digits = 10 * digits + digit
+  }
+  return (isNegative ? -digits : digits) / (divisor || 1)
 }
 
 /**

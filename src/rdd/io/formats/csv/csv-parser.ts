@@ -78,8 +78,7 @@ export class CsvParser {
       this.#recordStart = this.#at
       this.#firstLineEnd = end
       if (this.#nextQuote() >= end) {
-        const values = text.slice(this.#at, end).split(this.#syntax.delimiter)
-        for (let i = 0; i < values.length; i++) values[i] = retainedString(values[i]!)
+        const values = plainRecord(text.slice(this.#at, end), this.#syntax.delimiter)
         this.#at = this.#afterLineBreak(end)
         return values
       }
@@ -163,6 +162,17 @@ export class CsvParser {
     if (this.#quoteAt < this.#at) this.#quoteAt = positionOf(this.#text, quote, this.#at)
     return this.#quoteAt
   }
+}
+
+/** Splits a line without quotes. `split` would call into the runtime, which is slower. */
+function plainRecord(line: string, delimiter: string): string[] {
+  const values: string[] = []
+  for (let start = 0; start <= line.length;) {
+    const end = positionOf(line, delimiter, start)
+    values.push(retainedString(line.slice(start, end)))
+    start = end + delimiter.length
+  }
+  return values
 }
 
 function positionOf(text: string, what: string, from: number): number {

@@ -1,3 +1,4 @@
+import { recordBuilder, type RecordBuilder } from '../../../../rows/index.ts'
 import { totalLabel } from '../../untidy/classifier.ts'
 import { pointAdvice, pointWarning, type CsvColumn } from './csv-columns.ts'
 import {
@@ -30,6 +31,7 @@ export class CsvRows {
   readonly #lenient: ValueReaders
   /** Undefined if no value is converted. */
   readonly #readers: (Reader | undefined)[] | undefined
+  #build: RecordBuilder | undefined
   #warnsOfEmpty: boolean
   #last: readonly string[] = []
   /** Whether errors suggest an option, which costs far more than converting a row. */
@@ -63,9 +65,10 @@ export class CsvRows {
     if (names === undefined)
       return this.#readers === undefined ? values : values.map((_, i) => this.#value(values, i))
     if (values.length !== names.length) this.#checkLength(values, names.length)
-    const row: Record<string, unknown> = {}
-    if (this.#readers === undefined) for (let i = 0; i < names.length; i++) row[names[i]!] = values[i]
-    else for (let i = 0; i < names.length; i++) row[names[i]!] = this.#value(values, i)
+    this.#build ??= recordBuilder(names)
+    const row = this.#build(
+      this.#readers === undefined ? values : names.map((_, i) => this.#value(values, i)),
+    )
     return this.#partitionValues === undefined ? row : Object.assign(row, this.#partitionValues)
   }
 

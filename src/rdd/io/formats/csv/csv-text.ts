@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../row-schema.ts'
@@ -98,12 +99,13 @@ function textOf(value: unknown, column: string | number): string {
     case 'string':
       return value
     case 'number':
-      return numberText(value)
+      return thousandthsText(value) ?? numberText(value)
     case 'bigint':
     case 'boolean':
       return String(value)
     case 'object': {
       if (value === null) return ''
+      if (isUsualDate(value)) return isoText(value)
       const json = jsonText(value, OPERATOR, [column])
       // Dates, bytes and other values that become JSON strings are written without the JSON quotes.
       return json.startsWith('"') ? (JSON.parse(json) as string) : json
@@ -111,6 +113,33 @@ function textOf(value: unknown, column: string | number): string {
     default:
       return ''
   }
+}
+
+/** From '' for 0 to '.999'. */
+const FRACTIONS = Array.from({ length: 1_000 }, (_, i) => String(i / 1_000).slice(1))
+
+/** Writes a positive number of up to three decimals, such as a price, without the search for its shortest digits. */
+function thousandthsText(value: number): string | undefined {
+  const thousandths = Math.round(value * 1_000)
+  if (value <= 0 || value >= 1e9 || thousandths / 1_000 !== value) return undefined
+  const whole = Math.floor(value)
+  return `${whole}${FRACTIONS[thousandths - 1_000 * whole]}`
+}
+
+function isUsualDate(value: object): value is Date {
+  if (!types.isDate(value) || value.toJSON !== Date.prototype.toJSON) return false
+  return value.getUTCFullYear() >= 1_000 && value.getUTCFullYear() <= 9_999
+}
+
+/** Several times faster than `toISOString`. */
+function isoText(date: Date): string {
+  const day = `${date.getUTCFullYear()}-${padded(date.getUTCMonth() + 1)}-${padded(date.getUTCDate())}`
+  const time = `${padded(date.getUTCHours())}:${padded(date.getUTCMinutes())}:${padded(date.getUTCSeconds())}`
+  return `${day}T${time}.${padded(date.getUTCMilliseconds(), 3)}Z`
+}
+
+function padded(value: number, digits = 2): string {
+  return String(value).padStart(digits, '0')
 }
 
 function rowReader({ columns, isComplete = false }: CsvLayout): (row: unknown) => readonly unknown[] {

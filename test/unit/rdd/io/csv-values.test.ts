@@ -1,0 +1,82 @@
+import * as fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { readIsoDate } from '../../../../src/rdd/io/formats/csv/csv-dates.ts'
+import { readNumber } from '../../../../src/rdd/io/formats/csv/csv-numbers.ts'
+import { CsvParser } from '../../../../src/rdd/io/formats/csv/csv-parser.ts'
+import { csvText } from '../../../../src/rdd/io/formats/csv/csv-text.ts'
+import { numberText } from '../../../../src/rdd/io/formats/json-text.ts'
+
+const SEEDED = { seed: 42, numRuns: 2_000 }
+
+const digits = (max: number, width: number): fc.Arbitrary<string> =>
+  fc.nat(max).map(value => String(value).padStart(width, '0'))
+
+test('a line without quotes has the values that split() gives', () => {
+  const line = fc.string({ unit: fc.constantFrom('a', ',', ',', '€', ' ', 'x'.repeat(13)), minLength: 1 })
+  fc.assert(
+    fc.property(line, fc.constantFrom(',', '€'), (text, delimiter) => {
+      const parser = new CsvParser(`${text}\nb${delimiter}c`, { delimiter, quote: '"', escape: '"' })
+      expect(parser.next()).toEqual(text.split(delimiter))
+    }),
+    { ...SEEDED, numRuns: 300 },
+  )
+})
+
+test('a number is read as Number() reads it', () => {
+  fc.assert(
+    fc.property(fc.stringMatching(/^-?(0|[1-9]\d{0,14})(\.\d{1,16})?([eE][+-]?\d)?$/), text => {
+      expect(readNumber(text)).toBe(Number(text))
+    }),
+    { ...SEEDED, examples: [['-0'], ['-0.0'], ['0.0000000000001'], ['999999999999999'], ['1.005']] },
+  )
+})
+
+test('a date is read as Date reads it in UTC, unless its day does not exist', () => {
+  const year = fc.integer({ min: 50, max: 9999 }).map(value => String(value).padStart(4, '0'))
+  const day = fc.tuple(year, digits(13, 2), digits(32, 2)).map(fields => fields.join('-'))
+  const time = fc
+    .tuple(digits(24, 2), digits(60, 2), digits(60, 2), fc.stringMatching(/^(\.\d{1,10})?$/))
+    .map(([hour, minute, second, fraction]) => `${hour}:${minute}:${second}${fraction}`)
+  const zone = fc.constantFrom('', 'Z', '-01:30')
+  fc.assert(
+    fc.property(day, fc.constantFrom('T', ' '), time, zone, (date, between, clock, offset) => {
+      const exists = new Date(`${date}T00:00Z`).toJSON()?.startsWith(date)
+      const expected = (iso: string): number => (exists ? Date.parse(iso) : Number.NaN)
+      expect(Number(readIsoDate(date))).toBe(expected(date))
+      expect(Number(readIsoDate(date + between + clock + offset))).toBe(
+        expected(`${date}T${clock}${offset || 'Z'}`),
+      )
+    }),
+    SEEDED,
+  )
+})
+
+test('numbers and dates are written as in JSON, and quoted if they contain the delimiter', () => {
+  const decimal = fc.tuple(fc.maxSafeInteger(), fc.nat(18)).map(([whole, places]) => whole / 10 ** places)
+  const amount = fc.integer().map(whole => whole / 1_000)
+  const date = fc.oneof(
+    fc.date({ noInvalidDate: true }),
+    fc.date({ noInvalidDate: true, min: new Date('0900-01-01'), max: new Date('+010100-01-01') }),
+  )
+  const number = fc.oneof(fc.double(), decimal, amount, fc.constantFrom(-0, -0.5, 0.001, 1e-7))
+  fc.assert(
+    fc.property(number, date, fc.constantFrom(',', '.', '-'), (value, time, delimiter) => {
+      const texts = [numberText(value), time.toISOString()].map(text =>
+        text.includes(delimiter) ? `"${text}"` : text,
+      )
+      const write = csvText({ columns: ['value', 'time'], isComplete: true, delimiter })
+      expect(
+        write([
+          { value, time },
+          { time, value },
+        ]),
+      ).toBe(`${texts.join(delimiter)}\n`.repeat(2))
+    }),
+    SEEDED,
+  )
+})
+
+test('a date with its own toJSON is written as that returns it', () => {
+  const date = Object.assign(new Date(0), { toJSON: () => 'epoch' })
+  expect(csvText({ columns: ['date'] })([{ date }])).toBe('epoch\n')
+})
