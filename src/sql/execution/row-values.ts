@@ -1,4 +1,5 @@
-import type { DuckDBDecimalValue, DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import { exactNumber } from '../../rdd/io/formats/parquet/parquet-values.ts'
 import { millisecondsFor, type ToMilliseconds } from '../../rdd/io/formats/stored-values.ts'
 import type { Column, RowOptions } from '../../rdd/plan/fragment.ts'
 import { objectBuilder } from '../../rows/codec/row-builder.ts'
@@ -44,7 +45,7 @@ export async function* rowsOf(
   const names = columns.map(({ name }) => name)
   const api = loadBindings()
   const duckdb = database.library
-  const converters = names.map(name => converter(duckdb, name, options, millisecondsFor(name, options, host)))
+  const readers = names.map(name => ({ duckdb, api, convert: converter(duckdb, name, options, host) }))
   const build = objectBuilder(names, 'sql')
   let types: DuckDBType[] | undefined
   for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
@@ -52,11 +53,7 @@ export async function* rowsOf(
     types ??= names.map((_, index) => chunk.getColumnVector(index).type)
     const values = types.map((type, index) => {
       const handle = api.data_chunk_get_vector(chunk.chunk, index)
-      return vectorValues(
-        { duckdb, api, convert: converters[index]! },
-        { handle, type, size: rows.length },
-        rows,
-      )
+      return vectorValues(readers[index]!, { handle, type, size: rows.length }, rows)
     })
     // This last use keeps the chunk, which owns the vectors' memory, from being collected while they are read.
     yield build(values, chunk.rowCount)
@@ -81,8 +78,9 @@ function converter(
   duckdb: Library,
   column: string,
   options: RowOptions,
-  toMs: ToMilliseconds,
+  host: Pick<FragmentHost, 'warn'>,
 ): (value: DuckDBValue) => unknown {
+  const toMs = millisecondsFor(column, options, host)
   const unfit = (value: DuckDBValue, holder: string, advice: string): never => {
     throw sqlFailed(`column "${column}" has ${String(value)}, which no ${holder} holds exactly; ${advice}`)
   }
@@ -96,7 +94,8 @@ function converter(
     if (typeof value !== 'object' || value === null) return value
     if (value instanceof duckdb.DuckDBDecimalValue && options.decimals !== 'string')
       return (
-        numberOf(value) ?? unfit(value, 'number', `read it with { decimals: 'string' }, or cast it to DOUBLE`)
+        exactNumber(value.value, value.scale) ??
+        unfit(value, 'number', `read it with { decimals: 'string' }, or cast it to DOUBLE`)
       )
     const ms = options.dates === 'string' ? undefined : millisecondsOf(duckdb, value, toMs)
     if (ms !== undefined) {
@@ -128,20 +127,4 @@ function millisecondsOf(duckdb: Library, value: DuckDBValue, toMs: ToMillisecond
     return value.isFinite ? toMs(value.nanos, 1_000_000n) : NaN
   if (value instanceof duckdb.DuckDBTimestampMillisecondsValue) return Number(value.millis)
   return value instanceof duckdb.DuckDBTimestampSecondsValue ? Number(value.seconds) * 1_000 : undefined
-}
-
-/** Decimals of up to 15 digits round-trip through a double. */
-const EXACT_BELOW = 1e15
-/** Powers of ten up to this are exact doubles, so a division rounds only once. */
-const EXACT_SCALE_MAX = 22
-
-/** The nearest double, if it round-trips to the same decimal. */
-function numberOf(decimal: DuckDBDecimalValue): number | undefined {
-  const digits = Number(decimal.value)
-  if (Math.abs(digits) < EXACT_BELOW && decimal.scale <= EXACT_SCALE_MAX) return digits / 10 ** decimal.scale
-  const text = String(decimal)
-    .replace(/(\.\d*?)0+$/, '$1')
-    .replace(/\.$/, '')
-  const nearest = Number(text)
-  return nearest.toFixed(text.split('.')[1]?.length ?? 0) === text ? nearest : undefined
 }

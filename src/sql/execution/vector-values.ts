@@ -30,10 +30,7 @@ const RUN_BYTES_MAX = 2 ** 20
 export function vectorValues(reader: ColumnReader, vector: Vector, rows: number[]): unknown[] {
   if (rows.length === 0) return []
   // The bindings return null for a vector without nulls.
-  const validity: Uint8Array | null = reader.api.vector_get_validity(
-    vector.handle,
-    Math.ceil(vector.size / 8),
-  )
+  const validity: Uint8Array | null = reader.api.vector_get_validity(vector.handle, (vector.size + 7) >> 3)
   if (validity === null) return validValues(reader, vector, rows)
   const isValid = (row: number): boolean => (validity[row >> 3]! & (1 << (row & 7))) !== 0
   const values = validValues(reader, vector, rows.filter(isValid))
@@ -49,11 +46,8 @@ function validValues(reader: ColumnReader, { handle, type, size }: Vector, rows:
   }
   if (type.typeId === duckdb.DuckDBTypeId.VARCHAR) return strings(api, entries(), rows)
   if (type.typeId === duckdb.DuckDBTypeId.LIST) {
-    const child = {
-      handle: api.list_vector_get_child(handle),
-      type: type.valueType,
-      size: api.list_vector_get_size(handle),
-    }
+    const [items, count] = [api.list_vector_get_child(handle), api.list_vector_get_size(handle)]
+    const child = { handle: items, type: type.valueType, size: count }
     return lists(entries(), rows, indices => vectorValues(reader, child, indices))
   }
   if (type.typeId === duckdb.DuckDBTypeId.STRUCT) {
@@ -87,11 +81,8 @@ function strings(api: typeof Bindings, words: Uint32Array, rows: number[]): stri
     if (length <= INLINED_BYTES_MAX) return inlined(at + 4, at + 4 + length)
     if (run.at === run.bytes) {
       const bytes = runBytes(words, rows, index)
-      run = {
-        text: textDecoderOf(api.get_data_from_pointer(buffer, byteOffset + at + 8, bytes)),
-        at: 0,
-        bytes,
-      }
+      const text = textDecoderOf(api.get_data_from_pointer(buffer, byteOffset + at + 8, bytes))
+      run = { text, at: 0, bytes }
     }
     return run.text(run.at, (run.at += length))
   })

@@ -39,8 +39,19 @@ test.each(['compression snappy', 'compression zstd, dictionary_size_limit 0', 'p
   },
 )
 
+test('maps, variants and wide decimals are what SQL reads', async () => {
+  await using mesh =
+    await meshWith(`select map {'__proto__': [i, null], 'b': null} a, map {1.50: {x: map {i: 0.25}}} b,
+    [map {}, null, map {'k': i}] c, {n: i::int, s: 'x'}::variant d, (i / 10)::decimal(9, 1)::decimal(38, 18) e from range(30) t(i)`)
+  const rows = await mesh.parquet('/f.parquet', { integers: 'number' }).collect()
+  expect(rows).toEqual(await mesh.sql(`from '/f.parquet'`, { integers: 'number' }).collect())
+  expect(JSON.stringify(rows[1])).toContain(
+    '{"a":{"__proto__":[1,null],"b":null},"b":{"1.50":{"x":{"1":0.25}}}',
+  )
+})
+
 test('names of columns stay text', async () => {
-  const names = ['constructor', '"};throw 1//', '\\', '\n\u2028', '${0}`', 'a.b']
+  const names = ['__proto__', 'constructor', '"};throw 1//', '\\', '\n\u2028', '${0}`', 'a.b']
   const items = names.map((name, index) => `${index} as "${name.replaceAll('"', '""')}"`)
   await using mesh = await meshWith(`select ${items.join()}`)
   expect(Object.entries(await mesh.parquet<object>('/f.parquet').first())).toEqual(

@@ -1,125 +1,112 @@
-import type { DataPageHeader, DecodedArray, ParquetParsers, ParquetReadOptions } from 'hyparquet'
-import { assembleNested } from 'hyparquet/src/assemble.js'
-import { parquetHeader, readColumn, readPage } from 'hyparquet/src/column.js'
-import { convertWithDictionary, DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
-import { decompressPage, readDataPage } from 'hyparquet/src/datapage.js'
-import { readRleBitPackedHybrid } from 'hyparquet/src/encoding.js'
+import type { DecodedArray, ParquetParsers, ParquetReadOptions, SchemaTree } from 'hyparquet'
+import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
 import { parquetPlan, prefetchAsyncBuffer } from 'hyparquet/src/plan.js'
-import { getSchemaPath, getTreePath, isFlatColumn } from 'hyparquet/src/schema.js'
-import { flatten } from 'hyparquet/src/utils.js'
-import { textDecoderOf } from '../stored-values.ts'
+import { getSchemaPath, getTreePath, isListLike, isMapLike } from 'hyparquet/src/schema.js'
+import { decodeVariantColumn } from 'hyparquet/src/variant.js'
+import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
+import { chunkReader, type Leaf } from './chunk-reader.ts'
+import { converterOf, storedElement, type ParquetValueOptions } from './parquet-values.ts'
 
-type Decoder = Parameters<typeof readColumn>[2]
+/** The parent of a field in one batch of rows, and the levels at which it is present. */
+interface Scope {
+  leaves: ReadonlyMap<SchemaTree, Leaf>
+  options: ParquetValueOptions
+  parsers: ParquetParsers
+  /** The field's name in errors. */
+  name: string
+  definition: number
+  repetition: number
+}
 
-/** A dictionary is decoded like a data page without levels. */
-const DICTIONARY = {
-  encoding: 'PLAIN',
-  definition_level_encoding: 'RLE',
-  repetition_level_encoding: 'RLE',
-} as const
-
-/** Decodes the columns of one row group, by name and in the file's order. */
+/** Loads the only row group in `reading.metadata`, and returns a function that reads the columns of its next rows. */
 export async function groupColumns(
-  options: ParquetReadOptions,
+  reading: ParquetReadOptions & { checksums: boolean },
+  options: ParquetValueOptions,
   parsersOf: (column: string) => Partial<ParquetParsers>,
-): Promise<Map<string, DecodedArray>> {
-  const plan = parquetPlan(options)
-  const group = plan.groups[0]!
-  const columns = new Map<string, DecodedArray>()
-  const file = prefetchAsyncBuffer(options.file, plan)
+): Promise<(rows: number) => [string, DecodedArray][]> {
+  const plan = parquetPlan(reading)
+  const { chunks, groupRows } = plan.groups[0]!
+  const file = prefetchAsyncBuffer(reading.file, plan)
   const root = getSchemaPath(plan.metadata.schema, [])[0]!
-  const chunks = Map.groupBy(group.chunks, chunk => chunk.columnMetadata.path_in_schema[0])
-  for (const tree of root.children) {
-    const { name } = tree.element
-    if (!chunks.has(name)) continue
-    const parsers = { ...DEFAULT_PARSERS, ...parsersOf(name) }
-    const leaves = new Map<string, DecodedArray>()
+  const readers = new Map<SchemaTree, (rows: number) => Leaf>()
+  const columns = new Map<SchemaTree, ParquetParsers>()
+  for (const { columnMetadata: meta, range } of chunks) {
+    const schemaPath = getTreePath(root, meta.path_in_schema)
+    const [column, leaf] = [schemaPath[1]!, schemaPath.at(-1)!]
     // Of two columns with one name, the first counts.
-    for (const { columnMetadata: meta, range } of chunks.get(name)!.toReversed()) {
-      const pathInSchema = meta.path_in_schema
-      const schemaPath = getTreePath(root, pathInSchema)
-      const decoder = {
-        ...options,
-        ...meta,
-        pathInSchema,
-        schemaPath,
-        element: schemaPath.at(-1)!.element,
-        parsers,
-      }
-      const reader = { view: new DataView(await file.slice(range.startByte, range.endByte)), offset: 0 }
-      const pages = isFlatColumn(schemaPath)
-        ? flatPages(reader, decoder, group.groupRows)
-        : readColumn(reader, group, decoder).data
-      leaves.set(pathInSchema.join('.'), flatten(pages))
+    if (readers.has(leaf)) continue
+    const parsers = columns.get(column) ?? { ...DEFAULT_PARSERS, ...parsersOf(column.element.name) }
+    columns.set(column, parsers)
+    const element = storedElement(leaf.element)
+    const decoder = { ...reading, ...meta, pathInSchema: leaf.path, schemaPath, element, parsers }
+    readers.set(leaf, chunkReader(await file.slice(range.startByte, range.endByte), decoder, groupRows))
+  }
+  return rows => {
+    const leaves = new Map(Array.from(readers, ([leaf, read]) => [leaf, read(rows)]))
+    return Array.from(columns, ([tree, parsers]) => {
+      const { name } = tree.element
+      return [name, valuesOf(tree, { leaves, options, parsers, name, definition: 0, repetition: 0 })]
+    })
+  }
+}
+
+/** Has an entry for each occurrence of the field's parent: a value, null, or the array of a repeated field. */
+function valuesOf(tree: SchemaTree, scope: Scope, read = presentValues): DecodedArray {
+  if (tree.element.repetition_type === 'REQUIRED') return read(tree, scope)
+  const isRepeated = tree.element.repetition_type === 'REPEATED'
+  const { definition, repetition } = scope
+  const inner = { ...scope, definition: definition + 1, repetition: repetition + (isRepeated ? 1 : 0) }
+  const present = read(tree, inner)
+  let leaf = tree
+  while (leaf.children.length > 0) leaf = leaf.children[0]!
+  const { definitions, repetitions } = scope.leaves.get(leaf)!
+  if (!isRepeated && present.length === definitions.length) return present
+  const items: unknown[] = Array.isArray(present) ? present : Array.from<unknown>(present)
+  const values: unknown[] = []
+  for (let at = 0, next = 0; at < definitions.length; at++) {
+    if (definitions[at]! < definition || repetitions[at]! > repetition) continue
+    if (definitions[at] === definition) values.push(isRepeated ? [] : null)
+    else if (!isRepeated) values.push(items[next++])
+    else {
+      const start = next++
+      while (at + 1 < repetitions.length && repetitions[at + 1]! > repetition)
+        if (repetitions[++at] === repetition + 1) next++
+      values.push(items.slice(start, next))
     }
-    assembleNested(leaves, tree, parsers)
-    columns.set(name, leaves.get(name)!)
   }
-  return columns
+  return values
 }
 
-/** The library would pass each value through its assembly of lists, and make a view of each string's bytes. */
-function flatPages(
-  reader: { view: DataView; offset: number },
-  decoder: Decoder,
-  rows: number,
-): DecodedArray[] {
-  const pages: DecodedArray[] = []
-  let dictionary: DecodedArray | undefined
-  for (let left = rows; left > 0;) {
-    const header = parquetHeader(reader)
-    const { type, data_page_header: data, dictionary_page_header: entries } = header
-    if (type === 'DATA_PAGE' || type === 'DICTIONARY_PAGE') {
-      const stored = new Uint8Array(reader.view.buffer, reader.offset, header.compressed_page_size)
-      reader.offset += stored.length
-      const page = decompressPage(stored, header.uncompressed_page_size, decoder.codec, decoder.compressors)
-      if (type === 'DATA_PAGE') pages.push(valuesAndNulls(page, data!, decoder, dictionary))
-      else dictionary = values(page, { ...DICTIONARY, num_values: entries!.num_values }, decoder)
-    } else pages.push(readPage(reader, header, decoder, dictionary, undefined, 0).data ?? [])
-    if (type !== 'DICTIONARY_PAGE') left -= pages.at(-1)!.length
+/** The values of a field, without its nulls and repetitions. */
+function presentValues(tree: SchemaTree, scope: Scope): DecodedArray {
+  const { element, children } = tree
+  const [first] = children
+  if (first === undefined) {
+    const { values } = scope.leaves.get(tree)!
+    const convert = converterOf(element, scope.options, scope.name)
+    return convert === undefined ? values : Array.from(values, convert)
   }
-  return pages
+  if (isListLike(tree)) return valuesOf(first, { ...scope, name: `${scope.name}[]` }, listItems)
+  if (isMapLike(tree))
+    return [...valuesOf(first, { ...scope, name: `${scope.name}{}` }, mapEntries)].map(Object.fromEntries)
+  const names = children.map(child => child.element.name)
+  const fields = children.map((child, at) =>
+    valuesOf(child, { ...scope, name: `${scope.name}.${names[at]}` }),
+  )
+  const { length } = fields[0]!
+  if (fields.some(field => field.length !== length)) throw new Error('a struct lacks values')
+  const structs = objectBuilder(names, 'parquet')(fields, length)
+  return element.logical_type?.type === 'VARIANT' ? decodeVariantColumn(structs, scope.parsers) : structs
 }
 
-function valuesAndNulls(
-  page: Uint8Array,
-  header: DataPageHeader,
-  decoder: Decoder,
-  dictionary?: DecodedArray,
-): DecodedArray {
-  if (decoder.element.repetition_type === 'REQUIRED') return values(page, header, decoder, dictionary)
-  const reader = { view: new DataView(page.buffer, page.byteOffset, page.length), offset: 0 }
-  const levels = new Uint8Array(header.num_values)
-  readRleBitPackedHybrid(reader, 1, levels)
-  let count = 0
-  for (let row = 0; row < levels.length; row++) count += levels[row]!
-  const present = values(page.subarray(reader.offset), { ...header, num_values: count }, decoder, dictionary)
-  if (count === levels.length) return present
-  const all: unknown[] = []
-  for (let row = 0, next = 0; row < levels.length; row++) all.push(levels[row] === 1 ? present[next++] : null)
-  return all
+/** In older files the repeated field is the item itself. */
+function listItems(repeated: SchemaTree, scope: Scope): DecodedArray {
+  const [item] = repeated.children
+  return item === undefined ? presentValues(repeated, scope) : valuesOf(item, scope)
 }
 
-/** @param bytes A page without its levels. */
-function values(
-  bytes: Uint8Array,
-  header: DataPageHeader,
-  decoder: Decoder,
-  dictionary?: DecodedArray,
-): DecodedArray {
-  if (
-    header.encoding !== 'PLAIN' ||
-    decoder.type !== 'BYTE_ARRAY' ||
-    decoder.element.converted_type !== 'UTF8'
-  ) {
-    const { dataPage } = readDataPage(bytes, header, { ...decoder, schemaPath: [] })
-    return convertWithDictionary(dataPage, dictionary, header.encoding, decoder)
-  }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const text = textDecoderOf(bytes)
-  const strings: string[] = []
-  let at = 0
-  while (strings.length < header.num_values) strings.push(text(at + 4, (at += 4 + view.getUint32(at, true))))
-  if (at > bytes.length) throw new Error('a string is longer than its page')
-  return strings
+function mapEntries({ children }: SchemaTree, scope: Scope): DecodedArray {
+  const values = valuesOf(children[1]!, scope)
+  const keys = valuesOf(children[0]!, { ...scope, options: { decimals: 'string' } })
+  return [...keys].map((key, index) => [key, values[index]])
 }

@@ -2,12 +2,10 @@ import { crc32 } from 'node:zlib'
 import {
   parquetMetadataAsync,
   type AsyncBuffer,
-  type ColumnMetaData,
   type FileMetaData,
   type MetadataOptions,
   type PageHeader,
 } from 'hyparquet'
-import { parquetHeader } from 'hyparquet/src/column.js'
 import { decompressPage } from 'hyparquet/src/datapage.js'
 import { markGeoColumns } from 'hyparquet/src/geoparquet.js'
 import { readVarInt } from 'hyparquet/src/thrift.js'
@@ -33,44 +31,12 @@ export async function checkedMetadata(file: AsyncBuffer, options: MetadataOption
   return metadata
 }
 
-/**
- * Validates the pages of the column chunks in a byte range. The library trusts page headers: it loops forever on one
- * without a length, and ignores checksums.
- * @param start The offset of `bytes` in the file.
- * @param options.checksums Also verifies checksums, which reads every byte.
- * @throws Error for damage
- */
-export function checkPages(
-  bytes: Uint8Array,
-  start: number,
-  chunks: readonly ColumnMetaData[],
-  { checksums }: { checksums: boolean },
-): void {
-  for (const chunk of chunks) {
-    const from = Number(chunk.dictionary_page_offset || chunk.data_page_offset) - start
-    const to = from + Number(chunk.total_compressed_size)
-    if (from >= 0 && from < bytes.length) checkChunk(bytes.subarray(from, to), chunk, checksums)
-  }
-}
-
-function checkChunk(
-  bytes: Uint8Array,
-  { num_values: expected, path_in_schema: path }: ColumnMetaData,
-  checksums: boolean,
-): void {
-  const damaged = (what: string): Error => new Error(`column "${path.join('.')}" has ${what}`)
-  const reader = { view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 }
-  let values = 0
-  while (values < expected && reader.offset < bytes.length) {
-    const header = parquetHeader(reader)
-    if (!countsOf(header).every(count => Number.isSafeInteger(count) && Number(count) >= 0))
-      throw damaged('a damaged page header')
-    const page = bytes.subarray(reader.offset, (reader.offset += header.compressed_page_size))
-    if (checksums && header.crc !== undefined && crc32(page) !== header.crc >>> 0)
-      throw damaged('a page with a wrong checksum')
-    values += (header.data_page_header ?? header.data_page_header_v2)?.num_values ?? 0
-  }
-  if (values !== Number(expected)) throw damaged(`${values} values instead of ${expected}`)
+/** Describes the damage of a page, if any. @param checksums Also verifies its checksum, which reads every byte. */
+export function pageDamage(header: PageHeader, page: Uint8Array, checksums: boolean): string | undefined {
+  if (!countsOf(header).every(count => Number.isSafeInteger(count) && Number(count) >= 0))
+    return 'a damaged page header'
+  const isWrong = checksums && header.crc !== undefined && crc32(page) !== header.crc >>> 0
+  return isWrong ? 'a page with a wrong checksum' : undefined
 }
 
 /** The lengths and counts that the header of such a page must have. */
@@ -91,10 +57,9 @@ export function checkedSnappy(): (bytes: Uint8Array, length: number) => Uint8Arr
   let uncompress: ReturnType<typeof snappyUncompressor> | undefined
   return (bytes, length) => {
     if (length === 0 || length > WASM_PAGE_BYTES_MAX) return decompressPage(bytes, length, 'SNAPPY', {})
-    if (
-      readVarInt({ view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 }) !== length
-    )
-      throw new Error('a page has another length than its header says')
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    if (readVarInt({ view, offset: 0 }) !== length)
+      throw new Error('a page has another length than it claims')
     return (uncompress ??= snappyUncompressor())(bytes, length)
   }
 }

@@ -1,5 +1,5 @@
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
-import type { AsyncBuffer, Compressors, DecodedArray, ParquetParsers, RowGroup } from 'hyparquet'
+import type { AsyncBuffer, Compressors, ParquetParsers, RowGroup } from 'hyparquet'
 import { badContent } from '../../../../base/content/bad-content.ts'
 import { corruptFile } from '../../../../base/content/corrupt-file.ts'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
@@ -9,7 +9,7 @@ import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
 import { parseJsonLine } from '../json-line.ts'
 import { millisecondsFor } from '../stored-values.ts'
-import { converterOf, ParquetValueError, storedSchema, type ParquetValueOptions } from './parquet-values.ts'
+import { ParquetValueError, type ParquetValueOptions } from './parquet-values.ts'
 import { fileRows, type TableRows } from './table-rows.ts'
 
 export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
@@ -30,22 +30,14 @@ function beginningOf({ columns }: RowGroup): number {
   return offsets.length === 0 ? 0 : Math.min(...offsets)
 }
 
-interface PlacedGroup {
-  group: RowGroup
-  rowStart: number
-  rowEnd: number
-}
-
-/** The row groups that begin in the range. */
-function groupsOf(all: readonly RowGroup[], { start, end, sizeBytes }: FileInput): PlacedGroup[] {
-  let rows = 0
-  return all.flatMap(group => {
-    const rowStart = rows
-    rows += Number(group.num_rows)
-    if (!(rows >= rowStart && group.total_byte_size >= 0n)) throw new Error('a row group has no valid size')
+/** The row groups that have rows, and begin in the range. */
+function groupsOf(all: readonly RowGroup[], { start, end, sizeBytes }: FileInput): RowGroup[] {
+  return all.filter(group => {
+    if (!(group.num_rows >= 0n && group.total_byte_size >= 0n))
+      throw new Error('a row group has no valid size')
     // Clamped, so that some task reports a group whose offset is outside the file.
-    const at = Math.max(0, Math.min(beginningOf(group), sizeBytes - 1))
-    return at < start || at >= end ? [] : [{ group, rowStart, rowEnd: rows }]
+    const at = Math.max(0, Math.min(beginningOf(group) || 0, sizeBytes - 1))
+    return at >= start && at < end && group.num_rows > 0n
   })
 }
 
@@ -97,14 +89,13 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
     const file = new ParquetFile(input)
     // Loaded lazily, because most jobs read no Parquet.
     const { parquetSchema } = await import('hyparquet')
-    const { checkedMetadata, checkedSnappy, checkPages } = await import('./parquet-checks.ts')
+    const { checkedMetadata, checkedSnappy } = await import('./parquet-checks.ts')
     const { groupColumns } = await import('./group-columns.ts')
     const metadata = await file.decode(() => checkedMetadata(file, { parsers: PARSERS }))
-    const { children, groups, compressors, stored } = await file.decode(async () => ({
+    const { children, groups, compressors } = await file.decode(async () => ({
       children: parquetSchema(metadata).children,
       groups: groupsOf(metadata.row_groups, input),
       compressors: { ...(await compressorsOf(metadata.row_groups)), SNAPPY: checkedSnappy() },
-      stored: { ...metadata, schema: storedSchema(metadata.schema) },
     }))
     const names = children.map(({ element }) => element.name)
     const fitted = table && (await file.decode(async () => fileRows(table, path, names, options)))
@@ -115,45 +106,26 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
         path,
         `it has no column "${missing}"; without { columns }, each row has the columns of its file`,
       )
-    const converters = await file.decode(async () =>
-      children.flatMap(column => {
-        const { name } = column.element
-        const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
-        return convert === undefined ? [] : [{ name, convert }]
-      }),
-    )
     const checksums = input.drops?.ignoresCorruptFiles === true
-    const columnsOf = async ({
-      group,
-      rowStart,
-      rowEnd,
-    }: PlacedGroup): Promise<Map<string, DecodedArray>> => {
-      const wanted = group.columns.flatMap(({ meta_data: meta }) =>
-        meta === undefined || columns?.includes(meta.path_in_schema[0]!) === false ? [] : [meta],
-      )
-      file.check = (bytes, start) => checkPages(bytes, start, wanted, { checksums })
-      const reading = { file, metadata: stored, rowStart, rowEnd, compressors, utf8: binary === 'string' }
-      const values = await groupColumns({ ...reading, ...(columns && { columns: [...columns] }) }, name =>
-        parsersOf(name, options, input),
-      )
-      const count = rowEnd - rowStart
-      for (const { name, convert } of converters) values.set(name, Array.from(values.get(name)!, convert))
-      for (const [name, value] of Object.entries(ofFolders ?? {})) values.set(name, Array(count).fill(value))
-      return fitted?.fit(values, count) ?? values
-    }
-    for (const placed of groups) {
-      const count = placed.rowEnd - placed.rowStart
-      if (count === 0) continue
-      input.hold(Number(placed.group.total_byte_size))
-      // Other tasks read the later groups of a large file anyway, so damage costs only its own group.
-      const values = await file
-        .decode(() => columnsOf(placed))
-        .catch((error: unknown) => skipCorrupt(input, error))
-      if (values === undefined) continue
-      const build = objectBuilder([...values.keys()], 'parquet')
-      for (let row = 0; row < count; row += BATCH_ROWS) {
-        const batch = Array.from(values.values(), column => column.slice(row, row + BATCH_ROWS))
-        yield build(batch, Math.min(BATCH_ROWS, count - row))
+    const wanted = columns && { columns: [...columns] }
+    const reading = { ...wanted, file, compressors, checksums, utf8: binary === 'string' }
+    const parsers = (column: string): Partial<ParquetParsers> => parsersOf(column, options, input)
+    for (const group of groups) {
+      input.hold(Number(group.total_byte_size))
+      const only = { ...metadata, row_groups: [group], num_rows: group.num_rows }
+      try {
+        const next = await file.decode(() => groupColumns({ ...reading, metadata: only }, options, parsers))
+        for (let left = Number(group.num_rows); left > 0; left -= BATCH_ROWS) {
+          const count = Math.min(BATCH_ROWS, left)
+          const read = new Map(await file.decode(async () => next(count)))
+          for (const [name, value] of Object.entries(ofFolders ?? {}))
+            read.set(name, Array(count).fill(value))
+          const values = fitted?.fit(read, count) ?? read
+          yield objectBuilder([...values.keys()], 'parquet')([...values.values()], count)
+        }
+      } catch (error) {
+        // Other tasks read the later groups of a large file anyway, so damage costs only its own group.
+        skipCorrupt(input, error)
       }
     }
   }
@@ -168,8 +140,6 @@ const UNSUPPORTED = /not supported|unsupported(?!.*undefined)/i
 /** The file as the library reads it. It separates failures to get the bytes from failures to decode them. */
 class ParquetFile implements AsyncBuffer {
   readonly byteLength: number
-  /** Sees the bytes before the library does. */
-  check: ((bytes: Uint8Array, start: number) => void) | undefined
   readonly #input: FileInput
   #readFailure: { error: unknown } | undefined
 
@@ -192,7 +162,6 @@ class ParquetFile implements AsyncBuffer {
       this.#readFailure ??= { error }
       throw error
     })
-    this.check?.(bytes, start)
     return bytes.buffer
   }
 

@@ -1,4 +1,4 @@
-import type { SchemaElement, SchemaTree } from 'hyparquet'
+import type { SchemaElement } from 'hyparquet'
 
 export interface ParquetValueOptions {
   /** For 64-bit integers: 'number' returns numbers, and fails with the column's name beyond 2^53. @default 'bigint' */
@@ -26,77 +26,22 @@ const EXACT_BELOW = 1e15
 const EXACT_SCALE_MAX = 22
 
 /**
- * Adapts the schema for the library. Decimals lose their annotation, so that it returns the raw integers or bytes
+ * Adapts a column for the library. Decimals lose their annotation, so that it returns the raw integers or bytes
  * instead of rounding. JSON gets the legacy converted type.
  */
-export function storedSchema(schema: readonly SchemaElement[]): SchemaElement[] {
-  return schema.map(element => {
-    if (element.logical_type?.type === 'JSON') return { ...element, converted_type: 'JSON' }
-    if (!isDecimal(element)) return element
-    const { converted_type: _converted, logical_type: _logical, ...plain } = element
-    return plain
-  })
+export function storedElement(element: SchemaElement): SchemaElement {
+  if (element.logical_type?.type === 'JSON') return { ...element, converted_type: 'JSON' }
+  if (!isDecimal(element)) return element
+  const { converted_type: _converted, logical_type: _logical, ...plain } = element
+  return plain
 }
 
 /** Undefined if no conversion is needed. @param column The display name, for errors */
 export function converterOf(
-  tree: SchemaTree,
+  element: SchemaElement,
   options: ParquetValueOptions,
-  column: string = tree.element.name,
+  column: string,
 ): Convert | undefined {
-  const { element, children } = tree
-  // The library assigns each field to its row, so this one would be lost.
-  if (element.name === '__proto__')
-    throw new ParquetValueError(
-      `column "${column}" has a name that parquet() cannot read: omit it with { columns }, or use sql()`,
-    )
-  const convert = children.length > 0 ? nested(tree, options, column) : leaf(element, options, column)
-  const isOptional = element.repetition_type !== 'REQUIRED'
-  if (convert === undefined) return isOptional && children.length > 0 ? nullOr(value => value) : undefined
-  return isOptional ? nullOr(convert) : convert
-}
-
-/** The reader leaves missing lists, maps and structs undefined, and other missing values null. */
-function nullOr(convert: Convert): Convert {
-  return value => (value === undefined || value === null ? null : convert(value))
-}
-
-function nested(tree: SchemaTree, options: ParquetValueOptions, column: string): Convert | undefined {
-  const { element, children } = tree
-  const [only] = children
-  if (element.converted_type === 'LIST' && only !== undefined && children.length === 1) {
-    const item = only.children.length === 1 ? only.children[0]! : only
-    return listOf(converterOf(item, options, `${column}[]`))
-  }
-  if (element.converted_type === 'MAP' && only?.children.length === 2) {
-    const value = converterOf(only.children[1]!, options, `${column}{}`)
-    return value === undefined ? undefined : map => mapped(map as object, value)
-  }
-  const fields = children.flatMap(child => {
-    const convert = converterOf(child, options, `${column}.${child.element.name}`)
-    return convert === undefined ? [] : [[child.element.name, convert] as const]
-  })
-  const struct = fields.length === 0 ? undefined : structOf(fields)
-  return element.repetition_type === 'REPEATED' ? listOf(struct) : struct
-}
-
-function listOf(item: Convert | undefined): Convert | undefined {
-  return item === undefined ? undefined : list => (list as unknown[]).map(item)
-}
-
-function mapped(map: object, convert: Convert): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, convert(value)]))
-}
-
-function structOf(fields: readonly (readonly [string, Convert])[]): Convert {
-  return struct => {
-    const row = struct as Record<string, unknown>
-    for (const [name, convert] of fields) row[name] = convert(row[name])
-    return row
-  }
-}
-
-function leaf(element: SchemaElement, options: ParquetValueOptions, column: string): Convert | undefined {
   const { type, logical_type: logical } = element
   if (isDecimal(element)) {
     const scale = element.scale ?? (logical?.type === 'DECIMAL' ? logical.scale : 0)
@@ -121,20 +66,25 @@ export function safeNumber(value: unknown, column: string): unknown {
 }
 
 export function decimalOf(scale: number, as: 'number' | 'string', column: string): Convert {
-  const divisor = 10 ** scale
   return stored => {
     const digits = stored instanceof Uint8Array ? wholeOf(stored) : (stored as number | bigint)
     if (as === 'string') return decimalText(BigInt(digits), scale)
-    const number = Number(digits)
-    if (Math.abs(number) < EXACT_BELOW && scale <= EXACT_SCALE_MAX) return number / divisor
+    const number = exactNumber(digits, scale)
+    if (number !== undefined) return number
     const text = decimalText(BigInt(digits), scale)
-    const nearest = Number(text)
-    // The nearest double must round-trip at the column's scale.
-    if (Math.abs(nearest) < 1e21 && scale <= 100 && nearest.toFixed(scale) === text) return nearest
     throw new ParquetValueError(
       `column "${column}" has ${text}, which no number holds; read it with { decimals: 'string' }`,
     )
   }
+}
+
+/** The nearest double, if it round-trips to the same decimal. */
+export function exactNumber(digits: number | bigint, scale: number): number | undefined {
+  const number = Number(digits)
+  if (Math.abs(number) < EXACT_BELOW && scale <= EXACT_SCALE_MAX) return number / 10 ** scale
+  const text = decimalText(BigInt(digits), scale).replace(/\.0*$|(\.\d*?)0+$/, '$1')
+  const places = text.split('.')[1]?.length ?? 0
+  return places <= 100 && Number(text).toFixed(places) === text ? Number(text) : undefined
 }
 
 /** Big-endian two's complement. */

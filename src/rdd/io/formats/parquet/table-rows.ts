@@ -86,13 +86,10 @@ function fitterOf(shape: ValueShape): ((value: unknown) => unknown) | undefined 
   return struct => {
     if (!isRow(struct)) return struct
     names ??= fields.map(({ name }) => storedName(Object.keys(struct), name))
-    const fitted: Row = {}
-    for (const [index, { name, fit }] of fields.entries()) {
-      const own = names[index]
-      const value = own === undefined ? null : struct[own]
-      fitted[name] = fit === undefined ? value : fit(value)
-    }
-    return fitted
+    const values = names.map(own => (own === undefined ? null : struct[own]))
+    return Object.fromEntries(
+      fields.map(({ name, fit }, at) => [name, fit === undefined ? values[at] : fit(values[at])]),
+    )
   }
 }
 
