@@ -1,9 +1,10 @@
+import { hasCode } from '../../base/errors.ts'
 import { inferredTypes, SchemaInferrer, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
 import { isOpen } from '../io/formats/column-kinds.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
 import { origin, steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
-import { builtin, type LineageStep, type Probe } from '../lineage/lineage.ts'
+import { builtin, type Lineage, type LineageStep, type Probe } from '../lineage/lineage.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
 import {
   packed,
@@ -86,22 +87,36 @@ export async function inferColumns(
     const seen = await sampleColumns(dataset, name, inferring, options)
     return { seen, dataset, isCached: false, [Symbol.dispose]() {} }
   }
-  using stack = new DisposableStack()
-  const cache = stack.use(
-    new TemporaryCache(derived(dataset, packed(dataset.lineage, name, inferring, partitionBy)), name),
-  )
-  const summary = new SchemaInferrer()
-  await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
-  await cache.registered(options)
-  const rows = steps(cache.dataset.lineage, name, [{ op: 'flatMap', fn: builtin('unpackRows') }])
-  warnOfAbsent(dataset, name, inferring, summary.schema())
-  const held = stack.move()
-  return {
-    seen: summary.schema(),
-    dataset: derived(dataset, rows),
-    isCached: true,
-    [Symbol.dispose]: () => held.dispose(),
+  const { inference, encoding = {} } = inferring
+  const cached = async (lineage: Lineage, unpack: LineageStep): Promise<InferredRows> => {
+    using stack = new DisposableStack()
+    const cache = stack.use(new TemporaryCache(derived(dataset, lineage), name))
+    const summary = new SchemaInferrer()
+    await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
+    await cache.registered(options)
+    warnOfAbsent(dataset, name, inferring, summary.schema())
+    const held = stack.move()
+    return {
+      seen: summary.schema(),
+      dataset: derived(dataset, steps(cache.dataset.lineage, name, [unpack])),
+      isCached: true,
+      [Symbol.dispose]: () => held.dispose(),
+    }
   }
+  // Rows with partition columns are sorted by folder before they are written.
+  if (inference !== undefined && partitionBy.length === 0) {
+    const fn = builtin('packGroups', [], [name, inference, encoding])
+    const groups = steps(dataset.lineage, name, [{ op: 'stream', fn }])
+    groups.marks.planVersion = 3
+    try {
+      return await cached(groups, { op: 'stream', fn: builtin('unpackGroups') })
+    } catch (error) {
+      // A mesh with peers of 0.3.0 refuses that plan before any task runs.
+      if (!hasCode(error, 'TOO_OLD')) throw error
+    }
+  }
+  const rows = packed(dataset.lineage, name, inferring, partitionBy)
+  return await cached(rows, { op: 'flatMap', fn: builtin('unpackRows') })
 }
 
 /** Samples the first rows of each partition. If a Parquet column is null in all, a second job finds its first value. */

@@ -4,7 +4,7 @@ import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/cs
 import type { SaveCodec } from '../io/formats/file-writers.ts'
 import { storedColumns } from '../io/formats/named-files.ts'
 import type { RowFormat } from '../io/formats/packed-rows.ts'
-import type { ParquetSaveOptions, PlannedParquet } from '../io/formats/parquet/parquet-bytes.ts'
+import type { ParquetEncoding, ParquetSaveOptions, PlannedParquet } from '../io/formats/parquet/parquet-bytes.ts'
 import { isNestedType, type ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
 import { inferredTypes, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
 import { invalid } from './arguments.ts'
@@ -38,6 +38,7 @@ export interface Inferring {
   format: RowFormat
   /** Absent for CSV, which has no types. */
   inference?: Inference
+  encoding?: ParquetEncoding
 }
 
 export interface CompressionOptions {
@@ -159,6 +160,7 @@ export function parquetSink(
   const { mode, columns, codec, rowGroupRows } = options
   const name = 'saveAsParquet'
   const partitionBy = partitionColumns(name, options)
+  const encoding = { ...(codec !== undefined && { codec }), ...(rowGroupRows !== undefined && { rowGroupRows }) }
   /** @param isPacked The writer adds the columns that it finds in the summary. */
   const sink = (types: ColumnTypes, isPacked = false): Sink => {
     const names = Object.keys(types)
@@ -166,8 +168,7 @@ export function parquetSink(
     const parquet: PlannedParquet = {
       columns: Object.fromEntries(Object.entries(types).filter(([column]) => !partitionBy.includes(column))),
       isInferred: columns === undefined,
-      ...(codec !== undefined && { codec }),
-      ...(rowGroupRows !== undefined && { rowGroupRows }),
+      ...encoding,
     }
     const writer = builtin(isPacked ? 'packedParquetBytes' : 'parquetBytes', [], [parquet])
     const layout: OutputLayout = { format: 'parquet', partitionBy }
@@ -181,7 +182,7 @@ export function parquetSink(
   if (columns !== undefined || inference === undefined) return sink(columns ?? {})
   const { types } = inference
   const sinkOf = (seen: RowSchema): Sink => sink(inferredTypes(seen, types))
-  return { ...sink({}), inferred: { format: 'parquet', inference, sinkOf, packedSink: sink(types, true) } }
+  return { ...sink({}), inferred: { format: 'parquet', inference, encoding, sinkOf, packedSink: sink(types, true) } }
 }
 
 /** The same sink for the files that a fragment of SQL has written. */

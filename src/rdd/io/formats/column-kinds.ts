@@ -5,7 +5,7 @@ import { structType } from './parquet/parquet-types.ts'
 /** Infers the type of one column from its values. */
 
 /** `whole` means safe integers, which also fit a bigint column, and `text` objects whose `toJSON` returns a string. */
-type ScalarKind = keyof typeof TYPES
+export type ScalarKind = keyof typeof TYPES
 
 /** Null: no value has been seen yet. A list has the child `item`, and a map `key` and `value`. */
 export type ColumnKind =
@@ -95,6 +95,13 @@ export function commonKind(known: ColumnKind, kind: ColumnKind, column: string):
   if (known === 'whole' && kind === 'bigint') return kind
   const isNumber = (each: ColumnKind): boolean => each === 'whole' || each === 'number' || each === 'float'
   return isNumber(known) && isNumber(kind) ? 'number' : known
+}
+
+/** Whether a column is not nested, and stores values of this kind. */
+export function holds(column: ColumnKind, kind: ScalarKind | null): boolean {
+  if (column === null || kind === null) return true
+  if (typeof column !== 'string') return false
+  return column === 'object' || TYPES[column] === TYPES[kind] || (column === 'bigint' && kind === 'whole')
 }
 
 function setChild(children: Map<string, ColumnKind>, name: string, kind: ColumnKind, column: string): void {

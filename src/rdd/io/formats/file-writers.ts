@@ -16,6 +16,7 @@ import {
 } from './named-files.ts'
 import { inferredTypes, lookAtRows } from './row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
+import { packGroups, unpackGroups } from './parquet/packed-groups.ts'
 import { parquetBytes, type PlannedParquet } from './parquet/parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
@@ -45,6 +46,8 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   lookAtRows,
   packRows,
   unpackRows: () => unpackRows,
+  packGroups,
+  unpackGroups,
   packedSummary: () => packedSummary,
   routePacked,
   shareSummary,

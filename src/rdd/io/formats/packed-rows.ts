@@ -4,7 +4,7 @@ import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hasToJson } from './json-text.ts'
-import { OPERATOR, parquetValue, warnOfTypedArray } from './parquet/json-values.ts'
+import { OPERATOR, parquetValue, warnOfTypedArray, type Warner } from './parquet/json-values.ts'
 import { isNestedType } from './parquet/parquet-types.ts'
 import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './row-schema.ts'
 
@@ -17,38 +17,55 @@ export type Packed = Uint8Array | RowSchema
 export type RowFormat = 'csv' | 'parquet'
 
 /** Caches and shuffles handle dozens of elements at once, so each must be small however large the rows are. */
-const BATCH_BYTES = 128 * 1024
+export const BATCH_BYTES = 128 * 1024
 
 /**
- * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
- * what the file will have.
+ * Encodes rows in batches. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted
+ * here to what the file will have.
  */
-export function packRows(
-  format: RowFormat,
-  partitionBy: readonly string[] = [],
-  operator: string = OPERATOR,
-  inference?: Inference,
-): StreamFunction {
-  const { types: declared = {}, nested = false } = inference ?? {}
-  const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, isNestedType(type)]))
-  return async function* (chunks, _partition, _signal, task) {
-    const inferrer = new SchemaInferrer(inference)
-    const encoder = new RowEncoder()
+export class RowPacker {
+  readonly #encoder = new RowEncoder()
+  readonly #plain: (row: unknown) => unknown
+
+  constructor(format: RowFormat, operator: string, inference: Inference | undefined, task: Warner) {
+    const { types: declared = {}, nested = false } = inference ?? {}
+    const isNested = new Map(Object.entries(declared).map(([name, type]) => [name, isNestedType(type)]))
     const convert = (value: unknown, column: string): unknown => {
       if (isNested.get(column) ?? nested) return nestedValue(value, column)
       // The job that writes these rows reports no warnings.
       if (operator === OPERATOR) warnOfTypedArray(column, value, task)
       return parquetValue(value, column, operator)
     }
+    this.#plain = format === 'csv' ? csvRow : row => parquetRow(row, convert)
+  }
+
+  /** @returns whether the batch is full */
+  add(row: unknown): boolean {
+    this.#encoder.append(this.#plain(row))
+    return this.#encoder.heldBytes >= BATCH_BYTES
+  }
+
+  take(): Uint8Array {
+    return this.#encoder.finish()
+  }
+}
+
+export function packRows(
+  format: RowFormat,
+  partitionBy: readonly string[] = [],
+  operator: string = OPERATOR,
+  inference?: Inference,
+): StreamFunction {
+  return async function* (chunks, _partition, _signal, task) {
+    const inferrer = new SchemaInferrer(inference)
+    const packer = new RowPacker(format, operator, inference, task)
     for await (const rows of chunks) {
       for (const row of rows) {
         inferrer.add(row)
-        const full = partitionBy.length === 0 ? row : withFolderValues(row, partitionBy)
-        encoder.append(format === 'csv' ? csvRow(full) : parquetRow(full, convert))
-        if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
+        if (packer.add(partitionBy.length === 0 ? row : withFolderValues(row, partitionBy))) yield [packer.take()]
       }
     }
-    yield [encoder.finish(), inferrer.schema()]
+    yield [packer.take(), inferrer.schema()]
   }
 }
 
@@ -57,7 +74,7 @@ export function unpackRows(packed: Packed): unknown[] {
 }
 
 export function packedSummary(packed: Packed): RowSchema[] {
-  return packed instanceof Uint8Array ? [] : [packed]
+  return 'longest' in packed ? [packed] : []
 }
 
 /** Keys a packed partition for a shuffle: its batches keep their partition, and all summaries meet in one more. */

@@ -1,12 +1,14 @@
 import type { StreamFunction } from '../../task/stream-step.ts'
 import {
   commonKind,
+  holds,
   isOpen,
   isRecord,
   scalarKind,
   typeOfKind,
   withNested,
   type ColumnKind,
+  type ScalarKind,
 } from './column-kinds.ts'
 import type { ColumnTypes } from './parquet/parquet-types.ts'
 
@@ -36,13 +38,22 @@ export class SchemaInferrer {
   /** The latest column at each position. Most rows repeat it, which saves a lookup. */
   readonly #last: RowSchema['columns'] = []
   #longest = -1
+  #isSimple = true
+  #hasChanged = false
 
   /** @param inference Absent for CSV, and in the plans of releases that know no kind `text`. */
   constructor(inference?: Inference) {
     this.#inference = inference
   }
 
-  add(row: unknown): void {
+  /** False once a column is nested or has values of several types, so that other partitions may decide how to store them. */
+  get isSimple(): boolean {
+    return this.#isSimple
+  }
+
+  /** @returns whether the columns or `isSimple` have changed */
+  add(row: unknown): boolean {
+    this.#hasChanged = false
     if (isRecord(row)) {
       const isNested = this.#inference?.nested === true
       let place = 0
@@ -60,6 +71,7 @@ export class SchemaInferrer {
     } else if (row !== null && row !== undefined) {
       this.#longest = Math.max(this.#longest, Array.isArray(row) ? row.length : 1)
     }
+    return this.#hasChanged
   }
 
   merge({ columns, longest }: RowSchema): void {
@@ -75,11 +87,16 @@ export class SchemaInferrer {
     return !isOpen(this.#columns.get(name) ?? null)
   }
 
-  #addValue(name: string, value: unknown, kind: ColumnKind): void {
+  #addValue(name: string, value: unknown, kind: ScalarKind | null): void {
     if (this.#inference === undefined) return this.#addKind(name, kind === 'text' ? 'object' : kind)
     const { nested, types } = this.#inference
-    if (!nested || Object.hasOwn(types, name)) return this.#addKind(name, kind)
-    this.#columns.set(name, withNested(this.#columns.get(name) ?? null, value, name))
+    if (Object.hasOwn(types, name)) return this.#addKind(name, kind)
+    const before = this.#columns.get(name)
+    const after = nested ? withNested(before ?? null, value, name) : commonKind(before ?? null, kind, name)
+    const isSimple = this.#isSimple && holds(after, kind)
+    this.#hasChanged ||= after !== before || isSimple !== this.#isSimple
+    this.#isSimple = isSimple
+    this.#columns.set(name, after)
   }
 
   #addKind(name: string, kind: ColumnKind): void {

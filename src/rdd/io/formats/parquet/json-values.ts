@@ -33,6 +33,11 @@ export function parquetValue(value: unknown, column: string, operator: string = 
   } satisfies Written
 }
 
+/** A value that is stored as this JSON text. */
+export function asWritten(text: string): Written {
+  return { [JSON_TEXT]: text }
+}
+
 /** The JSON of what `parquetValue` made of an object; undefined for other values. */
 export function writtenText(value: unknown): string | undefined {
   return isWritten(value) ? value[JSON_TEXT] : undefined

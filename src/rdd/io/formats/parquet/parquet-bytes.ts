@@ -1,7 +1,8 @@
+import type { Chunks } from '../../../task/stream-step.ts'
 import { inferredTypes, inferSchema, shallowCopy } from '../row-schema.ts'
 import { OPERATOR, type Warner } from './json-values.ts'
-import type { FileOptions, ParquetFileWriter } from './parquet-file.ts'
 import type { ColumnTypes, ParquetType } from './parquet-types.ts'
+import type { EncodedGroup } from './writer/row-group.ts'
 
 /** The SQL types that rows get when they are saved as Parquet or to a table, or when a query reads them. */
 export interface SchemaOptions {
@@ -32,11 +33,22 @@ export interface ParquetSaveOptions extends SchemaOptions {
   rowGroupRows?: number
 }
 
+export type ParquetEncoding = Pick<ParquetSaveOptions, 'codec' | 'rowGroupRows'>
+
 /** The argument of the writer in a plan. */
-export interface PlannedParquet extends Pick<ParquetSaveOptions, 'codec' | 'rowGroupRows'> {
+export interface PlannedParquet extends ParquetEncoding {
   columns?: ColumnTypes
   /** The user has not given `columns`. */
   isInferred?: boolean
+}
+
+/** Rows that are encoded already, in the place of one row. */
+export class PackedGroup {
+  readonly group: EncodedGroup
+
+  constructor(group: EncodedGroup) {
+    this.group = group
+  }
 }
 
 /** Plans of release 0.1.0 have no columns, so these are inferred from the first rows. */
@@ -44,33 +56,36 @@ const SAMPLE_ROWS = 65_536
 
 /** Yields the bytes of a part file, one row group at a time. */
 export async function* parquetBytes(
-  chunks: AsyncIterable<Iterable<unknown>>,
+  chunks: Chunks,
   { columns: planned, isInferred = false, codec = 'SNAPPY', rowGroupRows }: PlannedParquet,
   task: Warner,
   operator: string = OPERATOR,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  // Loaded lazily, because most jobs write no Parquet.
-  const { ParquetFileWriter } = await import('./parquet-file.ts')
-  const option: FileOptions['option'] = isInferred ? 'types' : 'columns'
-  const sample: unknown[] = []
-  const open = (columns = inferredTypes(inferSchema(sample))): ParquetFileWriter =>
-    new ParquetFileWriter({ columns, codec, rowGroupRows, operator, option }, task)
-  let file = planned && open(planned)
-  for await (const chunk of chunks) {
-    if (file !== undefined) {
-      yield* written(file, chunk)
-      continue
+  const { ParquetLayout, retypedGroup, RowGroupWriter } = await import('./writer/index.ts')
+  const source = chunks[Symbol.asyncIterator]()
+  const sample = planned === undefined ? await firstRows(source, rowGroupRows ?? SAMPLE_ROWS) : []
+  const columns = planned ?? inferredTypes(inferSchema(sample))
+  const options = { columns, codec, rowGroupRows, operator, option: isInferred ? 'types' : 'columns' } as const
+  const writer = new RowGroupWriter(options, task)
+  const file = new ParquetLayout(writer.schema())
+  for (const row of sample.splice(0)) if (writer.add(row)) yield file.add(writer.take())
+  for await (const chunk of { [Symbol.asyncIterator]: () => source }) {
+    for (const row of chunk) {
+      // A partition's packed groups come before its rows.
+      if (row instanceof PackedGroup) yield file.add(await retypedGroup(row.group, options, task))
+      else if (writer.add(row)) yield file.add(writer.take())
     }
-    for (const row of chunk) sample.push(shallowCopy(row))
-    if (sample.length < (rowGroupRows ?? SAMPLE_ROWS)) continue
-    file = open()
-    yield* written(file, sample.splice(0))
   }
-  file ??= open()
-  yield* written(file, sample)
-  yield* file.finish()
+  if (writer.rows > 0) yield file.add(writer.take())
+  yield file.finish()
 }
 
-function* written(file: ParquetFileWriter, rows: Iterable<unknown>): Generator<Uint8Array, void> {
-  for (const row of rows) if (file.add(row)) yield* file.flush()
+async function firstRows(source: AsyncIterator<Iterable<unknown>>, count: number): Promise<unknown[]> {
+  const rows: unknown[] = []
+  while (rows.length < count) {
+    const { done, value } = await source.next()
+    if (done === true) break
+    for (const row of value) rows.push(shallowCopy(row))
+  }
+  return rows
 }

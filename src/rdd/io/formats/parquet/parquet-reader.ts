@@ -42,7 +42,7 @@ function groupsOf(all: readonly RowGroup[], { start, end, sizeBytes }: FileInput
 }
 
 /** Node's native codecs. */
-const COMPRESSORS: Compressors = {
+export const COMPRESSORS: Compressors = {
   GZIP: bytes => gunzipSync(bytes),
   ZSTD: bytes => zstdDecompressSync(bytes),
   BROTLI: bytes => brotliDecompressSync(bytes),

@@ -1,9 +1,9 @@
 import { types } from 'node:util'
 import type { SchemaElement } from 'hyparquet'
-import { isRecord } from '../row-schema.ts'
+import { isRecord } from '../../row-schema.ts'
 import { LeafColumn } from './leaf-column.ts'
 import { encoderOf } from './leaf-encoders.ts'
-import { sqlName, type ColumnType, type LeafType } from './parquet-types.ts'
+import { sqlName, type ColumnType, type LeafType } from '../parquet-types.ts'
 
 /** Splits values into the leaves of their type, with the definition and repetition levels of the Parquet standard. */
 
@@ -41,12 +41,10 @@ export class Mismatch extends Error {
 }
 
 /** The fields of a struct or a row. Missing ones are null. */
-export function recordWriter(fields: ReadonlyMap<string, ColumnType>, place: Place): ColumnWriter {
+export function recordWriter(fields: ReadonlyMap<string, ColumnWriter>): ColumnWriter {
   const names = [...fields.keys()]
   const indexes = new Map(names.map((name, at) => [name, at]))
-  const writers = Array.from(fields, ([name, type]) =>
-    writerOf(type, { ...place, path: [...place.path, name] }),
-  )
+  const writers = [...fields.values()]
   const adders = writers.map(({ add }) => add)
   const isInherited = names.map(name => name in Object.prototype)
   /** For each field, the number of the last record that had it. */
@@ -86,12 +84,12 @@ function checkUnknown(record: Record<string, unknown>, field: string): void {
     throw Object.assign(new Mismatch(record, `the struct has no field "${field}"`), { field })
 }
 
-function writerOf(type: ColumnType, place: Place): ColumnWriter {
+export function writerOf(type: ColumnType, place: Place): ColumnWriter {
   if (type.kind === 'scalar' || type.kind === 'decimal') return leafWriter(type, place, 'OPTIONAL')
   const inner = { ...place, definition: place.definition + 1 }
   const { elements, leaves, add } =
     type.kind === 'struct'
-      ? recordWriter(type.fields, inner)
+      ? structWriter(type.fields, inner)
       : type.kind === 'list'
         ? listWriter(type.item, inner)
         : mapWriter(type.key, type.value, inner)
@@ -126,6 +124,11 @@ function leafWriter(type: LeafType, place: Place, presence: 'OPTIONAL' | 'REQUIR
       else throw new Mismatch(value, `it does not fit ${sqlName(type)}`)
     },
   }
+}
+
+function structWriter(fields: ReadonlyMap<string, ColumnType>, place: Place): ColumnWriter {
+  const placeOf = (name: string): Place => ({ ...place, path: [...place.path, name] })
+  return recordWriter(new Map(fields.entries().map(([name, type]) => [name, writerOf(type, placeOf(name))])))
 }
 
 function listWriter(type: ColumnType, place: Place): ColumnWriter {

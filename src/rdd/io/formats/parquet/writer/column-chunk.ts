@@ -1,4 +1,4 @@
-import type { ColumnChunk, ColumnMetaData, PageHeader } from 'hyparquet'
+import type { ColumnMetaData, PageHeader } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
 import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
 import { writeRleBitPackedHybrid } from 'hyparquet-writer/src/encoding.js'
@@ -19,19 +19,21 @@ interface Page {
   values: [start: number, end: number]
 }
 
-/** Appends a leaf to a file as one column chunk: a dictionary if that saves space, and data pages of version 1. */
-export function writeChunk(
-  file: ByteWriter,
-  leaf: LeafColumn,
-  { codec, compress }: Compression,
-): ColumnChunk {
+/** A column chunk. The offset of its data pages counts from its own start, where the dictionary is. */
+export interface EncodedChunk {
+  meta: ColumnMetaData
+  bytes: Uint8Array
+}
+
+/** Encodes a leaf as one column chunk: a dictionary if that saves space, and data pages of version 1. */
+export function encodeChunk(leaf: LeafColumn, { codec, compress }: Compression): EncodedChunk {
   const { element, path, definitionMax, repetitionMax } = leaf.place
   const offsets = valueOffsets(leaf)
   const dictionary = element.type === 'BOOLEAN' ? undefined : dictionaryOf(leaf, offsets, PAGE_BYTES)
   const encoding = dictionary === undefined ? 'PLAIN' : 'RLE_DICTIONARY'
   const valueBytes = (start: number, end: number): Uint8Array =>
     leaf.bytes.subarray(offsets[start], offsets[end])
-  const start = file.offset
+  const file = new ByteWriter()
   const page = new ByteWriter()
   let savedBytes = 0
   const endPage = (header: Omit<PageHeader, 'uncompressed_page_size' | 'compressed_page_size'>): void => {
@@ -71,17 +73,16 @@ export function writeChunk(
     })
   }
   return {
-    file_offset: BigInt(start),
-    meta_data: {
+    bytes: file.getBytes(),
+    meta: {
       type: element.type!,
       encodings: [...new Set(['PLAIN', 'RLE', encoding] as const)],
       path_in_schema: path,
       codec,
       num_values: BigInt(leaf.levels),
-      total_compressed_size: BigInt(file.offset - start),
-      total_uncompressed_size: BigInt(file.offset - start + savedBytes),
+      total_compressed_size: BigInt(file.offset),
+      total_uncompressed_size: BigInt(file.offset + savedBytes),
       data_page_offset: BigInt(dataStart),
-      ...(dictionary !== undefined && { dictionary_page_offset: BigInt(start) }),
       statistics: statisticsOf(leaf, offsets, dictionary?.entries),
     },
   }

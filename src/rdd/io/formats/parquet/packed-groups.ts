@@ -1,0 +1,72 @@
+import { decodeRows, encodeRows } from '../../../../rows/index.ts'
+import type { StreamFunction } from '../../../task/stream-step.ts'
+import { BATCH_BYTES, RowPacker, unpackRows, type Packed } from '../packed-rows.ts'
+import { inferredTypes, SchemaInferrer, type Inference } from '../row-schema.ts'
+import { PackedGroup, type ParquetEncoding } from './parquet-bytes.ts'
+import type { EncodedGroup, RowGroupWriter } from './writer/row-group.ts'
+
+/**
+ * Rows that wait for the types of all partitions as finished row groups, each with the types that its own partition has had
+ * so far. These are nearly always the final ones, so the writer of the file only copies bytes.
+ */
+
+/** A piece of an encoded row group. */
+interface Piece {
+  piece: Uint8Array
+  isLast: boolean
+}
+
+/** Like `packRows`, which takes over from the first row whose types may depend on other partitions. */
+export function packGroups(operator: string, inference: Inference, encoding: ParquetEncoding): StreamFunction {
+  return async function* (chunks, _partition, _signal, task) {
+    const { RowGroupWriter } = await import('./writer/index.ts')
+    const { codec = 'SNAPPY', rowGroupRows } = encoding
+    const inferrer = new SchemaInferrer(inference)
+    const packer = new RowPacker('parquet', operator, inference, task)
+    const options = { columns: {}, codec, rowGroupRows, operator, option: 'types' } as const
+    const writer = new RowGroupWriter(options, task)
+    let isDirect = false
+    let isFirst = true
+    for await (const rows of chunks) {
+      for (const row of rows) {
+        if ((inferrer.add(row) && isDirect) || isFirst) {
+          const types = inferredTypes(inferrer.schema(), inference.types)
+          isFirst = false
+          isDirect = inferrer.isSimple && Object.keys(types).length > 0
+          if (!isDirect || !writer.canRetype(types)) yield* pieces(writer)
+          if (isDirect) writer.retype(types)
+        }
+        if (isDirect) {
+          if (writer.add(row)) yield* pieces(writer)
+        } else if (packer.add(row)) yield [packer.take()]
+      }
+    }
+    yield* pieces(writer)
+    yield [packer.take(), inferrer.schema()]
+  }
+}
+
+function* pieces(writer: RowGroupWriter): Generator<Piece[], void> {
+  if (writer.rows === 0) return
+  const bytes = encodeRows([writer.take()])
+  for (let at = 0; at < bytes.length; at += BATCH_BYTES)
+    yield [{ piece: bytes.subarray(at, at + BATCH_BYTES), isLast: at + BATCH_BYTES >= bytes.length }]
+}
+
+/** Yields rows and `PackedGroup`s, for `parquetBytes`. */
+export function unpackGroups(): StreamFunction {
+  return async function* (chunks) {
+    const held: Uint8Array[] = []
+    for await (const chunk of chunks as AsyncIterable<Iterable<Packed | Piece>>) {
+      for (const element of chunk) {
+        if (!('piece' in element)) {
+          yield unpackRows(element)
+          continue
+        }
+        held.push(element.piece)
+        if (element.isLast)
+          yield decodeRows(Buffer.concat(held.splice(0))).map(group => new PackedGroup(group as EncodedGroup))
+      }
+    }
+  }
+}

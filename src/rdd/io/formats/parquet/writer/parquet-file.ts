@@ -1,0 +1,51 @@
+import type { RowGroup, SchemaElement } from 'hyparquet'
+import { ByteWriter } from 'hyparquet-writer'
+import { writeMetadata } from 'hyparquet-writer/src/metadata.js'
+import type { EncodedGroup } from './row-group.ts'
+
+const MAGIC = Buffer.from('PAR1')
+
+/** Lays out row groups as a Parquet file. Its methods return the next bytes of the file. */
+export class ParquetLayout {
+  readonly #schema: SchemaElement[]
+  readonly #groups: RowGroup[] = []
+  #offset = BigInt(MAGIC.length)
+
+  constructor(schema: SchemaElement[]) {
+    this.#schema = schema
+  }
+
+  /** @param group Its columns are those of the schema, in order. */
+  add({ rows, columns }: EncodedGroup): Uint8Array {
+    const chunks = [...columns.values()].flatMap(column => column.chunks)
+    const bytes = Buffer.concat([...this.#head(), ...chunks.map(chunk => chunk.bytes)])
+    const group: RowGroup = { columns: [], total_byte_size: 0n, num_rows: BigInt(rows) }
+    for (const { meta } of chunks) {
+      const start = this.#offset
+      const dictionary = meta.data_page_offset > 0n && { dictionary_page_offset: start }
+      const placed = { ...meta, ...dictionary, data_page_offset: start + meta.data_page_offset }
+      group.columns.push({ file_offset: start, meta_data: placed })
+      group.total_byte_size += meta.total_uncompressed_size
+      this.#offset += meta.total_compressed_size
+    }
+    this.#groups.push(group)
+    return bytes
+  }
+
+  finish(): Uint8Array {
+    const footer = new ByteWriter()
+    writeMetadata(footer, {
+      version: 2,
+      created_by: 'Shoal',
+      schema: this.#schema,
+      num_rows: this.#groups.reduce((sum, group) => sum + group.num_rows, 0n),
+      row_groups: this.#groups,
+      metadata_length: 0,
+    })
+    return Buffer.concat([...this.#head(), footer.getBytes(), MAGIC])
+  }
+
+  #head(): Uint8Array[] {
+    return this.#groups.length === 0 ? [MAGIC] : []
+  }
+}

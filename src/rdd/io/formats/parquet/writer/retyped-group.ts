@@ -1,0 +1,46 @@
+import { parquetRead } from 'hyparquet'
+import { asWritten, type Warner } from '../json-values.ts'
+import { COMPRESSORS } from '../parquet-reader.ts'
+import { ParquetLayout } from './parquet-file.ts'
+import { RowGroupWriter, type EncodedGroup, type GroupOptions } from './row-group.ts'
+
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
+const PARSERS = {
+  stringFromBytes: (bytes: Uint8Array | undefined) => bytes && UTF8.decode(bytes),
+  jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && asWritten(UTF8.decode(bytes)),
+}
+
+/**
+ * Fits a row group that was encoded before the types of all partitions were known. Only the columns whose type has changed
+ * are encoded again. These were inferred and are not nested, so reading them loses nothing.
+ * @throws TypeError for a value that does not fit
+ */
+export async function retypedGroup(
+  group: EncodedGroup,
+  options: GroupOptions,
+  task: Warner,
+): Promise<EncodedGroup> {
+  const { rows, columns } = group
+  const changed = Object.entries(options.columns).filter(([name, type]) => columns.get(name)?.type !== type)
+  const names = new Set(changed.map(([name]) => name))
+  const writer = new RowGroupWriter({ ...options, columns: Object.fromEntries(changed) }, task)
+  if (changed.length > 0) {
+    const stored = await rowsOf({ rows, columns: new Map(columns.entries().filter(([name]) => names.has(name))) })
+    for (const row of stored) writer.add(row)
+  }
+  const all = new Map([...columns, ...writer.take().columns])
+  return { rows, columns: new Map(Object.keys(options.columns).map(name => [name, all.get(name)!])) }
+}
+
+async function rowsOf(group: EncodedGroup): Promise<unknown[]> {
+  const { rows, columns } = group
+  if (columns.size === 0) return Array.from({ length: rows }, () => ({}))
+  const elements = [...columns.values()].flatMap(column => column.elements)
+  const layout = new ParquetLayout([{ name: 'root', num_children: columns.size }, ...elements])
+  const file = new Uint8Array(Buffer.concat([layout.add(group), layout.finish()])).buffer
+  const names = [...columns.keys()]
+  let values: unknown[][] = []
+  // As arrays, because the library's objects would lose a column named `__proto__`.
+  await parquetRead({ file, compressors: COMPRESSORS, parsers: PARSERS, utf8: false, onComplete: all => (values = all) })
+  return values.map(row => Object.fromEntries(names.map((name, at) => [name, row[at]])))
+}

@@ -1,0 +1,122 @@
+import { gzipSync, zstdCompressSync } from 'node:zlib'
+import type { SchemaElement } from 'hyparquet'
+import { snappyCompressor } from 'hysnappy'
+import { jsonText } from '../../json-text.ts'
+import { OPERATOR, warnOfTypedArray, writtenText, type Warner } from '../json-values.ts'
+import { parseColumnType, type ColumnTypes } from '../parquet-types.ts'
+import { encodeChunk, type Compression, type EncodedChunk } from './column-chunk.ts'
+import { Mismatch, recordWriter, writerOf, type ColumnWriter, type Place } from './column-writers.ts'
+import type { LeafColumn } from './leaf-column.ts'
+import { rowError, type RowTarget } from './row-errors.ts'
+
+/** A row group ends at the first of these limits. Readers hold one in memory, with each nested value as an object. */
+const ROW_GROUP = { rows: 65_536, nestedValues: 500_000, bytes: 32 << 20 } as const
+
+const COMPRESSORS = {
+  UNCOMPRESSED: page => page,
+  SNAPPY: snappyCompressor(),
+  GZIP: page => gzipSync(page),
+  ZSTD: page => zstdCompressSync(page),
+} satisfies Record<string, Compression['compress']>
+
+export interface GroupOptions extends RowTarget {
+  codec: keyof typeof COMPRESSORS
+  /** Replaces the default limits of a row group. */
+  rowGroupRows: number | undefined
+}
+
+/** One column of a row group, with a chunk for each of its leaves. */
+export interface EncodedColumn {
+  type: string
+  elements: SchemaElement[]
+  chunks: EncodedChunk[]
+}
+
+/** A row group that is in no file yet. */
+export interface EncodedGroup {
+  rows: number
+  columns: Map<string, EncodedColumn>
+}
+
+/** Collects rows as the columns of a row group. Each row is encoded when it is added, so later changes to it have no effect. */
+export class RowGroupWriter {
+  /** In the current group. */
+  rows = 0
+  #options: GroupOptions
+  readonly #place: Place
+  #columns = new Map<string, ColumnWriter>()
+  #row: ColumnWriter = recordWriter(this.#columns)
+  #nested: LeafColumn[] = []
+
+  constructor(options: GroupOptions, task: Warner) {
+    const { operator } = options
+    const toJson = (value: unknown, path: readonly string[]): string => {
+      if (path.length === 1 && operator === OPERATOR) warnOfTypedArray(path[0]!, value, task)
+      return writtenText(value) ?? jsonText(value, operator, path.slice(0, 1))
+    }
+    this.#options = options
+    this.#place = { path: [], definition: 0, repetition: 0, toJson }
+    this.retype(options.columns)
+  }
+
+  /** Whether the current group can take these types: each column that changes has had only nulls. */
+  canRetype(types: ColumnTypes): boolean {
+    return this.#columns
+      .entries()
+      .every(([name, { leaves }]) => types[name] === this.#options.columns[name] || leaves[0]?.values === 0)
+  }
+
+  /** Columns that are new or change their type are null in the rows so far. */
+  retype(types: ColumnTypes): void {
+    const columns = new Map<string, ColumnWriter>()
+    for (const [name, type] of Object.entries(types)) {
+      let writer = type === this.#options.columns[name] ? this.#columns.get(name) : undefined
+      if (writer === undefined) {
+        writer = writerOf(parseColumnType(name, type), { ...this.#place, path: [name] })
+        for (let row = 0; row < this.rows; row++) writer.add(null, 0)
+      }
+      columns.set(name, writer)
+    }
+    this.#options = { ...this.#options, columns: types }
+    this.#columns = columns
+    this.#row = recordWriter(columns)
+    this.#nested = this.#row.leaves.filter(({ place }) => place.path.length > 1)
+  }
+
+  /** The schema in depth-first order, with its root. */
+  schema(): SchemaElement[] {
+    return [{ name: 'root', num_children: this.#columns.size }, ...this.#row.elements]
+  }
+
+  /** @returns whether the row group is full @throws TypeError that names column and value */
+  add(row: unknown): boolean {
+    const { leaves, add } = this.#row
+    const { operator, rowGroupRows } = this.#options
+    try {
+      add(row, 0)
+    } catch (error) {
+      throw error instanceof Mismatch ? rowError(error, this.#options) : error
+    }
+    if (leaves.length === 0) throw new TypeError(`${operator}(): a row has no columns`)
+    if (++this.rows >= (rowGroupRows ?? ROW_GROUP.rows)) return true
+    if (rowGroupRows !== undefined) return false
+    let bytes = 0
+    let nestedValues = 0
+    for (const leaf of leaves) bytes += leaf.length
+    for (const leaf of this.#nested) nestedValues += leaf.levels
+    return bytes >= ROW_GROUP.bytes || nestedValues >= ROW_GROUP.nestedValues
+  }
+
+  /** Ends the row group, and begins the next. */
+  take(): EncodedGroup {
+    const { codec, columns: types } = this.#options
+    const group: EncodedGroup = { rows: this.rows, columns: new Map() }
+    for (const [name, { elements, leaves }] of this.#columns) {
+      const chunks = leaves.map(leaf => encodeChunk(leaf, { codec, compress: COMPRESSORS[codec] }))
+      group.columns.set(name, { type: types[name]!, elements, chunks })
+      for (const leaf of leaves) leaf.clear()
+    }
+    this.rows = 0
+    return group
+  }
+}
