@@ -92,7 +92,14 @@ export async function inferColumns(
     using stack = new DisposableStack()
     const cache = stack.use(new TemporaryCache(derived(dataset, lineage), name))
     const summary = new SchemaInferrer()
-    await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, summary, options, false)
+    await gather(
+      cache.dataset,
+      name,
+      { op: 'flatMap', fn: builtin('packedSummary') },
+      summary,
+      options,
+      false,
+    )
     await cache.registered(options)
     warnOfAbsent(dataset, name, inferring, summary.schema())
     const held = stack.move()

@@ -4,7 +4,11 @@ import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../io/formats/cs
 import type { SaveCodec } from '../io/formats/file-writers.ts'
 import { storedColumns } from '../io/formats/named-files.ts'
 import type { RowFormat } from '../io/formats/packed-rows.ts'
-import type { ParquetEncoding, ParquetSaveOptions, PlannedParquet } from '../io/formats/parquet/parquet-bytes.ts'
+import type {
+  ParquetEncoding,
+  ParquetSaveOptions,
+  PlannedParquet,
+} from '../io/formats/parquet/parquet-bytes.ts'
 import { isNestedType, type ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
 import { inferredTypes, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
 import { invalid } from './arguments.ts'
@@ -160,7 +164,10 @@ export function parquetSink(
   const { mode, columns, codec, rowGroupRows } = options
   const name = 'saveAsParquet'
   const partitionBy = partitionColumns(name, options)
-  const encoding = { ...(codec !== undefined && { codec }), ...(rowGroupRows !== undefined && { rowGroupRows }) }
+  const encoding = {
+    ...(codec !== undefined && { codec }),
+    ...(rowGroupRows !== undefined && { rowGroupRows }),
+  }
   /** @param isPacked The writer adds the columns that it finds in the summary. */
   const sink = (types: ColumnTypes, isPacked = false): Sink => {
     const names = Object.keys(types)
@@ -182,7 +189,10 @@ export function parquetSink(
   if (columns !== undefined || inference === undefined) return sink(columns ?? {})
   const { types } = inference
   const sinkOf = (seen: RowSchema): Sink => sink(inferredTypes(seen, types))
-  return { ...sink({}), inferred: { format: 'parquet', inference, encoding, sinkOf, packedSink: sink(types, true) } }
+  return {
+    ...sink({}),
+    inferred: { format: 'parquet', inference, encoding, sinkOf, packedSink: sink(types, true) },
+  }
 }
 
 /** The same sink for the files that a fragment of SQL has written. */

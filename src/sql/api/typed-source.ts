@@ -26,6 +26,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   types: ColumnTypes
   /** The user has not given `columns`. */
   isInferred: boolean
+  /** The number of rows, if inference has counted them. */
+  count?: number | undefined
 }
 
 /** Finds the types that are not declared, which may run jobs. */
@@ -54,13 +56,13 @@ export async function typedRows(
       `${subject} has arrays or objects in ${asJson.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
         `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
     )
-  return { ...rows, types, isInferred: true }
+  return { ...rows, types, isInferred: true, count: seen.rows }
 }
 
 /** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */
 export async function typedSource(
   { operator, subject }: Naming,
-  { dataset, types, isInferred }: TypedRows,
+  { dataset, types, isInferred, count }: TypedRows,
   { signal, labels }: ActionContext['options'],
 ): Promise<DatasetSource> {
   const options = { signal, ...(labels && { labels }) }
@@ -85,6 +87,6 @@ export async function typedSource(
     steps(dataset.lineage, 'sql', [{ op: 'stream', fn }]),
     types,
     nodes.at(-1)!.partitions,
-    { environment, store: storeResult.bind(undefined, environment), mayChange },
+    { environment, store: storeResult.bind(undefined, environment), mayChange, count },
   )
 }

@@ -62,7 +62,8 @@ export function packRows(
     for await (const rows of chunks) {
       for (const row of rows) {
         inferrer.add(row)
-        if (packer.add(partitionBy.length === 0 ? row : withFolderValues(row, partitionBy))) yield [packer.take()]
+        if (packer.add(partitionBy.length === 0 ? row : withFolderValues(row, partitionBy)))
+          yield [packer.take()]
       }
     }
     yield [packer.take(), inferrer.schema()]

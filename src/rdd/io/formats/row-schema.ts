@@ -20,6 +20,8 @@ export interface RowSchema {
   columns: [name: string, kind: ColumnKind][]
   /** The length of the longest array row, counting a scalar as 1; −1 if there are no such rows. */
   longest: number
+  /** The number of rows. Only `packGroups` counts them. */
+  rows?: number
 }
 
 /** How the types of columns are inferred. */
@@ -38,6 +40,7 @@ export class SchemaInferrer {
   /** The latest column at each position. Most rows repeat it, which saves a lookup. */
   readonly #last: RowSchema['columns'] = []
   #longest = -1
+  #rows: number | undefined
   #isSimple = true
   #hasChanged = false
 
@@ -74,13 +77,18 @@ export class SchemaInferrer {
     return this.#hasChanged
   }
 
-  merge({ columns, longest }: RowSchema): void {
+  merge({ columns, longest, rows }: RowSchema): void {
+    if (rows !== undefined) this.#rows = (this.#rows ?? 0) + rows
     for (const [name, kind] of columns) this.#addKind(name, kind)
     this.#longest = Math.max(this.#longest, longest)
   }
 
   schema(): RowSchema {
-    return { columns: [...this.#columns], longest: this.#longest }
+    return {
+      columns: [...this.#columns],
+      longest: this.#longest,
+      ...(this.#rows !== undefined && { rows: this.#rows }),
+    }
   }
 
   hasKind(name: string): boolean {

@@ -8,6 +8,7 @@ import { folded, noRows } from '../../duckdb/sql-text.ts'
 import { origin } from '../../../rdd/lineage/builders.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
+import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
@@ -273,6 +274,8 @@ interface DatasetSpec {
   store: Store
   /** Recomputing the dataset may yield different rows. */
   mayChange: boolean
+  /** The number of rows, if it is known. */
+  count: number | undefined
 }
 
 /** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
@@ -295,7 +298,7 @@ export function datasetSource(
     rows: 0,
     bytes: 0,
   }
-  return new DatasetSource(bucketByBucket(files, 'the rows of a dataset'), context)
+  return new DatasetSource(files, context)
 }
 
 export class DatasetSource implements ComputedSource {
@@ -303,8 +306,8 @@ export class DatasetSource implements ComputedSource {
   readonly #context: DatasetSpec
   #stored: Result | undefined
 
-  constructor(step: Step, context: DatasetSpec) {
-    this.#step = step
+  constructor(files: Exchange, context: DatasetSpec) {
+    this.#step = bucketByBucket(files, 'the rows of a dataset')
     this.#context = context
   }
 
@@ -325,10 +328,22 @@ export class DatasetSource implements ComputedSource {
 
   async store(action: ActionContext): Promise<void> {
     if (this.#stored !== undefined) return
-    const result = await stored(await this.#exchanged(action), this.#context.store, action)
+    const result = await stored(
+      this.#asWritten() ?? (await this.#exchanged(action)),
+      this.#context.store,
+      action,
+    )
     this.#stored ??= result
     // The dataset may hold stored results of its own.
     this.#step = { ...this.#step, inputs: [] }
+  }
+
+  /** The dataset's own files. A step need rewrite them only to count their rows, or to coalesce a small result. */
+  #asWritten(): Result | undefined {
+    const { count = 0 } = this.#context
+    const files = this.#step.inputs[0]?.relation
+    if (count <= TUNING.mergeRows || files?.kind !== 'exchange') return undefined
+    return { relation: { ...files, rows: count }, steps: [reportOf(this.#step, false)] }
   }
 
   async #exchanged(action: ActionContext): Promise<Result> {
@@ -341,8 +356,9 @@ export class DatasetSource implements ComputedSource {
 async function stored({ relation, steps }: Result, store: Store, action: ActionContext): Promise<Result> {
   const { lineage: parent, filled } = relation
   const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, action)
+  const bytes = relation.bytes || sizeOf((lineage.marks.files ?? []).flatMap(file => file.blocks))
   return {
-    relation: { ...relation, lineage, filled: [...filled.keys()] },
+    relation: { ...relation, lineage, bytes, filled: [...filled.keys()] },
     steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
   }
 }

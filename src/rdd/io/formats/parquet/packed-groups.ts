@@ -17,7 +17,11 @@ interface Piece {
 }
 
 /** Like `packRows`, which takes over from the first row whose types may depend on other partitions. */
-export function packGroups(operator: string, inference: Inference, encoding: ParquetEncoding): StreamFunction {
+export function packGroups(
+  operator: string,
+  inference: Inference,
+  encoding: ParquetEncoding,
+): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
     const { RowGroupWriter } = await import('./writer/index.ts')
     const { codec = 'SNAPPY', rowGroupRows } = encoding
@@ -26,12 +30,12 @@ export function packGroups(operator: string, inference: Inference, encoding: Par
     const options = { columns: {}, codec, rowGroupRows, operator, option: 'types' } as const
     const writer = new RowGroupWriter(options, task)
     let isDirect = false
-    let isFirst = true
+    let count = 0
     for await (const rows of chunks) {
       for (const row of rows) {
-        if ((inferrer.add(row) && isDirect) || isFirst) {
+        const hasChanged = inferrer.add(row)
+        if (++count === 1 || (isDirect && hasChanged)) {
           const types = inferredTypes(inferrer.schema(), inference.types)
-          isFirst = false
           isDirect = inferrer.isSimple && Object.keys(types).length > 0
           if (!isDirect || !writer.canRetype(types)) yield* pieces(writer)
           if (isDirect) writer.retype(types)
@@ -42,7 +46,7 @@ export function packGroups(operator: string, inference: Inference, encoding: Par
       }
     }
     yield* pieces(writer)
-    yield [packer.take(), inferrer.schema()]
+    yield [packer.take(), { ...inferrer.schema(), rows: count }]
   }
 }
 

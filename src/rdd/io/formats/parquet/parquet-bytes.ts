@@ -65,18 +65,24 @@ export async function* parquetBytes(
   const source = chunks[Symbol.asyncIterator]()
   const sample = planned === undefined ? await firstRows(source, rowGroupRows ?? SAMPLE_ROWS) : []
   const columns = planned ?? inferredTypes(inferSchema(sample))
-  const options = { columns, codec, rowGroupRows, operator, option: isInferred ? 'types' : 'columns' } as const
+  const options = {
+    columns,
+    codec,
+    rowGroupRows,
+    operator,
+    option: isInferred ? 'types' : 'columns',
+  } as const
   const writer = new RowGroupWriter(options, task)
   const file = new ParquetLayout(writer.schema())
-  for (const row of sample.splice(0)) if (writer.add(row)) yield file.add(writer.take())
+  for (const row of sample.splice(0)) if (writer.add(row)) yield* file.add(writer.take())
   for await (const chunk of { [Symbol.asyncIterator]: () => source }) {
     for (const row of chunk) {
       // A partition's packed groups come before its rows.
-      if (row instanceof PackedGroup) yield file.add(await retypedGroup(row.group, options, task))
-      else if (writer.add(row)) yield file.add(writer.take())
+      if (row instanceof PackedGroup) yield* file.add(await retypedGroup(row.group, options, task))
+      else if (writer.add(row)) yield* file.add(writer.take())
     }
   }
-  if (writer.rows > 0) yield file.add(writer.take())
+  if (writer.rows > 0) yield* file.add(writer.take())
   yield file.finish()
 }
 

@@ -59,6 +59,8 @@ export function parseColumnType(column: string, text: string): ColumnType {
     const reason = `column "${column}" cannot have the type ${inspect(text)}: ${what}`
     return new ShoalError('PLAN_INVALID', { reason }, reason)
   }
+  // Plans are MessagePack, whose reader renames such a key.
+  if (column === '__proto__') throw refused('no column can have that name, so rename it')
   const token = /"(?:[^"]|"")+"|TIMESTAMP WITH TIME ZONE\b|[\p{L}\p{N}_]+|\S/giu
   const tokens: string[] = typeof text === 'string' ? (text.match(token) ?? []) : []
   const take = (word: string): boolean => tokens[0]?.toUpperCase() === word && tokens.shift() !== undefined

@@ -1,6 +1,7 @@
 import type { RowGroup, SchemaElement } from 'hyparquet'
 import { ByteWriter } from 'hyparquet-writer'
 import { writeMetadata } from 'hyparquet-writer/src/metadata.js'
+import { PIECE_BYTES } from '../../../../plan/fragment.ts'
 import type { EncodedGroup } from './row-group.ts'
 
 const MAGIC = Buffer.from('PAR1')
@@ -16,7 +17,7 @@ export class ParquetLayout {
   }
 
   /** @param group Its columns are those of the schema, in order. */
-  add({ rows, columns }: EncodedGroup): Uint8Array {
+  add({ rows, columns }: EncodedGroup): Uint8Array[] {
     const chunks = [...columns.values()].flatMap(column => column.chunks)
     const bytes = Buffer.concat([...this.#head(), ...chunks.map(chunk => chunk.bytes)])
     const group: RowGroup = { columns: [], total_byte_size: 0n, num_rows: BigInt(rows) }
@@ -29,7 +30,9 @@ export class ParquetLayout {
       this.#offset += meta.total_compressed_size
     }
     this.#groups.push(group)
-    return bytes
+    return Array.from({ length: Math.ceil(bytes.length / PIECE_BYTES) }, (_, at) =>
+      bytes.subarray(at * PIECE_BYTES, (at + 1) * PIECE_BYTES),
+    )
   }
 
   finish(): Uint8Array {

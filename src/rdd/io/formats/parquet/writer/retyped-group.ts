@@ -1,4 +1,4 @@
-import { parquetRead } from 'hyparquet'
+import { parquetReadObjects } from 'hyparquet'
 import { asWritten, type Warner } from '../json-values.ts'
 import { COMPRESSORS } from '../parquet-reader.ts'
 import { ParquetLayout } from './parquet-file.ts'
@@ -25,7 +25,10 @@ export async function retypedGroup(
   const names = new Set(changed.map(([name]) => name))
   const writer = new RowGroupWriter({ ...options, columns: Object.fromEntries(changed) }, task)
   if (changed.length > 0) {
-    const stored = await rowsOf({ rows, columns: new Map(columns.entries().filter(([name]) => names.has(name))) })
+    const stored = await rowsOf({
+      rows,
+      columns: new Map(columns.entries().filter(([name]) => names.has(name))),
+    })
     for (const row of stored) writer.add(row)
   }
   const all = new Map([...columns, ...writer.take().columns])
@@ -37,10 +40,6 @@ async function rowsOf(group: EncodedGroup): Promise<unknown[]> {
   if (columns.size === 0) return Array.from({ length: rows }, () => ({}))
   const elements = [...columns.values()].flatMap(column => column.elements)
   const layout = new ParquetLayout([{ name: 'root', num_children: columns.size }, ...elements])
-  const file = new Uint8Array(Buffer.concat([layout.add(group), layout.finish()])).buffer
-  const names = [...columns.keys()]
-  let values: unknown[][] = []
-  // As arrays, because the library's objects would lose a column named `__proto__`.
-  await parquetRead({ file, compressors: COMPRESSORS, parsers: PARSERS, utf8: false, onComplete: all => (values = all) })
-  return values.map(row => Object.fromEntries(names.map((name, at) => [name, row[at]])))
+  const file = new Uint8Array(Buffer.concat([...layout.add(group), layout.finish()])).buffer
+  return await parquetReadObjects({ file, compressors: COMPRESSORS, parsers: PARSERS, utf8: false })
 }
