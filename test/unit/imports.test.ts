@@ -128,7 +128,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { local: 'local-files local-runner' },
     {
       dataset:
-        'actions/element-actions context dataset environment lazy option-names rdd run saved-columns saving table-sink',
+        'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run saved-columns saving table-sink',
     },
     {
       lineage: '*',
@@ -166,9 +166,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/rdd/io/formats': [
     {
       csv: 'csv-files csv-options csv-reader csv-text',
-      parquet: 'parquet-bytes parquet-column parquet-reader parquet-types parquet-values table-rows',
+      parquet:
+        'file-types json-values packed-groups parquet-bytes parquet-reader parquet-types parquet-values table-rows',
     },
   ],
+  'src/rdd/io/formats/parquet': [{ writer: 'index row-group' }],
   'src/rdd/lineage': [{ operators: '*' }],
   'src/rdd/plan': [{ inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema task-schema' }],
   'src/rdd/scheduler': [{ state: '*' }],

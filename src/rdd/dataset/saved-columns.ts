@@ -1,39 +1,12 @@
-import { hasCode } from '../../base/errors.ts'
-import { inferredTypes, SchemaInferrer, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
-import { isOpen } from '../io/formats/column-kinds.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { origin, steps } from '../lineage/builders.ts'
-import { freeze } from '../lineage/freeze.ts'
-import { builtin, type Lineage, type LineageStep, type Probe } from '../lineage/lineage.ts'
-import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
-import {
-  packed,
-  parquetSink,
-  type Inferring,
-  type PartitionOptions,
-  type Sink,
-} from '../lineage/saved-lineage.ts'
-import { runsUserCode } from '../lineage/user-code.ts'
+import { inferredTypes } from '../io/formats/row-schema.ts'
+import { origin } from '../lineage/builders.ts'
+import { parquetSink, type PartitionOptions, type Sink } from '../lineage/saved-lineage.ts'
 import { isEmpty } from './actions/element-actions.ts'
 import { derived, type Dataset } from './dataset.ts'
+import { inferColumns } from './inferred-columns.ts'
 import { withRowTypes } from './row-types.ts'
 import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
-import { TemporaryCache } from './temporary-cache.ts'
-
-/** Rows sampled per partition to infer the columns of a save. PySpark samples a hundred in total. */
-const SAMPLE_ROWS = 1_000
-
-/** The options of the action that needs the columns. */
-type JobOptions = Probe['options']
-
-/** Rows whose columns are known. */
-export interface InferredRows extends Disposable {
-  seen: RowSchema
-  /** The rows to write. */
-  dataset: Dataset
-  /** All rows are computed and cached until this is disposed, and accumulators have counted them. */
-  isCached: boolean
-}
 
 export async function saveAsParquet(
   given: Dataset,
@@ -73,115 +46,4 @@ export async function saveWithColumns(
     ? derived(dataset, { op: 'parallelize', ...origin(name), slices: [] })
     : rows.dataset
   await writeParts(written, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
-}
-
-/** Runs the user's functions once and caches the rows. A dataset without any is cheaper to sample and read again. */
-export async function inferColumns(
-  dataset: Dataset,
-  name: string,
-  inferring: Inferring,
-  options: JobOptions,
-  partitionBy: readonly string[] = [],
-): Promise<InferredRows> {
-  if (!runsUserCode(dataset.lineage)) {
-    const seen = await sampleColumns(dataset, name, inferring, options)
-    return { seen, dataset, isCached: false, [Symbol.dispose]() {} }
-  }
-  const { inference, encoding = {} } = inferring
-  const cached = async (lineage: Lineage, unpack: LineageStep): Promise<InferredRows> => {
-    using stack = new DisposableStack()
-    const cache = stack.use(new TemporaryCache(derived(dataset, lineage), name))
-    const summary = new SchemaInferrer()
-    await gather(
-      cache.dataset,
-      name,
-      { op: 'flatMap', fn: builtin('packedSummary') },
-      summary,
-      options,
-      false,
-    )
-    await cache.registered(options)
-    warnOfAbsent(dataset, name, inferring, summary.schema())
-    const held = stack.move()
-    return {
-      seen: summary.schema(),
-      dataset: derived(dataset, steps(cache.dataset.lineage, name, [unpack])),
-      isCached: true,
-      [Symbol.dispose]: () => held.dispose(),
-    }
-  }
-  // Rows with partition columns are sorted by folder before they are written.
-  if (inference !== undefined && partitionBy.length === 0) {
-    const fn = builtin('packGroups', [], [name, inference, encoding])
-    const groups = steps(dataset.lineage, name, [{ op: 'stream', fn }])
-    groups.marks.planVersion = 3
-    try {
-      return await cached(groups, { op: 'stream', fn: builtin('unpackGroups') })
-    } catch (error) {
-      // A mesh with peers of 0.3.0 refuses that plan before any task runs.
-      if (!hasCode(error, 'TOO_OLD')) throw error
-    }
-  }
-  const rows = packed(dataset.lineage, name, inferring, partitionBy)
-  return await cached(rows, { op: 'flatMap', fn: builtin('unpackRows') })
-}
-
-/** Samples the first rows of each partition. If a Parquet column is null in all, a second job finds its first value. */
-export async function sampleColumns(
-  dataset: Dataset,
-  name: string,
-  inferring: Inferring,
-  options: JobOptions,
-): Promise<RowSchema> {
-  const { inference } = inferring
-  const summary = new SchemaInferrer()
-  const sample = (open: readonly string[]): Promise<void> => {
-    const fn = builtin('lookAtRows', [], [SAMPLE_ROWS, open, ...(inference === undefined ? [] : [inference])])
-    return gather(dataset, name, { op: 'stream', fn }, summary, options, true)
-  }
-  await sample([])
-  if (inference === undefined) return summary.schema()
-  const open = summary
-    .schema()
-    .columns.flatMap(([column, kind]) =>
-      isOpen(kind) && !Object.hasOwn(inference.types, column) ? [column] : [],
-    )
-  open.push(...absent(inference, summary.schema()))
-  if (open.length > 0) await sample(open)
-  warnOfAbsent(dataset, name, inferring, summary.schema())
-  return summary.schema()
-}
-
-/** The declared columns that no row has. */
-function absent({ declared }: Inference, { columns }: RowSchema): string[] {
-  return columns.length === 0 ? [] : declared.filter(name => !columns.some(([column]) => column === name))
-}
-
-/** A misspelt name would add an empty column, and leave the one that was meant to inference. */
-function warnOfAbsent(
-  { environment }: Dataset,
-  name: string,
-  { inference }: Inferring,
-  seen: RowSchema,
-): void {
-  for (const column of inference === undefined ? [] : absent(inference, seen))
-    environment.onWarning(`${name}(): types names the column "${column}", which no row has, so it is null`)
-}
-
-/** Runs a job whose last step summarizes the columns of each partition. */
-async function gather(
-  { lineage, environment }: Dataset,
-  name: string,
-  step: LineageStep,
-  summary: SchemaInferrer,
-  { signal, labels, taskTimeoutMs }: JobOptions,
-  isHelper: boolean,
-): Promise<void> {
-  const shared = { signal, ...(labels && { labels }) }
-  const sampling = steps(lineage, name, [step])
-  const plan = await freeze(sampling, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
-  const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
-  await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
-    for (const row of rows) summary.merge(row as RowSchema)
-  })
 }

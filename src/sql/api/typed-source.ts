@@ -10,7 +10,7 @@ import { runsUserCode } from '../../rdd/lineage/user-code.ts'
 import type { DatasetSource, ActionContext } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import { withRowTypes } from '../../rdd/dataset/row-types.ts'
-import { inferColumns, type InferredRows } from '../../rdd/dataset/saved-columns.ts'
+import { inferColumns, type InferredRows } from '../../rdd/dataset/inferred-columns.ts'
 import { storeResult } from './stored-results.ts'
 
 /** Datasets of objects on their way into a query or a table. */

@@ -23,7 +23,7 @@ import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
 import { countBeforeDetaching } from './bad-records.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from '../run.ts'
-import { sampleColumns } from '../saved-columns.ts'
+import { sampleColumns } from '../inferred-columns.ts'
 import { checkOutput, modeOf, type OutputOptions } from '../saving.ts'
 
 /** The detached counterparts of `run` and `save`: the mesh completes the job without the client. */

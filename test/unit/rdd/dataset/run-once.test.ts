@@ -98,7 +98,7 @@ describe('the cache of a save', () => {
       bytes: Buffer.from([id]),
       nothing: undefined,
     }))
-    const json = { url: 'JSON', price: 'JSON', nested: 'JSON', mixed: 'JSON' } as const
+    const json = { url: 'STRING', price: 'STRING', nested: 'JSON', mixed: 'JSON' } as const
     const columns = { ...json, when: 'TIMESTAMP', bytes: 'BYTE_ARRAY', nothing: 'STRING' } as const
     const arrays = rows.map(row => [...Object.values(row), () => {}])
     await rows.saveAsParquet('/inferred/parquet')

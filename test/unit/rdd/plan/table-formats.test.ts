@@ -8,6 +8,7 @@ async function meshWith(files: Record<string, string>) {
   return { mesh, warnings }
 }
 
+const OPTIONS = { folderColumns: false }
 const PATHS = ['/lake/t/data', '/lake/t/data/day=a', '/lake/*/data/**/*.parquet']
 
 test.for([
@@ -17,7 +18,7 @@ test.for([
 ] as const)('Parquet files of a %s table are read with a warning', async ([format, metadata, paths]) => {
   const { mesh, warnings } = await meshWith({ [`/lake/t/${metadata}`]: '{}' })
   for (const path of paths) {
-    for (const rows of [mesh.parquet(path), mesh.sql(`from '${path}'`)]) {
+    for (const rows of [mesh.parquet(path, OPTIONS), mesh.sql(`from '${path}'`)]) {
       expect(await rows.count()).toBe(1)
       expect(warnings.splice(0)).toEqual([
         expect.stringMatching(`^/lake/t is .*${format} table.*deleted rows`),
@@ -32,7 +33,7 @@ test('the metadata is found in a directory of many folders', async () => {
     ...Object.fromEntries(folders),
     '/lake/t/metadata/v1.metadata.json': '{}',
   })
-  await mesh.parquet('/lake/t/data').count()
+  await mesh.parquet('/lake/t/data', OPTIONS).count()
   expect(warnings).toEqual([expect.stringContaining('Iceberg')])
 })
 
@@ -41,7 +42,7 @@ test('plain Parquet beside such a table, or beside other metadata, is read witho
     '/lake/t2/_delta_log/0.json': '{"a":1}',
     '/lake/t/metadata/a.json': '{}',
   })
-  await mesh.parquet('/lake/t/data').count()
+  await mesh.parquet('/lake/t/data', OPTIONS).count()
   await mesh.sql(`from '/lake/t/data'`).count()
   await mesh.sql(`from '/lake/t2/_delta_log/*.json'`).count()
   expect(warnings).toEqual([])
