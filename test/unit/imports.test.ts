@@ -167,8 +167,9 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'file-types json-values packed-groups parquet-bytes parquet-reader parquet-types parquet-values table-rows',
+        'file-types parquet-bytes parquet-reader parquet-values table-rows writer/index writer/row-group',
     },
+    { schema: '*' },
   ],
   'src/rdd/io/formats/parquet': [{ writer: 'index row-group' }],
   'src/rdd/lineage': [{ operators: '*' }],

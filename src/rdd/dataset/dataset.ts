@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import type { ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
+import type { ColumnTypes } from '../io/formats/schema/column-types.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import type { Operand } from '../lineage/operand.ts'
 import type { DatasetEnvironment } from './environment.ts'

@@ -1,6 +1,6 @@
 import { hasCode } from '../../base/errors.ts'
-import { isOpen } from '../io/formats/column-kinds.ts'
-import { SchemaInferrer, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
+import { isOpen } from '../io/formats/schema/column-kinds.ts'
+import { SchemaInferrer, type Inference, type RowSchema } from '../io/formats/schema/row-schema.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin, type Lineage, type LineageStep, type Probe } from '../lineage/lineage.ts'

@@ -1,5 +1,5 @@
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { inferredTypes } from '../io/formats/row-schema.ts'
+import { inferredTypes } from '../io/formats/schema/row-schema.ts'
 import { origin } from '../lineage/builders.ts'
 import { parquetSink, type PartitionOptions, type Sink } from '../lineage/saved-lineage.ts'
 import { isEmpty } from './actions/element-actions.ts'

@@ -9,8 +9,8 @@ import type {
   ParquetSaveOptions,
   PlannedParquet,
 } from '../io/formats/parquet/parquet-bytes.ts'
-import { isNestedType, type ColumnTypes } from '../io/formats/parquet/parquet-types.ts'
-import { inferredTypes, type Inference, type RowSchema } from '../io/formats/row-schema.ts'
+import { isNestedType, type ColumnTypes } from '../io/formats/schema/column-types.ts'
+import { inferredTypes, type Inference, type RowSchema } from '../io/formats/schema/row-schema.ts'
 import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'

@@ -1,4 +1,4 @@
-import { parseColumnType, sqlName, structType } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import { parseColumnType, sqlName, structType } from '../../rdd/io/formats/schema/column-types.ts'
 
 /** A parsed type from DESCRIBE. `text` is always the full type name. */
 export type SqlType = { text: string } & (

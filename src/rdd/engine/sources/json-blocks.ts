@@ -4,7 +4,7 @@ import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { Block } from '../../task/blocks/block.ts'
 import { folderColumns } from '../../io/formats/folder-columns.ts'
 import { jsonOfLine, jsonOfLines } from '../../io/formats/json-line.ts'
-import { isRecord } from '../../io/formats/row-schema.ts'
+import { isRecord } from '../../io/formats/schema/row-schema.ts'
 import type { TaskContext } from '../task-context.ts'
 
 type JsonSource = NonNullable<TolerantText['json']>

@@ -14,9 +14,9 @@ import {
   namedPart,
   namedTableFiles,
 } from './named-files.ts'
-import { inferredTypes, lookAtRows } from './row-schema.ts'
+import { inferredTypes, lookAtRows } from './schema/row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
-import { packGroups, unpackGroups } from './parquet/packed-groups.ts'
+import { packGroups, unpackGroups } from './packed-groups.ts'
 import { parquetBytes, type PlannedParquet } from './parquet/parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'

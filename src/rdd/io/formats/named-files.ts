@@ -14,7 +14,7 @@ import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
 import { folderName, folderValue } from './folder-columns.ts'
 import { jsonText } from './json-text.ts'
 import { flattened, plainRow, unpackRows, type Packed, type RowFormat } from './packed-rows.ts'
-import { isRecord } from './row-schema.ts'
+import { isRecord } from './schema/row-schema.ts'
 
 /** Writers whose streams have a `FileStart` before each file. */
 

@@ -4,9 +4,9 @@ import type { StreamFunction } from '../../task/stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
 import { folderValue } from './folder-columns.ts'
 import { hasToJson } from './json-text.ts'
-import { OPERATOR, parquetValue, warnOfTypedArray, type Warner } from './parquet/json-values.ts'
-import { isNestedType } from './parquet/parquet-types.ts'
-import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './row-schema.ts'
+import { OPERATOR, parquetValue, warnOfTypedArray, type Warner } from './json-values.ts'
+import { isNestedType } from './schema/column-types.ts'
+import { isRecord, SchemaInferrer, type Inference, type RowSchema } from './schema/row-schema.ts'
 
 /**
  * Rows buffered until the columns of all partitions are known. A *packed* partition is a sequence of encoded batches

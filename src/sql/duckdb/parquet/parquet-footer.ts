@@ -1,7 +1,7 @@
 import { createReadStream, statSync } from 'node:fs'
 import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
-import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
 import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
 
 /** Bytes [start, end). */

@@ -8,7 +8,7 @@ import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet
 import type { CompressionOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
-import { INSTANT_KEY } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import { INSTANT_KEY } from '../../../rdd/io/formats/schema/column-types.ts'
 import { atUtc, marked, TIMESTAMPTZ, type SourceColumn } from '../../duckdb/instants.ts'
 import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 

@@ -25,7 +25,7 @@ import { planText } from '../../planner/steps/step-text.ts'
 import { bucketByBucket, reading, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
-import type { ColumnTypes } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import type { ColumnTypes } from '../../../rdd/io/formats/schema/column-types.ts'
 import { rowTypeOf, sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Universal|Zulu)$/i

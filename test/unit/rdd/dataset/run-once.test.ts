@@ -101,8 +101,9 @@ describe('the cache of a save', () => {
     const json = { url: 'STRING', price: 'STRING', nested: 'JSON', mixed: 'JSON' } as const
     const columns = { ...json, when: 'TIMESTAMP', bytes: 'BYTE_ARRAY', nothing: 'STRING' } as const
     const arrays = rows.map(row => [...Object.values(row), () => {}])
-    await rows.saveAsParquet('/inferred/parquet')
-    await rows.saveAsParquet('/named/parquet', { columns })
+    // Snappy's output depends on the pages that it has compressed before.
+    await rows.saveAsParquet('/inferred/parquet', { codec: 'UNCOMPRESSED' })
+    await rows.saveAsParquet('/named/parquet', { columns, codec: 'UNCOMPRESSED' })
     await rows.saveAsCsv('/inferred/records')
     await rows.saveAsCsv('/named/records', { columns: Object.keys(columns) })
     await arrays.saveAsCsv('/inferred/arrays')

@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
-import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../row-schema.ts'
+import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../schema/row-schema.ts'
 
 export interface CsvSaveOptions {
   /** Starts each part file with the column names, which are `column_1`, `column_2`, … for array rows. @default false */

@@ -1,6 +1,6 @@
 import type { SchemaElement, SchemaTree } from 'hyparquet'
 import type { FileInput } from '../file-input.ts'
-import { INSTANT_KEY, structType, type ColumnTypes } from './parquet-types.ts'
+import { INSTANT_KEY, structType, type ColumnTypes } from '../schema/column-types.ts'
 
 /** Enough for most footers. */
 const FIRST_READ = { initialFetchSize: 1 << 16, geoparquet: false }

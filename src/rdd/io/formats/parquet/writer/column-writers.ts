@@ -1,9 +1,9 @@
 import { types } from 'node:util'
 import type { SchemaElement } from 'hyparquet'
-import { isRecord } from '../../row-schema.ts'
+import { isRecord } from '../../schema/row-schema.ts'
 import { LeafColumn } from './leaf-column.ts'
 import { encoderOf } from './leaf-encoders.ts'
-import { sqlName, type ColumnType, type LeafType } from '../parquet-types.ts'
+import { sqlName, type ColumnType, type LeafType } from '../../schema/column-types.ts'
 
 /** Splits values into the leaves of their type, with the definition and repetition levels of the Parquet standard. */
 

@@ -1,7 +1,7 @@
 import type { SchemaElement } from 'hyparquet'
 import { textOf } from '../../json-text.ts'
 import type { LeafColumn } from './leaf-column.ts'
-import type { LeafType, ScalarType } from '../parquet-types.ts'
+import type { LeafType, ScalarType } from '../../schema/column-types.ts'
 
 /** How the values of a scalar type are stored. */
 export interface LeafEncoder {

@@ -1,5 +1,5 @@
 import { parquetReadObjects } from 'hyparquet'
-import { asWritten, type Warner } from '../json-values.ts'
+import { asWritten, type Warner } from '../../json-values.ts'
 import { COMPRESSORS } from '../parquet-reader.ts'
 import { ParquetLayout } from './parquet-file.ts'
 import { RowGroupWriter, type EncodedGroup, type GroupOptions } from './row-group.ts'

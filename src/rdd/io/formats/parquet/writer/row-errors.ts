@@ -1,7 +1,7 @@
 import { abbreviate } from '../../../../task/failed-element.ts'
 import type { Mismatch } from './column-writers.ts'
-import { listTypeOf, OPERATOR, writtenText } from '../json-values.ts'
-import { isNestedType, type ColumnTypes } from '../parquet-types.ts'
+import { listTypeOf, OPERATOR, writtenText } from '../../json-values.ts'
+import { isNestedType, type ColumnTypes } from '../../schema/column-types.ts'
 
 /** The call that writes the rows. */
 export interface RowTarget {

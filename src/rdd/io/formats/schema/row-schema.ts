@@ -1,4 +1,4 @@
-import type { StreamFunction } from '../../task/stream-step.ts'
+import type { StreamFunction } from '../../../task/stream-step.ts'
 import {
   commonKind,
   holds,
@@ -10,7 +10,7 @@ import {
   type ColumnKind,
   type ScalarKind,
 } from './column-kinds.ts'
-import type { ColumnTypes } from './parquet/parquet-types.ts'
+import type { ColumnTypes } from './column-types.ts'
 
 export { isRecord }
 

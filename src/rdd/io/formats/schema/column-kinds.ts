@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { hasToJson, textOf } from './json-text.ts'
-import { structType } from './parquet/parquet-types.ts'
+import { hasToJson, textOf } from '../json-text.ts'
+import { structType } from './column-types.ts'
 
 /** Infers the type of one column from its values. */
 

@@ -1,5 +1,5 @@
-import type { StreamContext } from '../../../task/stream-step.ts'
-import { jsonText, textOf } from '../json-text.ts'
+import type { StreamContext } from '../../task/stream-step.ts'
+import { jsonText, textOf } from './json-text.ts'
 
 /** Objects in a column of the type JSON. While rows wait for their schema, the text stands in for the object. */
 

@@ -1,9 +1,9 @@
-import { decodeRows, encodeRows } from '../../../../rows/index.ts'
-import type { StreamFunction } from '../../../task/stream-step.ts'
-import { BATCH_BYTES, RowPacker, unpackRows, type Packed } from '../packed-rows.ts'
-import { inferredTypes, SchemaInferrer, type Inference } from '../row-schema.ts'
-import { PackedGroup, type ParquetEncoding } from './parquet-bytes.ts'
-import type { EncodedGroup, RowGroupWriter } from './writer/row-group.ts'
+import { decodeRows, encodeRows } from '../../../rows/index.ts'
+import type { StreamFunction } from '../../task/stream-step.ts'
+import { BATCH_BYTES, RowPacker, unpackRows, type Packed } from './packed-rows.ts'
+import { inferredTypes, SchemaInferrer, type Inference } from './schema/row-schema.ts'
+import { PackedGroup, type ParquetEncoding } from './parquet/parquet-bytes.ts'
+import type { EncodedGroup, RowGroupWriter } from './parquet/writer/row-group.ts'
 
 /**
  * Rows that wait for the types of all partitions as finished row groups, each with the types that its own partition has had
@@ -23,7 +23,7 @@ export function packGroups(
   encoding: ParquetEncoding,
 ): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
-    const { RowGroupWriter } = await import('./writer/index.ts')
+    const { RowGroupWriter } = await import('./parquet/writer/index.ts')
     const { codec = 'SNAPPY', rowGroupRows } = encoding
     const inferrer = new SchemaInferrer(inference)
     const packer = new RowPacker('parquet', operator, inference, task)
