@@ -7,7 +7,7 @@ import type { Library } from '../duckdb/library.ts'
 
 /** Reads DuckDB's vectors in the layout of its C API. The library makes a native call for each long string. */
 
-export interface ColumnReader {
+interface ColumnReader {
   duckdb: Library
   api: typeof Bindings
   /** Converts the library's values to those of rows. */

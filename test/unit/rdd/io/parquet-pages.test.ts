@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
@@ -38,6 +39,13 @@ test.each(['compression snappy', 'compression zstd, dictionary_size_limit 0', 'p
     expect(await mesh.parquet('/f.parquet').collect()).toEqual(await duck.query(query))
   },
 )
+
+test('small pages of version 2 are read, with required fields and dictionaries that overflow', async () => {
+  // Written by pyarrow.
+  const path = join(import.meta.dirname, '../../../fixtures/parquet/small-v2-pages.parquet')
+  await using mesh = createLocal({ files: { '/f': readFileSync(path) } })
+  expect(await mesh.parquet('/f').collect()).toEqual(await duck.query(`from '${path}'`))
+})
 
 test('maps, variants and wide decimals are what SQL reads', async () => {
   await using mesh =
