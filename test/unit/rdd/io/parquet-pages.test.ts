@@ -2,9 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
+import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 
+// Otherwise the oracle drops a leading U+FEFF, unless an earlier test has run a query.
+loadLibrary()
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())
 
