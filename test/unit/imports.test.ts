@@ -167,11 +167,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'file-types parquet-bytes parquet-reader parquet-values table-rows writer/index writer/row-group',
+        'file-types parquet-bytes parquet-reader parquet-values table-rows typed-folder writer/index writer/row-group',
     },
     { schema: '*' },
   ],
-  'src/rdd/io/formats/parquet': [{ writer: 'index row-group' }],
+  'src/rdd/io/formats/parquet': [{ writer: 'column-writers index row-errors row-group' }],
   'src/rdd/lineage': [{ operators: '*' }],
   'src/rdd/plan': [{ inputs: '*', schema: 'detached-schema fields fragment-schema plan-schema task-schema' }],
   'src/rdd/scheduler': [{ state: '*' }],

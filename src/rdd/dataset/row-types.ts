@@ -3,8 +3,13 @@ import type { AbortOptions } from '../../base/time/deadline.ts'
 import { requesterInput } from '../io/formats/file-input.ts'
 import { fileTypes } from '../io/formats/parquet/file-types.ts'
 import type { SchemaOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { parseColumnType, sqlName, type ColumnTypes } from '../io/formats/schema/column-types.ts'
-import type { Inference } from '../io/formats/schema/row-schema.ts'
+import {
+  isNestedType,
+  parseColumnType,
+  sqlName,
+  type ColumnTypes,
+} from '../io/formats/schema/column-types.ts'
+import { isRecord, type Inference } from '../io/formats/schema/row-schema.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { steps } from '../lineage/builders.ts'
 import { builtin } from '../lineage/lineage.ts'
@@ -45,6 +50,7 @@ export async function withRowTypes(
   const folders = [options.partitionBy ?? []].flat()
   // Folders store no types, and appended files must go on matching those that inference has typed.
   for (const name of folders) known.delete(name)
+  if (options.nested === false) for (const [name, type] of known) if (isNestedType(type)) known.delete(name)
   if (directory !== undefined && mode === 'append' && known.size > 0)
     for (const [name, type] of Object.entries(await firstFileTypes(dataset, directory, { signal })))
       if (!isSameType(type, known.get(name))) known.delete(name)
@@ -53,21 +59,24 @@ export async function withRowTypes(
   const isNew =
     nested || Object.keys(types).length > 0 || SINCE_PLAN_3.test(Object.values(columns ?? {}).join())
   if (!isNew) return { dataset, inference }
-  const days = folders.filter(name => isSameType('DATE', (columns ?? declared)[name]))
-  const toText = days.length === 0 ? [] : [{ op: 'map', fn: builtin('daysAsText', [], [days]) } as const]
-  const lineage = steps(dataset.lineage, operator, toText)
+  // Released programs may give `columns` any of the older types for a folder.
+  const typed = Object.entries(columns ?? declared).filter(
+    ([name, type]) => folders.includes(name) && (columns === undefined || SINCE_PLAN_3.test(type)),
+  )
+  const checks = typed.map(column => ({ op: 'map', fn: builtin('typedFolder', [], column) }) as const)
+  const lineage = steps(dataset.lineage, operator, checks)
   lineage.marks.planVersion = 3
   return { dataset: derived(dataset, lineage), inference }
 }
 
 /** @throws PLAN_INVALID */
-export function checkSchemaOptions(operator: string, { columns, types, nested }: SchemaOptions): void {
+function checkSchemaOptions(operator: string, { columns, types, nested }: SchemaOptions): void {
   if (columns !== undefined && types !== undefined)
     throw invalid(`${operator}(): columns declares all columns, and types some of them: pass only one`)
   if (nested !== undefined && typeof nested !== 'boolean')
     throw invalid(`${operator}(): nested is true or false, not ${JSON.stringify(nested)}`)
   const given = columns ?? types ?? {}
-  if (typeof given !== 'object' || Array.isArray(given))
+  if (!isRecord(given))
     throw invalid(`${operator}(): types are given by column, as in { id: 'BIGINT', day: 'DATE' }`)
   for (const [column, type] of Object.entries(given)) parseColumnType(column, type)
 }
@@ -138,7 +147,8 @@ function skipDamaged(error: unknown): ColumnTypes {
   return {}
 }
 
-async function firstFileTypes(
+/** The types of the files that a save appends to. */
+export async function firstFileTypes(
   { environment: { files } }: Dataset,
   directory: string,
   options: AbortOptions,

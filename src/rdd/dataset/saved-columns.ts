@@ -1,11 +1,10 @@
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import { inferredTypes } from '../io/formats/schema/row-schema.ts'
-import { origin } from '../lineage/builders.ts'
+import type { RowSchema } from '../io/formats/schema/row-schema.ts'
 import { parquetSink, type PartitionOptions, type Sink } from '../lineage/saved-lineage.ts'
-import { isEmpty } from './actions/element-actions.ts'
-import { derived, type Dataset } from './dataset.ts'
+import type { Dataset } from './dataset.ts'
 import { inferColumns } from './inferred-columns.ts'
-import { withRowTypes } from './row-types.ts'
+import { firstFileTypes, withRowTypes } from './row-types.ts'
 import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
 
 export async function saveAsParquet(
@@ -37,13 +36,25 @@ export async function saveWithColumns(
     { signal, labels, taskTimeoutMs },
     sink.layout.partitionBy,
   )
-  // Other engines cannot read a Parquet file without columns.
-  const hasNoFiles =
-    inferred.inference !== undefined &&
-    Object.keys(inferredTypes(rows.seen, inferred.inference.types)).length === 0 &&
-    (await isEmpty(rows.dataset, { signal }))
-  const written = hasNoFiles
-    ? derived(dataset, { op: 'parallelize', ...origin(name), slices: [] })
-    : rows.dataset
-  await writeParts(written, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
+  const seen =
+    options.mode === 'append' ? await fittedToFiles(dataset, path, rows.seen, { signal }) : rows.seen
+  await writeParts(rows.dataset, path, inferred.sinkOf(seen), options, labels, rows.isCached)
+}
+
+/** Releases up to 0.3.0 stored the strings of `toJSON` as JSON, and appended files must match theirs. */
+async function fittedToFiles(
+  dataset: Dataset,
+  path: string,
+  seen: RowSchema,
+  options: AbortOptions,
+): Promise<RowSchema> {
+  if (!seen.columns.some(([, kind]) => kind === 'text')) return seen
+  const stored = await firstFileTypes(dataset, path, options)
+  return {
+    ...seen,
+    columns: seen.columns.map(([name, kind]) => [
+      name,
+      kind === 'text' && stored[name] === 'JSON' ? 'object' : kind,
+    ]),
+  }
 }

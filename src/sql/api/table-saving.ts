@@ -56,7 +56,8 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
     const naming = { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' }
     using stack = new DisposableStack()
     const rows = stack.use(await typedRows(naming, dataset, schema, options))
-    const hasColumns = Object.keys(rows.types).length > 0
+    // Without rows, `types` alone would define a table that lacks the inferred columns.
+    const hasColumns = Object.keys(rows.types).length > 0 && !rows.isPartial
     if (!hasColumns && !(rows.isInferred && (await isEmpty(rows.dataset, { signal: options.signal }))))
       throw invalid('saveAsTable(): rows must be objects with at least one column')
     const source = hasColumns ? await typedSource(naming, rows, options) : undefined

@@ -25,7 +25,6 @@ import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
-import { checkSchemaOptions } from '../../rdd/dataset/row-types.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
@@ -149,7 +148,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
   ): Promise<void> {
-    checkSchemaOptions('saveAsParquet', options ?? {})
+    if (options?.types !== undefined)
+      throw invalid('saveAsParquet(): a query has its own types, so cast the columns in its SELECT')
     await this.#save(path, { ...options, format: 'parquet' }, parquetSink(options), options)
   }
 

@@ -26,6 +26,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   types: ColumnTypes
   /** The user has not given `columns`. */
   isInferred: boolean
+  /** The only known columns are those of the option `types`. */
+  isPartial?: boolean
   /** The number of rows, if inference has counted them. */
   count?: number | undefined
 }
@@ -56,7 +58,8 @@ export async function typedRows(
       `${subject} has arrays or objects in ${asJson.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
         `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
     )
-  return { ...rows, types, isInferred: true, count: seen.rows }
+  const isPartial = seen.columns.length === 0 && given.typeSources === undefined
+  return { ...rows, types, isPartial, isInferred: true, count: seen.rows }
 }
 
 /** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */

@@ -64,7 +64,9 @@ export function sqlTypeOf(column: string, text: string): string {
 export function rowTypeOf(text: string): string {
   const type = parseSqlType(text)
   if (type.kind === 'list') return `${rowTypeOf(type.item.text)}[]`
-  if (type.kind === 'map') return `MAP(${rowTypeOf(type.key.text)}, ${rowTypeOf(type.value.text)})`
+  // Rows have maps as objects, whose keys are text.
+  if (type.kind === 'map')
+    return `MAP(${rowTypeOf(type.key.text.replace(/^BLOB$/, 'VARCHAR'))}, ${rowTypeOf(type.value.text)})`
   if (type.kind === 'struct')
     return structType(type.fields.map(field => [field.name, rowTypeOf(field.type.text)]))
   if (/^TIMESTAMP(?:_M?S)?$/.test(text)) return 'TIMESTAMP_NTZ'

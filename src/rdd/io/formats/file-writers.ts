@@ -3,7 +3,6 @@ import { Readable } from 'node:stream'
 import { encodeRows } from '../../../rows/index.ts'
 import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../../task/config.ts'
-import { daysAsText } from './folder-columns.ts'
 import { jsonText } from './json-text.ts'
 import {
   binaryFiles,
@@ -18,6 +17,7 @@ import { inferredTypes, lookAtRows } from './schema/row-schema.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
 import { packGroups, unpackGroups } from './packed-groups.ts'
 import { parquetBytes, type PlannedParquet } from './parquet/parquet-bytes.ts'
+import { typedFolder } from './parquet/typed-folder.ts'
 import { lineText } from './plain-text.ts'
 import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
 
@@ -40,7 +40,7 @@ export const FILE_WRITERS: Record<string, BuiltinFactory> = {
   keyByFolder,
   keyPackedByFolder,
   inFolders,
-  daysAsText,
+  typedFolder,
 
   // These infer the columns of a save.
   lookAtRows,

@@ -54,20 +54,6 @@ export function folderValue(value: unknown, column: string): string | null {
   )
 }
 
-/** Names the folders of DATE columns without a time of day. @throws TypeError for a value that has one */
-export function daysAsText(columns: readonly string[]): (row: Record<string, unknown>) => unknown {
-  return row => {
-    const copy = { ...row }
-    for (const column of columns) {
-      const day = folderValue(row[column], column)?.replace(/ 00:00:00$/, '') ?? null
-      if (day !== null && new Date(day).toJSON() !== `${day}T00:00:00.000Z`)
-        throw new TypeError(`partitionBy: column "${column}" is DATE but a row has ${day} in it`)
-      copy[column] = day
-    }
-    return copy
-  }
-}
-
 function escaped(character: string): string {
   return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }

@@ -3,6 +3,7 @@ import type { TypeSource } from '../../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../../rdd/dataset/environment.ts'
 import { typesOfFiles } from '../../../rdd/dataset/row-types.ts'
 import { sketch } from '../../../rdd/dataset/run.ts'
+import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
 import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
 import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/parquet/table-rows.ts'
 import { invalid } from '../../../rdd/lineage/arguments.ts'
@@ -62,8 +63,13 @@ export function parquetSource(
               isInstant(field) ? 'TIMESTAMP' : rowTypeOf(duckTypeOf(field.type)),
             ]),
           )
+    // The value in a folder's name replaces that of a file.
+    const [first] = options.folderColumns === true && fields === undefined ? (lineage.marks.files ?? []) : []
+    const folders = folderColumns(first?.path ?? '')
     const isRead = (name: string, type: string): boolean =>
-      options.columns?.includes(name) !== false && !(options.binary === 'string' && /\bBLOB\b/.test(type))
+      !Object.hasOwn(folders, name) &&
+      options.columns?.includes(name) !== false &&
+      !(options.binary === 'string' && /\bBLOB\b/.test(type))
     return Object.fromEntries(Object.entries(all).filter(([name, type]) => isRead(name, type)))
   }
   return { lineage, types }

@@ -96,6 +96,8 @@ test.each([
 test.each([
   ['BIGINT', 1.5],
   ['TINYINT', 128],
+  ['FLOAT', 1e300],
+  ['TIMESTAMP_NTZ', '2025-01-02T03:04:05+02:00'],
   ['DATE', '2025-02-30'],
   ['DATE', new Date(1)],
   ['DECIMAL(4,2)', 100],
@@ -115,6 +117,7 @@ test.each([
   [{ types: { x: 'DECIMAL(39,0)' } }, '1 to 38 digits'],
   [{ types: { x: 'INTERVAL' } }, 'expected one of'],
   [{ types: ['x'] }, 'types are given by column'],
+  [{ types: new Map() }, 'types are given by column'],
   [{ types: {}, columns: {} }, 'pass only one'],
   [{ nested: 'yes' }, 'nested is true or false'],
 ])('%j is refused before a task runs', async (options, message) => {
@@ -188,12 +191,51 @@ test('the string of toJSON is text without quotes', async () => {
   expect(warnings).toEqual([])
 })
 
-test('an empty save without columns writes no file that other engines cannot read', async () => {
+test('an empty save is read as no rows, also by a pattern and beside other saves', async () => {
   const { mesh } = local()
-  await mesh
-    .range(0, 2, 1, 2)
-    .flatMap(() => [])
-    .saveAsParquet('/out')
-  expect(mesh.files.list('/out')).toEqual(['/out/_SUCCESS'])
-  expect(await mesh.parquet('/out').collect()).toEqual([])
+  const rows = mesh.parallelize([{ a: 1, b: 2 }])
+  const none = rows.filter(() => false)
+  await none.saveAsParquet('/out/day=1')
+  expect(await mesh.parquet('/out/day=1/*.parquet').collect()).toEqual([])
+  await none.saveAsParquet('/out/day=2', { types: { a: 'DOUBLE' } })
+  await rows.saveAsParquet('/out/day=3')
+  expect(await mesh.sql(`select a, b from '/out'`).collect()).toEqual([{ a: 1, b: 2 }])
+})
+
+test('an empty overwrite with types keeps the inferred columns of a table', async () => {
+  const { mesh, typesOf } = local()
+  const rows = mesh.parallelize([{ a: 1, b: 2 }])
+  const options = { types: { a: 'INT' }, mode: 'overwrite' } as const
+  await rows.saveAsTable('t', options)
+  await rows.filter(() => false).saveAsTable('t', options)
+  expect(await typesOf('t')).toEqual(['INTEGER', 'DOUBLE'])
+  expect(await mesh.table('t').count()).toBe(0)
+})
+
+test('partition columns are checked against their types', async () => {
+  const { mesh } = local()
+  const save = (k: unknown, type: 'BIGINT' | 'DATE') =>
+    mesh.parallelize([{ k, n: 1 }]).saveAsParquet('/out', { types: { k: type }, partitionBy: 'k' })
+  await expect(save(1.5, 'BIGINT')).rejects.toThrow('column "k" is BIGINT but a row has the number 1.5')
+  await expect(save(new Date(1), 'DATE')).rejects.toThrow('column "k" is DATE')
+  await save(new Date(0), 'DATE')
+  expect(mesh.files.list('/out')).toContainEqual(expect.stringContaining('/k=1970-01-01/'))
+})
+
+test('toJSON strings that are appended to JSON files stay JSON', async () => {
+  const { mesh } = local()
+  const rows = mesh.range(0, 1, 1, 1).map(() => ({ fee: { toJSON: () => '1.1' } }))
+  await rows.saveAsParquet('/out', { columns: { fee: 'JSON' } })
+  await rows.saveAsParquet('/out', { mode: 'append' })
+  expect(await mesh.sql(`select distinct fee::text as fee from '/out'`).collect()).toEqual([{ fee: '"1.1"' }])
+})
+
+test('a type does not survive where the rows no longer have it', async () => {
+  const { mesh, typesOf } = local()
+  const query = mesh.sql(`select 2 k, [1] list, map {'a'::blob: 1} as bytes`)
+  await query.saveAsParquet('/in/k=abc')
+  await query.filter(() => true).saveAsParquet('/maps')
+  await mesh.parquet('/in', { folderColumns: true }).saveAsParquet('/out', { nested: false })
+  expect(await typesOf(`'/out'`)).toEqual(['VARCHAR', 'JSON', 'JSON'])
+  await expect(query.saveAsParquet('/cast', { types: { k: 'BIGINT' } })).rejects.toThrow('in its SELECT')
 })

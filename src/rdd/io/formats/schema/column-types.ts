@@ -26,7 +26,12 @@ export const SQL_NAMES = {
 export const INSTANT_KEY = 'shoal.instant.'
 
 export type ScalarType = keyof typeof SQL_NAMES
-type ItemType = ScalarType | (typeof SQL_NAMES)[ScalarType] | `${'DECIMAL' | 'STRUCT' | 'MAP'}(${string})`
+type ItemType =
+  | ScalarType
+  | 'INT'
+  | 'TEXT'
+  | (typeof SQL_NAMES)[ScalarType]
+  | `${'DECIMAL' | 'STRUCT' | 'MAP'}(${string})`
 
 /** A type as DuckDB spells it: `BIGINT`, `DECIMAL(9,2)`, `FLOAT[]`, `STRUCT(a INTEGER, b VARCHAR[])`, `MAP(VARCHAR, DATE)`. */
 export type ParquetType = ItemType | `${ItemType}[]${string}` | `STRUCT(${string})${string}`
@@ -48,9 +53,11 @@ const DECIMAL_DIGITS_MAX = 38
 
 const NAMES = Object.keys(SQL_NAMES).filter((name): name is ScalarType => name in SQL_NAMES)
 /** By both names, so that a type can be copied from DuckDB's DESCRIBE. */
-const SCALARS = new Map([
+const SCALARS = new Map<string, ScalarType>([
   ...NAMES.map((name): [string, ScalarType] => [SQL_NAMES[name], name]),
   ...NAMES.map((name): [string, ScalarType] => [name, name]),
+  ['INT', 'INT32'],
+  ['TEXT', 'STRING'],
 ])
 
 /** @throws PLAN_INVALID, which names the column */

@@ -47,10 +47,8 @@ const SCALARS: Record<ScalarType, LeafEncoder> = {
     element: { type: 'FLOAT' },
     put(leaf, value) {
       const number = numberOf(value)
-      if (number === undefined) return false
-      // A column that is not nested has always stored such numbers as Infinity.
-      const overflows = Number.isFinite(number) && !Number.isFinite(Math.fround(number))
-      if (overflows && leaf.place.path.length > 1) return false
+      if (number === undefined || Number.isFinite(number) !== Number.isFinite(Math.fround(number)))
+        return false
       const at = leaf.reserve(4)
       leaf.view.setFloat32(at, number, true)
       return true
@@ -146,8 +144,12 @@ function microseconds(isAdjustedToUTC: boolean): LeafEncoder {
       logical_type: { type: 'TIMESTAMP', unit: 'MICROS', isAdjustedToUTC },
     },
     put(leaf, value) {
-      const { ms, micros } = value instanceof Date ? { ms: value.getTime(), micros: 0 } : parseTime(value)
-      if (Number.isNaN(ms)) return false
+      const {
+        ms,
+        micros = 0,
+        offsetMs = 0,
+      } = value instanceof Date ? { ms: value.getTime() } : parseTime(value)
+      if (Number.isNaN(ms) || (offsetMs !== 0 && !isAdjustedToUTC)) return false
       const total = 1_000 * ms + micros
       leaf.addInt64(Math.abs(total) < 2 ** 52 ? total : 1_000n * BigInt(ms) + BigInt(micros))
       return true
@@ -163,17 +165,17 @@ function millisecondsOf(value: unknown): number {
 }
 
 /** A time without an offset is in UTC. `ms` is NaN unless the value is the text of a time that exists. */
-function parseTime(value: unknown): { ms: number; micros: number } {
+function parseTime(value: unknown): { ms: number; micros?: number; offsetMs?: number } {
   const parts = TIME.exec(textOf(value) ?? '')?.groups ?? {}
   const { day, minute = '00:00', second = '00', fraction = '', sign = '+', offset = '' } = parts
   const whole = `${day}T${minute}:${second}.000Z`
   const date = new Date(whole)
   // Date reads February 30 as a day in March.
-  if (date.toJSON() !== whole) return { ms: NaN, micros: 0 }
+  if (date.toJSON() !== whole) return { ms: NaN }
   const [hours = 0, minutes = 0, seconds = 0] = offset.match(/\d\d/g)?.map(Number) ?? []
   const offsetMs = Number(`${sign}1000`) * (3_600 * hours + 60 * minutes + seconds)
   const micros = Number(fraction.padEnd(6, '0'))
-  return { ms: date.getTime() - offsetMs + Math.floor(micros / 1_000), micros: micros % 1_000 }
+  return { ms: date.getTime() - offsetMs + Math.floor(micros / 1_000), micros: micros % 1_000, offsetMs }
 }
 
 /** The physical types are those that Spark and DuckDB choose. */

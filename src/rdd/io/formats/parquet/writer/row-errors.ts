@@ -45,6 +45,7 @@ function suggestedType(type: string, value: unknown): string {
   if (isNumeric && typeof value === 'bigint')
     return BigInt.asIntN(64, value) === value ? 'BIGINT' : 'DECIMAL(38,0)'
   if (/^DATE/i.test(type) && value instanceof Date) return 'TIMESTAMP'
+  if (/^(?:DATE|TIMESTAMP|UUID)/i.test(type) && typeof value === 'string') return 'VARCHAR'
   return listTypeOf(value) ?? 'JSON'
 }
 

@@ -1,0 +1,30 @@
+import { folderValue } from '../folder-columns.ts'
+import { textOf } from '../json-text.ts'
+import { parseColumnType } from '../schema/column-types.ts'
+import { isRecord } from '../schema/row-schema.ts'
+import { Mismatch, writerOf } from './writer/column-writers.ts'
+import { rowError } from './writer/row-errors.ts'
+
+/**
+ * Checks a partition column against its declared type, which no file stores. The folders of a DATE get no time of day.
+ * @throws TypeError for a value that does not fit
+ */
+export function typedFolder(column: string, text: string): (row: unknown) => unknown {
+  const type = parseColumnType(column, text)
+  const isDay = type.kind === 'scalar' && type.name === 'DATE'
+  const { add, leaves } = writerOf(type, { path: [column], definition: 0, repetition: 0, toJson: String })
+  return row => {
+    if (!isRecord(row)) return row
+    const value = row[column]
+    try {
+      add(value, 0)
+    } catch (error) {
+      if (!(error instanceof Mismatch)) throw error
+      error.path.unshift(column)
+      throw rowError(error, { operator: 'saveAsParquet', columns: { [column]: text }, option: 'types' })
+    }
+    for (const leaf of leaves) leaf.clear()
+    if (!isDay) return row
+    return { ...row, [column]: folderValue(textOf(value) ?? value, column)?.replace(/[T ].*/, '') }
+  }
+}
