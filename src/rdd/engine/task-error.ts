@@ -19,6 +19,7 @@ const OWN_FRAMES = [
   ),
   '(node:',
   'at node:',
+  '(<anonymous>)',
 ]
 /** Errors thrown in this folder are caused by the user's values, not by the engine. */
 const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href

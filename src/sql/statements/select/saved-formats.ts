@@ -100,7 +100,7 @@ function columnsOf(all: Column[], saved: SavedFormat): SourceColumn[] {
   const find = (name: string): SourceColumn => findColumn(all, name)
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
-  const declared = Object.entries(saved.columns ?? saved.types ?? {}).map(([name, type]) => {
+  const declared = Object.entries(saved.columns ?? {}).map(([name, type]) => {
     const { type: given, isInstant = given === TIMESTAMPTZ } = find(name)
     return marked({ name, type: sqlTypeOf(name, type) }, isInstant && !/NTZ/i.test(type))
   })
@@ -110,7 +110,7 @@ function columnsOf(all: Column[], saved: SavedFormat): SourceColumn[] {
     type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
       /^['"]/.test(found) ? found : 'DECIMAL(38,0)',
     )
-  return all.map(own => declared.find(({ name }) => name === own.name) ?? { ...own, type: exact(own.type) })
+  return all.map(own => ({ ...own, type: exact(own.type) }))
 }
 
 function copyOptions(saved: SavedFormat, columns: readonly SourceColumn[] = []): string[] {

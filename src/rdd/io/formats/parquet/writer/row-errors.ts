@@ -23,7 +23,7 @@ export function rowError({ value, path, field, message }: Mismatch, target: RowT
     )
   const type = columns[column] ?? ''
   const steps = inside.map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
-  const remedy = `name a type that holds all values, ${example(target, column, suggestedType(type, value))}`
+  const remedy = `convert the value, or name a type that holds all values, ${example(target, column, suggestedType(type, value))}`
   const isInferred = target.option === 'types'
   const reason = !isNestedType(type) ? remedy : isInferred ? `${message}; ${remedy}` : message
   return new TypeError(
