@@ -14,6 +14,8 @@ type ObjectSplitter = (rows: readonly unknown[], count: number) => unknown[][]
 
 /** A cache is cleared at this size. A builder takes only microseconds to regenerate. */
 const SHAPES_MAX = 512
+/** V8 turns wider objects into hash tables, for which generated code is slower than a loop. */
+const GENERATED_NAMES_MAX = 128
 const rowBuilders = new Map<string, RowBuilder>()
 const recordBuilders = new Map<string, RecordBuilder>()
 const splitters = new Map<string, ObjectSplitter>()
@@ -32,12 +34,23 @@ export function objectBuilder(names: readonly string[], kinds: string): RowBuild
   )
 }
 
-/** Several times faster than assigning by name in a loop, which also turns wide objects into hash tables. */
+/**
+ * Assigns each name, several times faster than a loop. It uses a constructor: once many objects of a literal have
+ * survived a collection, V8 allocates all later ones in its old generation, where they keep their values alive.
+ */
 export function recordBuilder(names: readonly string[]): RecordBuilder {
+  if (names.length > GENERATED_NAMES_MAX) return values => assigned(names, values)
   return cached(recordBuilders, JSON.stringify(names), () => {
-    const properties = names.map((name, i) => `${propertyName(name)}:values[${i}]`)
-    return generateFunction(['values'], `return {${properties.join(',')}}`, 'record') as RecordBuilder
+    const assign = names.map((name, i) => `this[${literal(name)}]=values[${i}];`).join('')
+    const body = `'use strict';function Row(values){${assign}}Row.prototype=Object.prototype;return values=>new Row(values)`
+    return generateFunction([], body, 'record')() as RecordBuilder
   })
+}
+
+function assigned(names: readonly string[], values: readonly unknown[]): Record<string, unknown> {
+  const row: Record<string, unknown> = {}
+  for (let i = 0; i < names.length; i++) row[names[i]!] = values[i]
+  return row
 }
 
 export function objectSplitter(names: readonly string[]): ObjectSplitter {

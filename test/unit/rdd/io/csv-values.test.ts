@@ -1,5 +1,7 @@
+import { deepStrictEqual } from 'node:assert'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { recordBuilder } from '../../../../src/rows/index.ts'
 import { readIsoDate } from '../../../../src/rdd/io/formats/csv/csv-dates.ts'
 import { readNumber } from '../../../../src/rdd/io/formats/csv/csv-numbers.ts'
 import { CsvParser } from '../../../../src/rdd/io/formats/csv/csv-parser.ts'
@@ -19,6 +21,23 @@ test('a line without quotes has the values that split() gives', () => {
       expect(parser.next()).toEqual(text.split(delimiter))
     }),
     { ...SEEDED, numRuns: 300 },
+  )
+})
+
+test('a row is the object that assigning its values gives, whatever their names', () => {
+  const name = fc.oneof(
+    fc.string({ unit: 'binary' }),
+    fc.constantFrom('a', '1', '"]', '\\', '\n', '\u2028', '\ud800', 'constructor', '__proto__'),
+  )
+  fc.assert(
+    fc.property(fc.array(name, { maxLength: 200, size: 'max' }), names => {
+      const expected: Record<string, unknown> = {}
+      for (const [i, each] of names.entries()) expected[each] = i
+      const row = recordBuilder(names)([...names.keys()])
+      deepStrictEqual(row, expected)
+      expect(Object.keys(row)).toEqual(Object.keys(expected))
+    }),
+    { ...SEEDED, numRuns: 50 },
   )
 })
 
