@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { RowGroupWriter } from '../../../../src/rdd/io/formats/parquet/writer/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Tasks encode row groups before the types of other partitions are known. */
@@ -101,4 +102,18 @@ test('a column named __proto__ is refused, not renamed', async () => {
     .parallelize([1])
     .map(n => ({ ['__proto__']: n }))
   await expect(rows.saveAsParquet('/out')).rejects.toThrow('no column can have that name')
+})
+
+test('a row group keeps only the start of large values as its bounds, and these still hold', async () => {
+  const options = { codec: 'SNAPPY', rowGroupRows: undefined, operator: 'save', option: 'columns' } as const
+  const writer = new RowGroupWriter({ ...options, columns: { text: 'VARCHAR' } }, { warn() {} })
+  const row = { text: 'é'.repeat(5_000), low: new Uint8Array(99), high: new Uint8Array(99).fill(0xff) }
+  writer.add({ text: row.text })
+  const { statistics } = writer.take().columns.get('text')!.chunks[0]!.meta
+  expect(statistics).toMatchObject({ min_value: { length: 32 }, max_value: { length: 32 } })
+
+  const mesh = createLocal()
+  await mesh.parallelize([row], 1).saveAsParquet('/out')
+  const query = `select count(*) n from '/out' where text = $text and low = $low and high = $high`
+  expect(await mesh.sql(query, { values: row }).first()).toEqual({ n: 1n })
 })

@@ -5,6 +5,11 @@ import type { LeafColumn } from './leaf-column.ts'
 
 type Statistics = NonNullable<ColumnMetaData['statistics']>
 
+/** Bounds stay in memory until the footer, which cuts them to 16 bytes and rounds the maximum up. */
+const BOUND_BYTES = 32
+/** A maximum that begins with this byte or a higher one may have no shorter bound, so it is kept whole. */
+const HIGH_BYTE = 0xf4
+
 export interface Dictionary {
   /** For each entry, the number of the first value that equals it. */
   entries: Uint32Array
@@ -126,7 +131,9 @@ function byteBounds(
     if (isBefore(value, min)) min = value
     else if (isBefore(max, value)) max = value
   }
-  const copy = (value: number): Uint8Array =>
-    new Uint8Array(bytes.subarray(offsets[value]! + prefixBytes, offsets[value + 1]))
+  const copy = (value: number): Uint8Array => {
+    const whole = bytes.subarray(offsets[value]! + prefixBytes, offsets[value + 1])
+    return new Uint8Array(whole[0]! >= HIGH_BYTE ? whole : whole.subarray(0, BOUND_BYTES))
+  }
   return { min_value: copy(min), max_value: copy(max) }
 }
