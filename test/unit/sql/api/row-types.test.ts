@@ -239,3 +239,15 @@ test('a type does not survive where the rows no longer have it', async () => {
   expect(await typesOf(`'/out'`)).toEqual(['VARCHAR', 'JSON', 'JSON'])
   await expect(query.saveAsParquet('/cast', { types: { k: 'BIGINT' } })).rejects.toThrow('in its SELECT')
 })
+
+test('files with maps whose keys are dates, times or bytes can be saved again', async () => {
+  const { mesh, typesOf } = local()
+  const maps = `select map {date '2025-01-02': 1} by_day, map {timestamp '2025-01-02 03:04:05.006': 2} by_time,
+    map {'a'::blob: 3} by_bytes`
+  await mesh.sql(maps).saveAsParquet('/maps')
+  await mesh.parquet('/maps').saveAsParquet('/copy')
+  expect(await typesOf(`'/copy'`)).toEqual(['MAP(DATE, INTEGER)', 'MAP(TIMESTAMP, INTEGER)', 'JSON'])
+  expect(await mesh.parquet('/copy', { columns: ['by_day', 'by_time'] }).collect()).toEqual([
+    { by_day: { '2025-01-02': 1 }, by_time: { '2025-01-02T03:04:05.006Z': 2 } },
+  ])
+})

@@ -60,7 +60,8 @@ function typeOf({ element, children }: SchemaTree): string | undefined {
   if (fields.length < members.length) return undefined
   const types = fields.map(([, type]) => type)
   if (annotation === 'LIST' && types.length === 1) return `${types[0]}[]`
-  if (annotation === 'MAP' && types.length === 2) return `MAP(${types.join(', ')})`
+  // Keys are read as text, from which bytes cannot be restored.
+  if (annotation === 'MAP' && types.length === 2 && types[0] !== 'BLOB') return `MAP(${types.join(', ')})`
   return annotation === undefined ? structType(fields) : undefined
 }
 

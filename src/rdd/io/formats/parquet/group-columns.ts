@@ -108,5 +108,9 @@ function listItems(repeated: SchemaTree, scope: Scope): DecodedArray {
 function mapEntries({ children }: SchemaTree, scope: Scope): DecodedArray {
   const values = valuesOf(children[1]!, scope)
   const keys = valuesOf(children[0]!, { ...scope, options: { decimals: 'string' } })
-  return [...keys].map((key, index) => [key, values[index]])
+  const { converted_type: converted, logical_type: logical } = children[0]!.element
+  const isDay = (converted ?? logical?.type) === 'DATE'
+  // String() of a Date depends on the peer's time zone, and drops milliseconds.
+  const textOf = (key: Date): string => (isDay ? key.toISOString().split('T')[0]! : key.toISOString())
+  return [...keys].map((key, index) => [key instanceof Date ? textOf(key) : key, values[index]])
 }
