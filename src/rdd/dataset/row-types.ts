@@ -24,8 +24,9 @@ import { derived, type Dataset } from './dataset.ts'
 const FOOTERS = { max: 256, atOnce: 16 } as const
 /** Inference finds these again, so losing them needs no warning. */
 const INFERRED = /^(?:DOUBLE|VARCHAR|BOOLEAN|BLOB|BIGINT|TIMESTAMP|JSON)$/
-/** Peers of 0.3.0 cannot write these. */
-const SINCE_PLAN_3 = /\b(?:TINYINT|SMALLINT|DATE|DECIMAL|MAP|TIMESTAMPTZ|TIMESTAMP_NTZ|ZONE)\b/i
+/** Peers of 0.3.0 cannot write these. What follows the word tells a type from a field of that name. */
+const SINCE_PLAN_3 =
+  /\b(?:(?:TINY|SMALL)?INT|TEXT|DATE|DECIMAL|MAP|TIMESTAMP(?:TZ|_NTZ)|ZONE)\s*(?:[,()[]|$)/i
 
 export interface TypedDataset {
   dataset: Dataset
@@ -56,8 +57,12 @@ export async function withRowTypes(
       if (!isSameType(type, known.get(name))) known.delete(name)
   const types: ColumnTypes = { ...Object.fromEntries(known), ...declared }
   const inference = { types, nested, declared: Object.keys(declared) }
+  // Peers of 0.3.0 pack nested values as JSON, whatever their type.
   const isNew =
-    nested || Object.keys(types).length > 0 || SINCE_PLAN_3.test(Object.values(columns ?? {}).join())
+    nested ||
+    inference.declared.length > 0 ||
+    known.values().some(isNestedType) ||
+    Object.values(columns ?? types).some(type => SINCE_PLAN_3.test(type))
   if (!isNew) return { dataset, inference }
   // Released programs may give `columns` any of the older types for a folder.
   const typed = Object.entries(columns ?? declared).filter(

@@ -20,10 +20,11 @@ const PEERS = ['p1', 'p2', 'p3']
 /** The detached job that spans the upgrade blocks a worker. */
 const UP = ['up', '--workers', '2', '--no-http']
 /** Eight starts of peers and three rounds of jobs, beside other test files. */
-const TEST_MS = 600_000
+const TEST_MS = 900_000
 
 const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../../fixtures/client-0.2/${name}`, import.meta.url))
+const ROWS_PROGRAM = fileURLToPath(new URL('../../fixtures/client-0.4/rows.mjs', import.meta.url))
 
 const folders = await Promise.all([tempFolder('release'), tempFolder('release')])
 /** The commands of 0.3.0 and 0.2.0. */
@@ -105,6 +106,14 @@ async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<v
   }
 }
 
+/** Inferred types work on every mesh. @param outdated How the refusals name the peers of 0.3.0. */
+async function expectTypedRows(mesh: CliMesh, round: string, outdated?: string): Promise<void> {
+  const printed = await run(PROGRAM, mesh, 'run', ROWS_PROGRAM, `/${round}/rows`)
+  const refused = outdated === undefined ? [] : ['detached', 'types']
+  const refusals = refused.map(job => expect.stringMatching(`^${job}: TOO_OLD: .* upgrade ${outdated}`))
+  expect(printed.trimEnd().split('\n')).toEqual([...refusals, 'done'])
+}
+
 /** Renames, reads and shuffles until it is disposed of, which throws the first failure. */
 function startLoad(client) {
   let isOver = false
@@ -150,6 +159,7 @@ test(
     const spanning = client.detachedJob<[number, number][]>(jobId)
     await waitFor('its other parts', async () => (await spanning.status()).parts.done === 3)
     await expectFilesAndStatus(mesh, 'first', [])
+    await expectTypedRows(mesh, 'first', 'the older ones')
     await using load = startLoad(client)
 
     // A follower first, so that an old peer leads.
@@ -170,6 +180,7 @@ test(
     if ((await leaderOf(mesh)) === last) await restart(mesh, last, old)
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
     await expectJobs(mesh, 'new-leader', last)
+    await expectTypedRows(mesh, 'new-leader', last)
 
     await restart(mesh, last, PROGRAM)
     expect(
@@ -180,6 +191,7 @@ test(
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
     await expectJobs(mesh, 'upgraded', last)
+    await expectTypedRows(mesh, 'upgraded')
     await load[Symbol.asyncDispose]()
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)

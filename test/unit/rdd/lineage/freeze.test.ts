@@ -243,7 +243,7 @@ describe('decodePlan', () => {
       return pack(plan)
     }
     const contradictions: [RegExp, (plan: Plan) => void][] = [
-      [/version/, plan => Object.assign(plan, { version: 3 })],
+      [/version/, plan => Object.assign(plan, { version: 99 })],
       [/before its parent/, plan => Object.assign(plan.nodes[1]!, { parent: 1 })],
       [/cannot have 9 partitions/, plan => Object.assign(plan.nodes[1]!, { partitions: 9 })],
       [/closure 0 is missing/, plan => Object.assign(plan, { closures: [] })],
