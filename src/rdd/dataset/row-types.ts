@@ -143,7 +143,12 @@ export async function typesOfFiles(
     schemas.push(...(await Promise.all(some)))
     signal?.throwIfAborted()
   }
-  return Object.fromEntries(agreedTypes(schemas))
+  // Only FLOAT would round the values of a file that was left out, instead of refusing them.
+  return Object.fromEntries(
+    agreedTypes(schemas)
+      .entries()
+      .filter(([, type]) => step === 1 || !/\bFLOAT\b/.test(type)),
+  )
 }
 
 /** A passing failure of the mesh must not change the types. */

@@ -99,3 +99,7 @@ test('a date with its own toJSON is written as that returns it', () => {
   const date = Object.assign(new Date(0), { toJSON: () => 'epoch' })
   expect(csvText({ columns: ['date'] })([{ date }])).toBe('epoch\n')
 })
+
+test.each(['0001-01-00', '0001-00-01', '0001-13-01'])('%s is no date', text => {
+  expect(readIsoDate(text)).toBeUndefined()
+})

@@ -101,3 +101,11 @@ test('a Snappy page that is shorter than its header says is refused', () => {
   expect(() => uncompress(literal, 3)).toThrow('another length')
   expect(() => uncompress(literal.with(0, 3), 3)).toThrow('premature end')
 })
+
+test('rows do not share the objects of a dictionary', async () => {
+  const mesh = await meshWith(`select date '1970-01-01' d, 'a'::blob b, '[]'::json j from range(100)`)
+  const changed = mesh
+    .parquet<{ d: Date; b: Uint8Array; j: number[] }>('/f.parquet')
+    .map(({ d, b, j }) => [d.setTime(d.getTime() + 1), ++b[0]!, j.push(0)].join())
+  expect(await changed.distinct().collect()).toEqual(['1,98,1'])
+})

@@ -53,7 +53,7 @@ test('in files, tables and views, also after they are copied in UTC', async () =
   await mesh.table('t').filter(Boolean).saveAsTable('t', { mode: 'overwrite' })
   await mesh.parquet('/tables/t').saveAsParquet('/again')
   await mesh.parquet('/copied.parquet').saveAsTable('last')
-  await mesh.table('t', BERLIN).saveAsParquet('/declared', { types: { ts: 'TIMESTAMP' } })
+  await mesh.table('t', BERLIN).saveAsParquet('/declared', { columns: { id: 'DOUBLE', ts: 'TIMESTAMP' } })
   const paths = ['/files', '/copied.parquet', '/again', '/declared'].map(path => `'${path}'`)
   for (const from of ['t', 'parted', 'v', 'made', 'last', ...paths]) {
     await expectInstants(from)

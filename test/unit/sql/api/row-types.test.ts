@@ -251,3 +251,14 @@ test('files with maps whose keys are dates, times or bytes can be saved again', 
     { by_day: { '2025-01-02': 1 }, by_time: { '2025-01-02T03:04:05.006Z': 2 } },
   ])
 })
+
+test('FLOAT does not survive where files are sampled, because others may have DOUBLE', async () => {
+  const { mesh } = local()
+  await mesh.parallelize([{ x: 0.5 }], 1).saveAsParquet('/float', { types: { x: 'FLOAT' } })
+  await mesh.parallelize([{ x: 0.1 }], 1).saveAsParquet('/double')
+  const [float, double] = ['/float', '/double'].map(path => mesh.files.read(`${path}/part-00000.parquet`))
+  const files = Array.from({ length: 258 }, (_, at) => [`/in/${100 + at}.parquet`, at === 1 ? double : float])
+  const many = createLocal({ files: Object.fromEntries(files) })
+  await many.parquet('/in').saveAsParquet('/out')
+  expect(await many.parquet('/out').collect()).toContainEqual({ x: 0.1 })
+})

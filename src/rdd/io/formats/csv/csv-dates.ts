@@ -33,7 +33,8 @@ export function readIsoDate(text: string): Date | undefined {
   const year = digitsAt(text, 0, 4)
   const month = digitsAt(text, 5, 2)
   const day = digitsAt(text, 8, 2)
-  if (day > 28 && !isDay(year, month, day)) return undefined
+  // V8 would read 0001-01-00 as a date in another notation.
+  if (month < 1 || month > 12 || ((day < 1 || day > 28) && !isDay(year, month, day))) return undefined
   if (isUsual) return new Date(Date.UTC(year, month - 1, day) + timeOfDayMs(text))
   const iso = text.replace(' ', 'T')
   const hasZone = iso.length === 10 || /[Z+-]/.test(iso.slice(16))

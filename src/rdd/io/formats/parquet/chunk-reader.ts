@@ -101,7 +101,10 @@ function pageOf(bytes: Uint8Array, length: number, encoding: Encoding, decoder: 
     const levels = { definition_level_encoding: 'RLE', repetition_level_encoding: 'RLE' } as const
     const header = { ...levels, encoding, num_values: length }
     const data = readDataPage(bytes, header, { ...decoder, schemaPath: [] }).dataPage
-    return count => convertWithDictionary(data.slice(next, (next += count)), dictionary, encoding, decoder)
+    const page: Page = count =>
+      convertWithDictionary(data.slice(next, (next += count)), dictionary, encoding, decoder)
+    const isShared = Array.isArray(dictionary) && dictionary.some(value => typeof value === 'object')
+    return isShared ? count => Array.from(page(count), copyOf) : page
   }
   // The library would make a view of each string's bytes.
   const view = viewOf(bytes)
@@ -117,6 +120,13 @@ function pageOf(bytes: Uint8Array, length: number, encoding: Encoding, decoder: 
     while (next < last) strings.push(text(starts[next]! + 4 - first, starts[++next]! - first))
     return strings
   }
+}
+
+/** Rows must not share the objects of a dictionary, because a function may change them. */
+function copyOf(value: unknown): unknown {
+  if (value instanceof Date) return new Date(value)
+  if (value instanceof Uint8Array) return new Uint8Array(value)
+  return typeof value === 'object' ? structuredClone(value) : value
 }
 
 function occurrences(levels: Uint8Array, level: number): number {

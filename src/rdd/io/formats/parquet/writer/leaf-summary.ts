@@ -10,6 +10,9 @@ const BOUND_BYTES = 32
 /** A maximum that begins with this byte or a higher one may have no shorter bound, so it is kept whole. */
 const HIGH_BYTE = 0xf4
 
+/** A dictionary is given up early if nearly all of the first values are distinct. */
+const TRIAL = { entries: 4_096, newShare: 0.95 } as const
+
 export interface Dictionary {
   /** For each entry, the number of the first value that equals it. */
   entries: Uint32Array
@@ -47,7 +50,8 @@ export function dictionaryOf(
       slot = (slot + 1) & (slots.length - 1)
     if (slots[slot] === 0) {
       sizeBytes += length
-      if (count === entries.length || sizeBytes > bytesMax) return undefined
+      const isMostlyNew = count >= TRIAL.entries && count > TRIAL.newShare * value
+      if (isMostlyNew || count === entries.length || sizeBytes > bytesMax) return undefined
       entries[count] = value
       slots[slot] = ++count
     }
