@@ -163,7 +163,7 @@ test('a folder within a Delta Lake table is read with a warning, in the mesh and
   const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
   const table = own('/orders')
   await mesh.parallelize([{ id: 1 }], 1).saveAsParquet(`${table}/day=a`)
-  await mesh.parquet(table).count()
+  await mesh.parquet(table, { folderColumns: true }).count()
   expect(warnings).toEqual([])
   await mesh.fs.put(`${table}/_delta_log/0.json`, bytesOf('{}'), { parents: true })
   await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-delta-'))
