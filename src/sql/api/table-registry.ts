@@ -20,7 +20,7 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { SCHEMA } from '../../rdd/dataset/option-names.ts'
 import { freeUnreachableResults, storeResult } from './stored-results.ts'
 import { holdQuery, Table } from './table.ts'
-import { typedRows, typedSource } from './typed-source.ts'
+import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
 
 /** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
 interface TypedRows extends SchemaOptions {
@@ -163,6 +163,7 @@ async function ofDataset(
 ): Promise<ComputedSource> {
   const naming = { operator: 'sql', subject: `table ${name}` }
   using rows = await typedRows(naming, insideOf(content.rows), content, options)
+  warnOfJson(naming, rows.dataset, rows.asJson)
   const source = await typedSource(naming, rows, options)
   // The stored result takes over from the cache, whether or not a query goes on to run.
   if (rows.isCached) await source.relation({ runsJobs: true, options })

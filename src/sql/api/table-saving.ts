@@ -12,9 +12,10 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { tablesReadBy } from './stored-results.ts'
-import { typedRows, typedSource } from './typed-source.ts'
+import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
 import type { TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
+import { folded } from '../duckdb/sql-text.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
 
 /** Writes queries and datasets to Delta tables. */
@@ -70,7 +71,16 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
       })),
       isZoned: false,
       isCounted: rows.isCached,
-      lineageOf: files => source!.files(files),
+      lineageOf(files) {
+        // JSON that is appended to a list or struct becomes one.
+        const texts = files.columns.filter(({ type }) => type === 'VARCHAR').map(({ name }) => folded(name))
+        warnOfJson(
+          naming,
+          dataset,
+          rows.asJson.filter(name => texts.includes(folded(name))),
+        )
+        return source!.files(files)
+      },
       [Symbol.dispose]: () => held.dispose(),
     }
   }

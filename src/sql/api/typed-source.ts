@@ -26,6 +26,8 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
   types: ColumnTypes
   /** The user has not given `columns`. */
   isInferred: boolean
+  /** The columns of arrays or objects that became JSON text, although the user did not ask for it. */
+  asJson: string[]
   /** The only known columns are those of the option `types`. */
   isPartial?: boolean
   /** The number of rows, if inference has counted them. */
@@ -34,7 +36,7 @@ export interface TypedRows extends Omit<InferredRows, 'seen'> {
 
 /** Finds the types that are not declared, which may run jobs. */
 export async function typedRows(
-  { operator, subject }: Naming,
+  { operator }: Naming,
   given: Dataset,
   schema: SchemaOptions,
   options: ActionContext['options'],
@@ -47,19 +49,26 @@ export async function typedRows(
     signal: options.signal,
   })
   if (columns !== undefined)
-    return { dataset, types: columns, isInferred: false, isCached: false, [Symbol.dispose]() {} }
+    return { dataset, types: columns, asJson: [], isInferred: false, isCached: false, [Symbol.dispose]() {} }
   const { seen, ...rows } = await inferColumns(dataset, operator, { format: 'parquet', inference }, options)
   const types = inferredTypes(seen, inference.types)
-  const asJson = Object.keys(types).filter(
-    name => types[name] === 'JSON' && !Object.hasOwn(inference.types, name),
-  )
-  if (nested === undefined && asJson.length > 0)
-    given.environment.onWarning(
-      `${subject} has arrays or objects in ${asJson.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
-        `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
-    )
+  const isJson = (name: string): boolean => types[name] === 'JSON' && !Object.hasOwn(inference.types, name)
+  const asJson = nested === undefined ? Object.keys(types).filter(isJson) : []
   const isPartial = seen.columns.length === 0 && given.typeSources === undefined
-  return { ...rows, types, isPartial, isInferred: true, count: seen.rows }
+  return { ...rows, types, asJson, isPartial, isInferred: true, count: seen.rows }
+}
+
+/** @param columns Those of `asJson` that stay text. */
+export function warnOfJson(
+  { operator, subject }: Naming,
+  { environment }: Dataset,
+  columns: readonly string[],
+): void {
+  if (columns.length === 0) return
+  environment.onWarning(
+    `${subject} has arrays or objects in ${columns.map(name => `"${name}"`).join(', ')}, which SQL gets as JSON text, so ` +
+      `len(['a', 'b']) is 9: pass ${operator === 'sql' ? '{ rows, nested: true }' : '{ nested: true }'} for lists and structs, or nested: false to keep the text`,
+  )
 }
 
 /** Wraps typed rows as a table. The tasks that compute them encode them as Parquet. */

@@ -146,6 +146,7 @@ describe('modes', () => {
       )
       .saveAsTable('t', { mode: 'append' })
     expect((await mesh.sql('from t order by id').collect()).map(({ p }) => p)).toEqual(['a', '10115', '0.5'])
+    expect(warnings.splice(0)).toEqual([expect.stringContaining('values are stored as text')])
   })
 
   test.runIf(isFull)('errors about the rows of a dataset name what the program has called', async () => {
@@ -155,10 +156,10 @@ describe('modes', () => {
       /saveAsTable\(\): a row has a column "a"/,
     )
     await expect(mixed.map(() => ({ a: Symbol() })).saveAsTable('t')).rejects.toThrow(
-      'saveAsTable(): the value',
+      /saveAsTable\(\): column "a".* a symbol/,
     )
     await expect(mesh.sql('from r', { tables: { r: mixed } }).collect()).rejects.toThrow(
-      /sql\(\): column "a".*\{ rows, columns/,
+      /sql\(\): column "a".*\{ rows, types/,
     )
   })
 

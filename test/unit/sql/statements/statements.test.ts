@@ -119,12 +119,13 @@ describe.runIf(isFull)('in detail', () => {
     ])
   })
 
-  test('a column named __proto__ is read by SQL, and never dropped silently by parquet()', async () => {
+  test('a column named __proto__ is read by SQL and by parquet()', async () => {
     const { mesh, rows } = open()
     await mesh.execute('create table odd as select 1 as a, 2 as __proto__, {__proto__: 3} as b')
     expect(await rows('select __proto__, b.__proto__ as c from odd')).toEqual([[2, 3]])
-    await expect(mesh.parquet('/tables/odd').collect()).rejects.toThrow('column "__proto__"')
-    await expect(mesh.parquet('/tables/odd', { columns: ['b'] }).collect()).rejects.toThrow('"b.__proto__"')
+    expect(JSON.stringify(await mesh.parquet('/tables/odd').first())).toBe(
+      '{"a":1,"__proto__":2,"b":{"__proto__":3}}',
+    )
     expect(await mesh.parquet('/tables/odd', { columns: ['a'] }).collect()).toEqual([{ a: 1 }])
   })
 
