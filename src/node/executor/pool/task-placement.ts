@@ -38,6 +38,10 @@ export class TaskPlacement<Task extends PoolTask> {
     this.#batchMax = batchMax
   }
 
+  get #next(): Task | undefined {
+    return this.#waiting.urgent[0] ?? this.#waiting.queue[0]
+  }
+
   warmUp(): void {
     if (this.#workers.all.length === 0) this.#start(false)
   }
@@ -177,6 +181,8 @@ export class TaskPlacement<Task extends PoolTask> {
 
   /** Work stealing: recalls the longest batch that an idle worker could start on. */
   #steal(): void {
+    // Recalled tasks would queue behind one that waits for a worker, return as the same batch, and be recalled for ever.
+    if (this.#next !== undefined) return
     // One recall at a time, since it may return enough tasks for all idle workers.
     if (!this.#workers.hasFreeSlot || this.#workers.all.some(({ state }) => state === 'asked')) return
     const fullest = this.#workers.all
@@ -194,10 +200,10 @@ export class TaskPlacement<Task extends PoolTask> {
   /** Holds while tasks may be assigned. */
   assertInvariants(): void {
     const isAsked = this.#workers.all.some(({ state }) => state === 'asked')
-    const waiting = [
-      this.#waiting.urgent[0] ?? this.#waiting.queue[0],
-      ...this.#workers.all.filter(worker => waitingAt(worker) > 0).map(({ batch }) => batch[0]?.task),
-    ]
+    const batched = this.#workers.all
+      .filter(worker => waitingAt(worker) > 0)
+      .map(({ batch }) => batch[0]?.task)
+    const waiting = this.#next === undefined ? batched : [this.#next]
     invariant(
       isAsked || !waiting.some(task => this.#workers.couldBegin(task)),
       'no worker is idle while tasks wait',

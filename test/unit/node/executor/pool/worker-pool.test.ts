@@ -136,6 +136,54 @@ function turn(): Promise<void> {
   })
 }
 
+/** A batch was recalled for ever, while another program's task waited for a worker to exit. */
+const ENDLESS_STEALING = [
+  ['work', 10, 17],
+  ['work', 9, 7],
+  ['killed', 0, 17],
+  ['lose', 2, 1],
+  ['free', 7, 3],
+  ['hear', 9, 8],
+  ['add', 3, 12],
+  ['hear', 4, 20],
+  ['add', 0, 80],
+  ['cancel', 7, 1],
+  ['stopped', 1, 15],
+  ['rounds', 9, 16],
+  ['lose', 0, 3],
+  ['hear', 3, 18],
+  ['stopped', 2, 18],
+  ['alone', 2, 1],
+  ['wait', 14, 1],
+  ['work', 0, 9],
+  ['cancel', 15, 0],
+  ['add', 1, 23],
+  ['work', 5, 8],
+  ['stopped', 2, 6],
+  ['work', 14, 16],
+  ['work', 0, 17],
+  ['killed', 2, 15],
+  ['hear', 3, 3],
+  ['killed', 2, 29],
+  ['hear', 2, 5],
+  ['wait', 1, 1],
+  ['hear', 10, 9],
+  ['add', 1, 53],
+  ['hear', 2, 19],
+  ['hear', 0, 4],
+  ['work', 15, 9],
+  ['work', 4, 20],
+  ['add', 2, 48],
+  ['retire', 14, 3],
+  ['work', 13, 9],
+  ['work', 4, 15],
+  ['add', 2, 75],
+  ['work', 2, 11],
+  ['hear', 2, 1],
+  ['hear', 8, 12],
+  ['work', 9, 4],
+]
+
 test('whatever happens, each task ends once, and no worker is idle while tasks wait', async () => {
   const [job, at] = [fc.nat(3), fc.nat(15)]
   const action = fc.oneof(
@@ -214,7 +262,7 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
         expect(scene.pool.queued).toBe(0)
       },
     ),
-    { numRuns: 150 },
+    { numRuns: 150, examples: [[11, true, true, true, ENDLESS_STEALING]] },
   )
 })
 
