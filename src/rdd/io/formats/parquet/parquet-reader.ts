@@ -50,7 +50,7 @@ export const COMPRESSORS: Compressors = {
 
 /** The library's parsers strip a byte-order mark from each value, and round large integers in JSON. */
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
-const PARSERS = {
+export const PARSERS = {
   stringFromBytes: (bytes: Uint8Array | undefined) => bytes && UTF8.decode(bytes),
   jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && parseJsonLine(UTF8.decode(bytes)),
 }

@@ -1,13 +1,13 @@
 import { parquetReadObjects } from 'hyparquet'
 import { asWritten, type Warner } from '../../json-values.ts'
-import { COMPRESSORS } from '../parquet-reader.ts'
+import { COMPRESSORS, PARSERS } from '../parquet-reader.ts'
 import { ParquetLayout } from './parquet-file.ts'
 import { RowGroupWriter, type EncodedGroup, type GroupOptions } from './row-group.ts'
 
-const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
-const PARSERS = {
-  stringFromBytes: (bytes: Uint8Array | undefined) => bytes && UTF8.decode(bytes),
-  jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && asWritten(UTF8.decode(bytes)),
+/** JSON stays text, so that it is stored again unchanged. */
+const TEXT_PARSERS = {
+  ...PARSERS,
+  jsonFromBytes: (bytes: Uint8Array | undefined) => bytes && asWritten(PARSERS.stringFromBytes(bytes) ?? ''),
 }
 
 /**
@@ -41,5 +41,5 @@ async function rowsOf(group: EncodedGroup): Promise<unknown[]> {
   const elements = [...columns.values()].flatMap(column => column.elements)
   const layout = new ParquetLayout([{ name: 'root', num_children: columns.size }, ...elements])
   const file = new Uint8Array(Buffer.concat([...layout.add(group), layout.finish()])).buffer
-  return await parquetReadObjects({ file, compressors: COMPRESSORS, parsers: PARSERS, utf8: false })
+  return await parquetReadObjects({ file, compressors: COMPRESSORS, parsers: TEXT_PARSERS, utf8: false })
 }
