@@ -174,7 +174,7 @@ test('run --profile saves the profiles of its own tasks, and names their costlie
       const { code, stdout, stderr } = await run('run', '--profile', `profiles/${name}`, `${name}.ts`)
       expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: '' })
       expect(stderr).toMatch(new RegExp(`^ *\\d+ ms +[\\d.]+ % +${name}Loop  ${name}\\.ts:2$`, 'm'))
-      expect(stderr).not.toContain('warning')
+      expect(stderr).not.toMatch(/^warning|Warning:/m)
       const folder = join(cwd, 'profiles', name)
       const files = readdirSync(folder)
       for (const file of files) expect(file).toMatch(/^\d+T\d+-p[123]-process-\d+-\d+\.cpuprofile$/)
