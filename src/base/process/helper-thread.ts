@@ -48,6 +48,8 @@ export class HelperThread {
     try {
       const worker = new Worker(this.#module, { execArgv: [] })
       worker.once('message', () => {
+        // A thread's error can overtake its message.
+        if (this.#worker !== worker) return
         this.#state = 'ready'
         this.#stopWhenIdle()
       })
