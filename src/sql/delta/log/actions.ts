@@ -22,6 +22,9 @@ const deletionVector = z.object({
   storageType: z.string(),
   pathOrInlineDv: z.string(),
   offset: optional(integer),
+  sizeInBytes: integer,
+  /** The number of deleted rows. */
+  cardinality: integer,
 })
 
 const protocol = z.object({

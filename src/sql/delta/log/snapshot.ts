@@ -1,11 +1,12 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { Action, Add, Metadata, Protocol, Remove, Txn } from './actions.ts'
+import { logicalFileKey, vectorPath } from './deletion-vectors.ts'
 import { checkFile, checkMetadata, checkProtocol } from './features.ts'
 import { fieldsOf, type Field } from './schema.ts'
 
 /**
  * An immutable version of a Delta table. `LogReplay` guarantees that it has a protocol and metadata, that these and all
- * live files pass the checks of features.ts, and that no path is both live and a tombstone.
+ * live files pass the checks of features.ts, and that no logical file is both live and a tombstone.
  */
 export interface Snapshot {
   path: string
@@ -17,6 +18,7 @@ export interface Snapshot {
   fields: Field[]
   /** Keyed by decoded path, relative to the table. */
   files: ReadonlyMap<string, Add>
+  /** Keyed by `logicalFileKey`: a path has one for each deletion vector that it had, even while it is live. */
   tombstones: ReadonlyMap<string, Remove>
   /** Keyed by application id. */
   transactions: ReadonlyMap<string, Txn>
@@ -50,18 +52,17 @@ export class LogReplay {
       this.#metadata = metaData ?? this.#metadata
       if (txn !== undefined) this.#transactions.set(txn.appId, txn)
       if (remove === undefined) continue
-      const path = this.#decoded(remove.path)
+      const path = decodedPath(this.#path, remove)
       const live = this.#files.get(path)
-      // A file with another deletion vector is another logical file.
-      if (live !== undefined && vectorId(live) !== vectorId(remove)) continue
-      this.#files.delete(path)
-      this.#tombstones.set(path, remove)
+      const key = logicalFileKey(path, remove)
+      if (live !== undefined && logicalFileKey(path, live) === key) this.#files.delete(path)
+      this.#tombstones.set(key, remove)
     }
     for (const { add } of actions) {
       if (add === undefined) continue
-      const path = this.#decoded(add.path)
+      const path = decodedPath(this.#path, add)
       this.#files.set(path, add)
-      this.#tombstones.delete(path)
+      this.#tombstones.delete(logicalFileKey(path, add))
       this.#added.push(path)
     }
   }
@@ -91,16 +92,18 @@ export class LogReplay {
       transactions: this.#transactions,
     }
   }
+}
 
-  #decoded(uri: string): string {
-    try {
-      return decodeURIComponent(uri).replace(/^(?:\.\/)+/, '')
-    } catch (error) {
-      throw badContent(this.#path, `its Delta log has the path ${uri}, which is no valid URI`, error)
-    }
+/** The path of an action's file, relative to the table. @throws BAD_CONTENT */
+function decodedPath(table: string, { path }: { path: string }): string {
+  try {
+    return decodeURIComponent(path).replace(/^(?:\.\/)+/, '')
+  } catch (error) {
+    throw badContent(table, `its Delta log has the path ${path}, which is no valid URI`, error)
   }
 }
 
-function vectorId({ deletionVector: vector }: Add | Remove): string | undefined {
-  return vector && `${vector.storageType}${vector.pathOrInlineDv}@${vector.offset}`
+/** The data file of an action and the file of its deletion vector, relative to the table. @throws BAD_CONTENT */
+export function pathsOf(table: string, action: Add | Remove): string[] {
+  return [decodedPath(table, action), vectorPath(action)].filter(path => path !== undefined)
 }

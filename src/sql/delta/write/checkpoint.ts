@@ -19,10 +19,12 @@ const CHECKPOINT_VERSIONS = 100
 const TRY_EVERY_VERSIONS = 10
 
 const TEXTS = 'MAP(VARCHAR, VARCHAR)'
+const VECTOR =
+  'deletionVector STRUCT(storageType VARCHAR, pathOrInlineDv VARCHAR, "offset" INTEGER, sizeInBytes INTEGER, cardinality BIGINT)'
 const COLUMNS = Object.entries({
   txn: 'appId VARCHAR, version BIGINT, lastUpdated BIGINT',
-  add: `path VARCHAR, partitionValues ${TEXTS}, size BIGINT, modificationTime BIGINT, dataChange BOOLEAN, stats VARCHAR, tags ${TEXTS}`,
-  remove: `path VARCHAR, deletionTimestamp BIGINT, dataChange BOOLEAN, extendedFileMetadata BOOLEAN, partitionValues ${TEXTS}, size BIGINT`,
+  add: `path VARCHAR, partitionValues ${TEXTS}, size BIGINT, modificationTime BIGINT, dataChange BOOLEAN, stats VARCHAR, tags ${TEXTS}, ${VECTOR}`,
+  remove: `path VARCHAR, deletionTimestamp BIGINT, dataChange BOOLEAN, extendedFileMetadata BOOLEAN, partitionValues ${TEXTS}, size BIGINT, ${VECTOR}`,
   metaData:
     `id VARCHAR, name VARCHAR, description VARCHAR, format STRUCT(provider VARCHAR, options ${TEXTS}), ` +
     `schemaString VARCHAR, partitionColumns VARCHAR[], createdTime BIGINT, configuration ${TEXTS}`,
@@ -81,7 +83,7 @@ function stateOf(snapshot: Snapshot): Action[] {
     ...tombstones
       .values()
       .filter(({ deletionTimestamp = 0 }) => deletionTimestamp > expiredMs)
-      .map(remove => ({ remove: { ...remove, deletionVector: undefined, dataChange: false } })),
+      .map(remove => ({ remove: { ...remove, dataChange: false } })),
   ]
 }
 

@@ -4,7 +4,7 @@ import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { actionsOf } from '../log/actions.ts'
 import { commitName, listingOf, LOG_FOLDER } from '../log/log-files.ts'
-import { LogReplay, type Snapshot } from '../log/snapshot.ts'
+import { LogReplay, pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { DAY_MS, RETENTION_PROPERTY, retentionMs } from './retention.ts'
@@ -64,12 +64,14 @@ export async function vacuum(
     ? await tombstonesSince(store, snapshot, expiredMs, options)
     : snapshot.tombstones
   const writing = new Set(unfinished.map(({ path }) => writeFolderOf(path)))
+  const removedMs = new Map<string, number>()
+  for (const remove of tombstones.values())
+    for (const path of pathsOf(root, remove))
+      removedMs.set(path, Math.max(removedMs.get(path) ?? 0, remove.deletionTimestamp ?? 0))
+  const live = new Set(snapshot.files.values().flatMap(add => pathsOf(root, add)))
   const isGarbage = ({ path, modifiedMs }: Found): boolean => {
-    if (snapshot.files.has(path) || writing.has(writeFolderOf(path))) return false
-    const tombstone = tombstones.get(path)
-    return tombstone === undefined
-      ? modifiedMs <= abandonedMs
-      : (tombstone.deletionTimestamp ?? 0) <= expiredMs
+    if (live.has(path) || writing.has(writeFolderOf(path))) return false
+    return removedMs.has(path) ? removedMs.get(path)! <= expiredMs : modifiedMs <= abandonedMs
   }
   const data = found.filter(({ isDirectory, name }) => !isDirectory && !isHidden(name))
   const { garbage = [], spared = [] } = Object.groupBy(data, file => (isGarbage(file) ? 'garbage' : 'spared'))

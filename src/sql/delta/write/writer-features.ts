@@ -39,6 +39,7 @@ const KNOWN = new Set([
 const OF_FIELDS = {
   'delta.invariants': 'invariants',
   'delta.generationExpression': 'generatedColumns',
+  'delta.typeChanges': 'typeWidening',
   'delta.identity.': 'identityColumns',
   CURRENT_DEFAULT: 'allowColumnDefaults',
 }
@@ -68,6 +69,10 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   }
   const constraint = Object.keys(metadata.configuration).find(key => key.startsWith('delta.constraints.'))
   if (constraint !== undefined) throw unwritable(path, `the feature checkConstraints (${constraint})`)
+  if (is('delta.columnMapping.mode', 'name') || is('delta.columnMapping.mode', 'id'))
+    throw unwritable(path, 'the feature columnMapping')
+  if (snapshot.files.values().some(({ deletionVector }) => deletionVector !== undefined))
+    throw unwritable(path, 'the feature deletionVectors')
   if (is('delta.enableChangeDataFeed', 'true')) throw unwritable(path, 'the feature changeDataFeed')
   if (removesRows && is('delta.appendOnly', 'true'))
     throw sqlRefused(`${path} has the property delta.appendOnly, so its rows cannot be replaced`)

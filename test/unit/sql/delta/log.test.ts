@@ -5,6 +5,7 @@ import {
   LAST_CHECKPOINT,
   paddedVersion,
 } from '../../../../src/sql/delta/log/log-files.ts'
+import { pathsOf } from '../../../../src/sql/delta/log/snapshot.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import {
@@ -22,7 +23,15 @@ const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())
 
 const HEAD = [PROTOCOL, metaData({ id: 'long' })]
-const VECTOR = { deletionVector: { storageType: 'u', pathOrInlineDv: 'ab', offset: 1 } }
+/** The example of the Delta protocol. */
+const DESCRIPTOR = {
+  storageType: 'u',
+  pathOrInlineDv: 'ab^-aqEH.-t@S}K{vb[*k^',
+  offset: 4,
+  sizeInBytes: 40,
+  cardinality: 6,
+}
+const VECTOR = { deletionVector: DESCRIPTOR }
 const WITH_VECTORS = { type: 'struct', fields: [{ name: 'v', type: { type: 'udt', class: 'VectorUDT' } }] }
 
 function add(path: string, more = {}): { add: { path: string } } {
@@ -173,6 +182,19 @@ test('checkpoints of version 2 are refused by name', async () => {
   await expect(live()).rejects.toThrow('v2Checkpoint')
   log.write(checkpointName(2), await checkpointOf(duck, [...HEAD, { sidecar: { path: 'a.parquet' } }]))
   await expect(live()).rejects.toThrow('v2Checkpoint')
+})
+
+test('a file has a tombstone for each deletion vector that it had', async () => {
+  const { files } = tableOf(
+    [...HEAD, add('a%20b')],
+    [add('a%20b', VECTOR), removeOf(add('a%20b'))],
+    [add('a%20b'), removeOf(add('a%20b'), VECTOR)],
+  )
+  const snapshot = (await loadSnapshot(files, '/t'))!
+  expect([...snapshot.files.keys()]).toEqual(['a b'])
+  expect([...snapshot.tombstones.values()].map(remove => pathsOf('/t', remove))).toEqual([
+    ['a b', 'ab/deletion_vector_d2c639aa-8816-431a-aaf6-d3fe2512ff61.bin'],
+  ])
 })
 
 test('features that are listed but not in use do no harm', async () => {
