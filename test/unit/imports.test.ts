@@ -190,7 +190,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { duckdb: '*' },
   ],
   'src/sql/delta': [
-    { write: 'delta-types table-layout table-write vacuum' },
+    { write: 'conflicts delta-types table-layout table-write transaction vacuum writer-features' },
     { read: 'data-files delta-path parquet-source partition-values statistics vacuumed-files' },
     { log: 'actions log-files schema snapshot table-files table-log' },
   ],
@@ -232,7 +232,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'common-columns inference-warnings inferred-column long-fractions nested-types type-mismatch value-checks verify-types',
     },
   ],
-  'src/sql/statements': [{ 'row-changes': 'row-change', select: 'saved-formats sql-options sql-query' }],
+  'src/sql/statements': [{ 'row-changes': 'row-change', select: 'pins saved-formats sql-options sql-query' }],
   'src/web': [
     { page: 'main' },
     {

@@ -11,7 +11,8 @@ import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { SqlOptions, TableRegistry } from './table-registry.ts'
-import { writeTable, type Table } from './table.ts'
+import { tableRows } from './table-saving.ts'
+import { rowsOf, writeTable, type Table } from './table.ts'
 
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
   /** The rows of a query or of EXPLAIN. The query is bound, but does not run until its first action. */
@@ -59,6 +60,10 @@ export async function execute<Row extends object>(
       columns: () => table.columns({ signal }),
       explain: analyze => table.explain({ analyze, signal }),
       write: (path, how) => writeTable(table, path, { ...action, ...how }),
+      stage: async (transaction, schema, match) => {
+        using rows = await tableRows(environment, rowsOf(table), action)
+        return await transaction.write(rows, schema, match)
+      },
       save: (path, saved, mode) => {
         if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })
         if (saved.format === 'json') return table.saveAsJsonLines(path, { ...saved, ...action, mode })
@@ -74,6 +79,7 @@ export async function execute<Row extends object>(
     await runScript<HostedQuery<Row>>(text, scope.options, {
       files: environment.files,
       signal,
+      warn: environment.onWarning,
       isRegistered: table => scope.has(table),
       query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
       onStart: commands => onStart?.(commands),

@@ -109,10 +109,10 @@ export class TableRegistry {
     return {
       options: copyOf(given),
       has: name => names.has(folded(name)),
-      query: (sql, options, { view, statement = sql } = {}) =>
+      query: (sql, options, { statement = sql, ...binding } = {}) =>
         new Table(this.#environment, statement, async () => {
           const { SqlQuery } = await import('./query-engine.ts')
-          return new SqlQuery(sql, options, names, { ...context, view })
+          return new SqlQuery(sql, options, names, { ...context, ...binding })
         }),
     }
   }

@@ -1,5 +1,6 @@
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
-import type { TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import type { TableRows } from '../delta/write/transaction.ts'
+import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
@@ -119,24 +120,32 @@ export async function writeToTable(
   options: WriteOptions,
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<WrittenTable | undefined> {
-  const { signal, taskTimeoutMs } = options
-  const openRows = async (): Promise<TableRows> => {
-    const rows = await open({ runsJobs: true, options: { signal, taskTimeoutMs, labels } })
-    let { isCounted } = rows
-    return {
-      columns: rows.columns,
-      isZoned: rows.isZoned,
-      async save(files, directory, prefix) {
-        const dataset = { environment, lineage: rows.lineageOf(files) }
-        const sink = deltaSink(files.partitionBy, prefix)
-        const saving = { ...options, mode: 'errorIfExists' } as const
-        const nodes = await writeParts(dataset, directory, sink, saving, labels, isCounted)
-        isCounted = true
-        return tablesReadBy(environment.files, nodes)
-      },
-      [Symbol.dispose]: () => rows[Symbol.dispose](),
-    }
-  }
   const { writeRows } = await import('../delta/write/table-write.ts')
-  return await writeRows(environment.files, path, options, openRows, { signal, warn: environment.onWarning })
+  const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
+  return await writeRows(context, path, options, () => tableRows(environment, open, options, labels))
+}
+
+/** Binds rows to the job that saves them as data files. */
+export async function tableRows(
+  environment: DatasetEnvironment,
+  open: RowsOpener,
+  options: ActionOptions & { replication?: number },
+  labels: JobLabels = environment.runner.labels(options),
+): Promise<TableRows> {
+  const { signal, taskTimeoutMs } = options
+  const rows = await open({ runsJobs: true, options: { signal, taskTimeoutMs, labels } })
+  let { isCounted } = rows
+  return {
+    columns: rows.columns,
+    isZoned: rows.isZoned,
+    async save(files, directory, prefix) {
+      const dataset = { environment, lineage: rows.lineageOf(files) }
+      const sink = deltaSink(files.partitionBy, prefix)
+      const saving = { ...options, mode: 'errorIfExists' } as const
+      const nodes = await writeParts(dataset, directory, sink, saving, labels, isCounted)
+      isCounted = true
+      return tablesReadBy(environment.files, nodes)
+    },
+    [Symbol.dispose]: () => rows[Symbol.dispose](),
+  }
 }

@@ -19,7 +19,7 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { beginQuery } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
 import type { ActionContext, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
-import { queryRows, saveAsTable, writeToTable } from './table-saving.ts'
+import { queryRows, saveAsTable, writeToTable, type RowsOpener } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
@@ -41,12 +41,17 @@ export interface ExplainOptions extends AbortOptions {
 /** Retains a table's query for other queries to read. Until it is released, all actions return the same rows. */
 export let holdQuery: (table: Table<object>) => HeldSource
 
+/** The rows of a table's query, for writes to Delta tables. */
+export let rowsOf: (table: Table<object>) => RowsOpener
+
 /** Writes the rows of a query to the Delta table at a path of the mesh. Undefined if it exists, and the mode is 'ignore'. */
-export let writeTable: (
+export function writeTable(
   table: Table<object>,
   path: string,
   options: TableWrite & ActionOptions,
-) => Promise<WrittenTable | undefined>
+): Promise<WrittenTable | undefined> {
+  return writeToTable(insideOf(table).environment, path, rowsOf(table), options)
+}
 
 /**
  * The result of a query: an RDD of row objects with a known schema. Saving it does not convert rows to JavaScript. Its
@@ -77,13 +82,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
       table.#referenceCount++
       return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
     }
-    writeTable = (table, path, options) =>
-      writeToTable(
-        insideOf(table).environment,
-        path,
-        queryRows(action => table.#preparedQuery(action)),
-        options,
-      )
+    rowsOf = table => queryRows(action => table.#preparedQuery(action))
   }
 
   /** The reference is weak because the table retains every table that its query mentions. */
@@ -172,12 +171,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<void> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
-    await saveAsTable(
-      insideOf(this).environment,
-      name,
-      queryRows(action => this.#preparedQuery(action)),
-      options,
-    )
+    await saveAsTable(insideOf(this).environment, name, rowsOf(this), options)
   }
 
   /** Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. */

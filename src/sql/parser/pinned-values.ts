@@ -54,11 +54,16 @@ export async function pinColumnNames(query: Query, binder: Binder): Promise<void
   }
 }
 
-/** Folds `now()` and the like into constants, so that all tasks agree. @param columns Folded names of table columns. */
+/**
+ * Folds `now()` and the like into constants, so that all tasks agree.
+ * @param columns Folded names of table columns.
+ * @param pinned The values and types that earlier queries of the statement have read. New ones are added.
+ */
 export async function pinCurrentTime(
   query: Query,
   columns: ReadonlySet<string>,
   binder: Binder,
+  pinned: Map<string, [string, string]>,
 ): Promise<void> {
   const all = nodesIn(query, isExpression)
   const aliases = new Set(all.filter(each => each.alias !== bareName(each)).map(({ alias }) => folded(alias)))
@@ -70,7 +75,9 @@ export async function pinCurrentTime(
   const items = clocks.map(clockText).map(text => `[(${text})::VARCHAR, typeof(${text})]`)
   const [read] = await binder.database.rows<[string, string][]>(`SELECT ${items.join(', ')}`)
   for (const [index, clock] of clocks.entries()) {
-    const [value, type] = read![index]!
+    const text = clockText(clock)!
+    if (!pinned.has(text)) pinned.set(text, read![index]!)
+    const [value, type] = pinned.get(text)!
     replaceNode(clock, { ...(await binder.expression(`${literal(value)}::${type}`)), alias: clock.alias })
   }
 }

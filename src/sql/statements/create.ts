@@ -63,7 +63,7 @@ function parseView(cursor: Cursor, target: Target, mode: Mode): ParsedStatement 
       const overwrite = mode === 'overwrite'
       let owner = isTable ? 'table' : view === undefined || overwrite ? undefined : 'view'
       if (owner === undefined) {
-        await session.withQuery(query, bound => bound.columns(), name)
+        await session.withQuery(query, bound => bound.columns(), { view: name })
         owner = await storeView(files, name, query.sql, { overwrite, signal })
       }
       if (owner === undefined)

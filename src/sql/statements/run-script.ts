@@ -1,4 +1,5 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { withReruns } from '../delta/write/conflicts.ts'
 import { Database } from '../duckdb/database.ts'
 import { loadLibrary } from '../duckdb/library.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
@@ -12,14 +13,13 @@ import { Cursor } from './cursor.ts'
 import { parseStatement } from './parse-statement.ts'
 import { RowChange } from './row-changes/row-change.ts'
 import { Script } from './script.ts'
+import type { Binding } from './select/pins.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
 
 /** The context of a query within a script. */
-export interface QueryOrigin {
+export interface QueryOrigin extends Binding {
   /** The text of the statement that it is part of. @default the query's own */
   statement?: string
-  /** The query is to be stored as the view of this name. */
-  view?: string | undefined
 }
 
 /** The context that runs a script. */
@@ -59,9 +59,10 @@ class ScriptRun<Query extends ScriptQuery> {
     this.#session = {
       files: host.files,
       signal: host.signal,
+      warn: host.warn,
       meshOnly: options.meshOnly ?? false,
       isRegistered: name => host.isRegistered(name),
-      withQuery: (text, use, view) => this.#withQuery(text, use, view),
+      withQuery: (text, use, binding) => this.#withQuery(text, use, binding),
     }
   }
 
@@ -78,7 +79,9 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, ...report } = await statement.run(this.#session)
+        const { rows, ...report } = await withReruns(() => statement.run(this.#session), {
+          signal: this.#host.signal,
+        })
         const bound = rows && (await this.#withQuery(rows, query => query.columns().then(() => query)))
         await this.#host.onResult(
           { command: statement.command, ...report },
@@ -103,9 +106,9 @@ class ScriptRun<Query extends ScriptQuery> {
     }
   }
 
-  #withQuery<T>(text: EditedText, use: (query: Query) => Promise<T>, view?: string): Promise<T> {
+  #withQuery<T>(text: EditedText, use: (query: Query) => Promise<T>, binding?: Binding): Promise<T> {
     const values = Object.fromEntries(this.#script.valuesIn(text.sql))
-    const origin = { statement: this.#statement, view }
+    const origin = { statement: this.#statement, ...binding }
     return this.#inText(text, () => use(this.#host.query(text.sql, values, origin)))
   }
 

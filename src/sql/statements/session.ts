@@ -1,8 +1,9 @@
-import type { AbortOptions } from '../../base/time/deadline.ts'
+import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
+import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
 import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
-import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
 
@@ -38,16 +39,17 @@ export interface ScriptQuery {
   columns(): Promise<readonly Column[]>
   explain(analyze: boolean): Promise<string>
   write(path: string, how: TableWrite): Promise<WrittenTable | undefined>
+  /** Writes the rows as data files of a transaction. @returns their number */
+  stage(transaction: Transaction, schema: TableSchema, match: ColumnMatch): Promise<number>
   save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
 }
 
 /** The context in which statements run. */
-export interface Session extends AbortOptions {
-  files: FileResolver
+export interface Session extends WriteContext {
   meshOnly: boolean
   isRegistered(name: string): boolean
-  /** Errors get positions in the script. @param view Binds the query as the definition of this view. */
-  withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, view?: string): Promise<T>
+  /** Errors get positions in the script. */
+  withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, binding?: Binding): Promise<T>
 }
 
 export interface Outcome extends Omit<StatementReport, 'command'> {
@@ -59,6 +61,7 @@ export interface ParsedStatement {
   command: StatementCommand
   /** For checks of its syntax, and for EXPLAIN. */
   query?: EditedText
+  /** Runs again if it fails with WRITE_CONFLICT. */
   run(session: Session): Promise<Outcome>
 }
 

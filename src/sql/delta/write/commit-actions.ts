@@ -2,20 +2,34 @@ import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { WrittenFile } from '../../../rdd/plan/inputs/file-pieces.ts'
 import type { Action, Add, Metadata } from '../log/actions.ts'
+import { fieldsOf } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
+import type { ReadSet } from './conflicts.ts'
 import { schemaOf, type TableSchema } from './table-layout.ts'
 import { protocolFor } from './writer-features.ts'
 
-/** One write to a table. */
-export interface Change {
+/** What a commit does besides adding the files that were written for it. */
+export interface Change extends Omit<ReadSet, 'snapshot'> {
+  /** Delta's name for it, such as WRITE or OPTIMIZE. */
+  operation: string
+  parameters?: Record<string, string>
+  metrics?: Record<string, number>
+  /** Files of earlier versions that it adds again. */
+  restores?: readonly Add[]
+  /** False if it only moves rows between files. @default true */
+  dataChange?: boolean
+  /** The table's columns afterwards. Required for a new table. @default unchanged */
+  schema?: TableSchema
+  /** Replaces all metadata, instead of `schema`. The protocol is never lowered. */
+  metadata?: Metadata
+}
+
+interface Written {
   /** Uniquely identifies the commit. */
   id: string
   /** Undefined for a new table. */
   base: Snapshot | undefined
-  schema: TableSchema
-  adds: Add[]
-  /** Selects the files that it removes. Absent for an append. */
-  replaces: ((file: Add) => boolean) | undefined
+  adds: readonly Add[]
   readsTable: boolean
 }
 
@@ -36,43 +50,44 @@ export function addsOf(
   }))
 }
 
-export function commitActions({ id, base, schema, adds, replaces, readsTable }: Change): Action[] {
+export function commitActions(change: Change, { id, base, adds, readsTable }: Written): Action[] {
+  const { removes = [], restores = [], dataChange = true, metrics = {}, txn } = change
   const timestamp = Date.now()
-  const partitionColumns = schema.partitionFields.map(({ name }) => name)
-  const mode = base === undefined ? 'ErrorIfExists' : replaces === undefined ? 'Append' : 'Overwrite'
-  const actions: Action[] = [
-    {
-      commitInfo: {
-        timestamp,
-        operation: 'WRITE',
-        operationParameters: { mode, partitionBy: JSON.stringify(partitionColumns) },
-        readVersion: base?.version,
-        isBlindAppend: replaces === undefined && !readsTable,
-        engineInfo: 'Shoal',
-        txnId: id,
-      },
-    },
-  ]
-  // Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite.
-  if (base === undefined || !isDeepStrictEqual(schemaOf(base), schema)) {
-    const protocol = protocolFor(schema.fields, base?.protocol)
-    if (protocol !== undefined) actions.push({ protocol })
-    const schemaString = JSON.stringify({ type: 'struct', fields: schema.fields })
-    actions.push({ metaData: { ...(base?.metadata ?? newTable(timestamp)), schemaString, partitionColumns } })
+  const counts = { ...metrics, numAddedFiles: adds.length + restores.length, numRemovedFiles: removes.length }
+  const commitInfo = {
+    timestamp,
+    operation: change.operation,
+    operationParameters: change.parameters ?? {},
+    operationMetrics: Object.fromEntries(Object.entries(counts).map(([name, count]) => [name, `${count}`])),
+    readVersion: base?.version,
+    isolationLevel: 'Serializable',
+    isBlindAppend: change.dependsOn === undefined && removes.length === 0 && !readsTable,
+    engineInfo: 'Shoal',
+    txnId: id,
   }
-  const removed =
-    base === undefined || replaces === undefined ? [] : base.files.values().filter(replaces).toArray()
-  const removes = removed.map(({ path, partitionValues, size }) => ({
-    remove: {
-      path,
-      deletionTimestamp: timestamp,
-      dataChange: true,
-      extendedFileMetadata: true,
-      partitionValues,
-      size,
-    },
-  }))
-  return [...actions, ...removes, ...adds.map(add => ({ add }))]
+  const removal = { deletionTimestamp: timestamp, dataChange, extendedFileMetadata: true }
+  return [
+    { commitInfo },
+    ...metadataActions(change, base, timestamp),
+    ...(txn === undefined ? [] : [{ txn: { ...txn, lastUpdated: timestamp } }]),
+    ...removes.map(({ path, partitionValues, size, deletionVector }) => ({
+      remove: { path, ...removal, partitionValues, size, deletionVector },
+    })),
+    ...[...restores, ...adds].map(add => ({ add: { ...add, dataChange } })),
+  ]
+}
+
+/** Unchanged metadata is omitted, so that concurrent appends do not conflict with an overwrite. */
+function metadataActions({ schema, metadata }: Change, base: Snapshot | undefined, nowMs: number): Action[] {
+  let metaData = metadata
+  if (schema !== undefined && !isDeepStrictEqual(base && schemaOf(base), schema)) {
+    const schemaString = JSON.stringify({ type: 'struct', fields: schema.fields })
+    const partitionColumns = schema.partitionFields.map(({ name }) => name)
+    metaData = { ...(base?.metadata ?? newTable(nowMs)), schemaString, partitionColumns }
+  }
+  if (metaData === undefined || isDeepStrictEqual(metaData, base?.metadata)) return []
+  const protocol = protocolFor(fieldsOf(base?.path ?? '', metaData.schemaString), base?.protocol)
+  return protocol === undefined ? [{ metaData }] : [{ protocol }, { metaData }]
 }
 
 function newTable(createdTime: number): Omit<Metadata, 'schemaString' | 'partitionColumns'> {

@@ -74,8 +74,7 @@ async function perform(
       return { type: 'done' }
     case 'validate': {
       const latest = await loadSnapshot(files, path, options)
-      checkConflicts(readSet!, latest)
-      return { type: 'validated', version: latest.version }
+      return { type: 'validated', version: await checkConflicts(readSet!, latest) }
     }
     case 'publish':
       if (readSet === undefined)

@@ -1,32 +1,71 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ShoalError } from '../../../base/errors.ts'
-import type { Add } from '../log/actions.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { sleep, type AbortOptions } from '../../../base/time/deadline.ts'
+import type { Add, Txn } from '../log/actions.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 
-/** The table state that a write depends on, for optimistic conflict detection. */
+/** Optimistic concurrency control at Delta's isolation level Serializable. */
+
+const RERUNS = {
+  /** Attempts of a statement that conflicts with other writes. */
+  attemptsMax: 10,
+  /** The longest random pause before the second attempt. It grows by as much with each further one. */
+  pauseMs: 100,
+} as const
+
+/** The table state that a write depends on. Every write depends on the metadata and the protocol. */
 export interface ReadSet {
   snapshot: Snapshot
-  /** Selects the files that the write has read or will replace. Absent for an append, which no data change affects. */
-  dependsOn?: (file: Add) => boolean
+  /** The files that the write removes. No other write may have removed them. */
+  removes?: readonly Add[] | undefined
+  /**
+   * Whether some files may hold rows that the write has read, or would have read. It gets the snapshot with only those
+   * that others have added, or removed. Absent for appends and compaction, whose effect depends on no other rows.
+   */
+  dependsOn?: ((changed: Snapshot) => boolean | Promise<boolean>) | undefined
+  /** The application's version that the write records. No other write may have recorded one. */
+  txn?: Txn | undefined
 }
 
-/** @throws WRITE_CONFLICT if the write would undo a change that it has not seen, or no longer fits the table */
-export function checkConflicts(
-  { snapshot, dependsOn }: ReadSet,
-  latest: Snapshot | undefined,
-): asserts latest is Snapshot {
+/** @returns the latest version @throws WRITE_CONFLICT if the write would undo or miss a change, or no longer fits */
+export async function checkConflicts(read: ReadSet, latest: Snapshot | undefined): Promise<number> {
+  const { snapshot, removes, dependsOn, txn } = read
   const { path, metadata, protocol } = snapshot
   if (latest?.metadata.id !== metadata.id) throw conflict(path, 'it was dropped')
-  if (!isDeepStrictEqual([metadata, protocol].map(defined), [latest.metadata, latest.protocol].map(defined)))
+  if (!isSame([metadata, protocol], [latest.metadata, latest.protocol]))
     throw conflict(path, 'another write has changed its columns or properties')
-  if (dependsOn === undefined) return
-  const hasOwn = (some: Snapshot, other: Snapshot): boolean =>
-    some.files.entries().some(([file, add]) => !other.files.has(file) && dependsOn(add))
-  if (hasOwn(snapshot, latest) || hasOwn(latest, snapshot))
+  if (txn && !isSame(snapshot.transactions.get(txn.appId), latest.transactions.get(txn.appId)))
+    throw conflict(path, `another write has used the txnAppId ${txn.appId}`)
+  if (dependsOn === undefined && !removes?.length) return latest.version
+  const [removed, added] = [filesOnlyIn(snapshot, latest), filesOnlyIn(latest, snapshot)]
+  const own = new Set(removes?.map(file => file.path))
+  const files = new Map([...removed, ...added])
+  const isRemovedTwice = removed.values().some(file => own.has(file.path))
+  if (isRemovedTwice || (files.size > 0 && (await dependsOn?.({ ...snapshot, files }))))
     throw conflict(
       path,
       `another write has changed rows that this one reads or replaces, after version ${snapshot.version}`,
     )
+  return latest.version
+}
+
+/** The files of one version that another lacks. A file with another deletion vector is another file. */
+export function filesOnlyIn(some: Snapshot, other: Snapshot): Map<string, Add> {
+  const isMissing = ([path, { deletionVector }]: [string, Add]): boolean =>
+    !other.files.has(path) || !isSame(deletionVector, other.files.get(path)!.deletionVector)
+  return new Map(some.files.entries().filter(isMissing))
+}
+
+/** Repeats a write that fails with WRITE_CONFLICT. Each attempt must start from the latest version. */
+export async function withReruns<T>(attempt: () => Promise<T>, options: AbortOptions): Promise<T> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (attempts === RERUNS.attemptsMax || !hasCode(error, 'WRITE_CONFLICT')) throw error
+      await sleep(Math.random() * RERUNS.pauseMs * attempts, options)
+    }
+  }
 }
 
 export function conflict(path: string, reason: string): ShoalError<'WRITE_CONFLICT'> {
@@ -38,6 +77,7 @@ export function conflict(path: string, reason: string): ShoalError<'WRITE_CONFLI
 }
 
 /** A checkpoint has fields that are undefined where a commit has none. */
-function defined(action: object): unknown {
-  return JSON.parse(JSON.stringify(action))
+function isSame(first: unknown, second: unknown): boolean {
+  const defined = (value: unknown): unknown => JSON.parse(JSON.stringify([value]))
+  return first === second || isDeepStrictEqual(defined(first), defined(second))
 }

@@ -34,6 +34,8 @@ export interface SharedLookup {
   queryOf(sql: string, tables: NamedTables): TableSource
   /** Keyed by paths and options, so that all references read the same version of a table. */
   files: Map<string, TableSource>
+  /** Tables that a statement names itself, such as some files of a version. */
+  tables: Map<string, (lookup: TableLookup) => Promise<TableSource>>
 }
 
 /** Resolves the table names of a query. Each is resolved once, so all actions read the same file versions. */
@@ -60,7 +62,7 @@ export class NamedTables {
 
   /** Returns a copy that retains no names or resolved tables. */
   emptied(): NamedTables {
-    return new NamedTables(new Map(), { ...this.#shared, files: new Map() })
+    return new NamedTables(new Map(), { ...this.#shared, files: new Map(), tables: new Map() })
   }
 
   /** The implicit alias of a table. */
@@ -113,6 +115,8 @@ export class NamedTables {
   async #find(given: string, statement: Statement, lookup: TableLookup): Promise<TableSource> {
     const { resolver, database, signal } = lookup
     if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup)
+    const pinned = this.#shared.tables.get(given)
+    if (pinned !== undefined) return await pinned(lookup)
     const at = statement.versions.get(given)
     const name = at?.name ?? given
     const version = at && { version: await versionOf(at.sql, lookup) }

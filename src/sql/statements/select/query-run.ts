@@ -5,6 +5,7 @@ import { folded, identifier, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
+import type { Pins } from './pins.ts'
 import { planQuery, planSmall } from './plan-query.ts'
 import { NeededColumns } from '../../planner/needed-columns.ts'
 import { QueryCatalog } from '../../planner/planner-context.ts'
@@ -43,6 +44,8 @@ export interface QuerySpec {
   isZoned: boolean
   tuning: SqlTuning
   tables: NamedTables
+  /** Without them, each binding reads the clock. */
+  clocks: Pins['clocks'] | undefined
   environment: FreezeEnvironment & { onWarning: (text: string) => void }
   workers(action: ActionContext): Promise<Workers>
 }
@@ -166,7 +169,7 @@ class QueryRun {
       declared.set(table.table_name, source)
       schemas.set(table.table_name, columns)
     }
-    await pinCurrentTime(tree, known, binder)
+    await pinCurrentTime(tree, known, binder, this.#spec.clocks ?? new Map())
     const described = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
     const columns = await withInstants(await binder.print(tree), described, schemas, binder)
     return this.#bound(columns, tree, async rowsMax => {

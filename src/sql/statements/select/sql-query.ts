@@ -10,6 +10,7 @@ import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
 import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import type { Binding } from './pins.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
@@ -36,10 +37,8 @@ type Result = { relation: Exchange; steps: SqlStep[] }
 /** Materializes a lineage, and returns one that reads its partitions from replicated files. */
 type Store = (lineage: Lineage, action: ActionContext) => Promise<Lineage>
 
-interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
+interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'>, Binding {
   store: Store
-  /** The query is to be stored as the view of this name. */
-  view?: string | undefined
 }
 
 /** A table that is computed: a query or a dataset. */
@@ -69,7 +68,7 @@ export class SqlQuery implements ComputedSource {
     text: string,
     options: QueryOptions,
     names: TableNames | NamedTables,
-    { store, view, ...context }: QueryContext,
+    { store, view, pins, ...context }: QueryContext,
   ) {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
@@ -85,14 +84,16 @@ export class SqlQuery implements ComputedSource {
     }
     const shared: SharedLookup = {
       meshOnly,
-      files: new Map(),
+      files: pins?.files ?? new Map(),
+      tables: pins?.tables ?? new Map(),
       queryOf: viewQueries({ timeZone, tuning }, { ...context, store }),
     }
     const tables =
       names instanceof NamedTables
         ? names
         : new NamedTables(names, shared, view === undefined ? [] : [folded(view)])
-    this.#spec = { ...context, text, parameters, settings, tuning, tables, isZoned: !UTC.test(timeZone) }
+    const isZoned = !UTC.test(timeZone)
+    this.#spec = { ...context, text, parameters, settings, tuning, tables, isZoned, clocks: pins?.clocks }
     this.#options = options
     this.#store = store
   }

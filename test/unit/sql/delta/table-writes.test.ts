@@ -4,6 +4,8 @@ import { writeTable } from '../../../../src/sql/api/table.ts'
 import { commitName } from '../../../../src/sql/delta/log/log-files.ts'
 import type { Snapshot } from '../../../../src/sql/delta/log/snapshot.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
+import type { Change } from '../../../../src/sql/delta/write/commit-actions.ts'
+import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { isFull } from '../../../support/test-mode.ts'
@@ -283,6 +285,33 @@ describe('concurrent writes', () => {
       expect(files.list(T)).toHaveLength(2)
     },
   )
+})
+
+describe('transactions', () => {
+  async function commit(base: Snapshot, change: Omit<Change, 'operation'>): Promise<number | undefined> {
+    using transaction = new Transaction({ files, warn: warning => warnings.push(warning) }, T, base)
+    return await transaction.commit({ operation: 'TEST', ...change })
+  }
+
+  test('remove files beside appends, but not twice, and add them again', async () => {
+    await save(`(1, 'a')`)
+    const base = await latest()
+    const removes = [...base.files.values()]
+    await save(`(2, 'a')`)
+    await expect(commit(base, { removes, dependsOn: () => true })).rejects.toMatchObject(CONFLICT)
+    expect(await commit(base, { removes })).toBe(2)
+    await expect(commit(base, { removes })).rejects.toMatchObject(CONFLICT)
+    expect(await ids()).toEqual([2])
+    await commit(await latest(), { restores: removes })
+    expect(await ids()).toEqual([1, 2])
+  })
+
+  test('a statement that conflicts runs again', async () => {
+    await save(`(1, 'a')`)
+    beforeCommit(() => save(`(2, 'a')`))
+    await mesh.execute('create or replace table t as select id * 10 id, p from t')
+    expect(await ids()).toEqual([10, 20])
+  })
 })
 
 describe('faults', () => {
