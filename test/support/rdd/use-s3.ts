@@ -1,6 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
 import {
   createServer,
   request,
@@ -11,17 +9,17 @@ import {
 import type { AddressInfo } from 'node:net'
 import { devNull } from 'node:os'
 import { buffer } from 'node:stream/consumers'
-import { S3 } from '@aws-sdk/client-s3'
+import type { S3 } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import { REMOTE } from '../../../src/rdd/io/remote/config.ts'
-import { ciToolPath, requiresTools } from '../ci-tools.ts'
+import { requiresTools } from '../ci-tools.ts'
+import { hasMinio, startMinio, type AwsKeys, type MinioServer } from './minio-server.ts'
 
-const MOTO = process.env['MOTO_SERVER'] ?? ciToolPath('moto', 'moto_server')
-
-export const hasS3 = requiresTools || existsSync(MOTO)
+export const hasS3 = requiresTools || hasMinio
 if (!hasS3)
-  console.warn('skipped: the tests of S3, which need moto. Install it as .ci/run does, or set MOTO_SERVER')
+  console.warn('skipped: the tests of S3, which need MinIO. Install it as .ci/run does, or set MINIO_SERVER')
 
+/** For servers that check no signatures. */
 export const PROGRAM_KEYS = {
   AWS_ACCESS_KEY_ID: 'PROGRAMKEYID',
   AWS_SECRET_ACCESS_KEY: 'program-secret-3f9a',
@@ -56,37 +54,35 @@ export interface Seen {
   signer: string | undefined
 }
 
-/** `break` sends half of the body, and `lose` nothing of the answer; then both close the connection. */
-type Fault = 'throttle' | 'deny' | 'break' | 'lose' | undefined
+/**
+ * `break` sends half of the body, and `lose` nothing of the answer; then both close the connection. `empty` answers as
+ * for an empty object.
+ */
+type Fault = 'throttle' | 'deny' | 'break' | 'lose' | 'empty' | undefined
 
-/** Moto behind a proxy that records requests and injects faults. */
+/** MinIO behind a proxy that records requests and injects faults. */
 export class TestS3 {
   seen: Seen[] = []
   fault: (request: Seen) => Fault | Promise<Fault> = () => undefined
   /** All that a process needs to use this server and no other host. */
   variables: Record<string, string> = {}
   readonly #resources = new AsyncDisposableStack()
-  #direct: S3 | undefined
+  #server: MinioServer | undefined
   #buckets = 0
 
   /** A client that bypasses the proxy. */
   get direct(): S3 {
-    return this.#direct!
+    return this.#server!.client
+  }
+
+  /** The keys in `variables`. */
+  get programKeys(): AwsKeys {
+    return this.#server!.temporaryKeys
   }
 
   async start(): Promise<void> {
-    const child = spawn(MOTO, ['-H', '127.0.0.1', '-p', '0'], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      env: { AWS_EC2_METADATA_DISABLED: 'true' },
-    })
-    await once(child, 'spawn')
-    const kill = (): void => void child.kill('SIGKILL')
-    process.once('exit', kill)
-    this.#resources.defer(() => {
-      process.off('exit', kill)
-      kill()
-    })
-    const endpoint = await addressOf(child)
+    this.#server = await startMinio(this.#resources)
+    const { endpoint } = this.#server
     const proxy = this.#resources.use(
       await serve(
         (incoming, outgoing) =>
@@ -98,11 +94,8 @@ export class TestS3 {
       AWS_EC2_METADATA_DISABLED: 'true',
       AWS_CONFIG_FILE: devNull,
       AWS_SHARED_CREDENTIALS_FILE: devNull,
-      ...PROGRAM_KEYS,
+      ...this.programKeys,
     }
-    const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
-    this.#direct = new S3({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true })
-    this.#resources.defer(() => this.direct.destroy())
   }
 
   async stop(): Promise<void> {
@@ -132,8 +125,16 @@ export class TestS3 {
 
   /** The keys of the uploads that are neither completed nor aborted. */
   async uploads(bucket: string): Promise<string[]> {
-    const { Uploads = [] } = await this.direct.listMultipartUploads({ Bucket: named(bucket).Bucket })
-    return Uploads.map(({ Key }) => Key!)
+    const list = async (Prefix?: string): Promise<string[]> => {
+      const { Uploads = [] } = await this.direct.listMultipartUploads({
+        Bucket: named(bucket).Bucket,
+        Prefix,
+      })
+      return Uploads.map(({ Key }) => Key!)
+    }
+    // Without a key, MinIO lists the uploads of all buckets.
+    const keys = [...new Set(await list())].sort()
+    return (await Promise.all(keys.map(key => list(key)))).flat()
   }
 
   async #forward(endpoint: string, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -148,6 +149,7 @@ export class TestS3 {
     const sent = await buffer(incoming)
     this.seen.push(seen)
     const fault = await this.fault(seen)
+    if (fault === 'empty') return void outgoing.writeHead(200, { 'content-length': 0, etag: '"0"' }).end()
     if (fault === 'throttle' || fault === 'deny') {
       const [status, code] = fault === 'deny' ? [403, 'AccessDenied'] : [503, 'SlowDown']
       outgoing
@@ -200,19 +202,4 @@ export function setAwsVariables(
 function named(path: string): { Bucket: string; Key: string } {
   const [Bucket = '', ...names] = path.slice('s3://'.length).split('/')
   return { Bucket, Key: names.join('/') }
-}
-
-function addressOf(child: ChildProcess): Promise<string> {
-  const { promise, resolve, reject } = Promise.withResolvers<string>()
-  let printed = ''
-  const read = (chunk: Buffer): void => {
-    printed += chunk.toString()
-    const [, address] = /Running on (http:\/\/127\.0\.0\.1:\d+)\s/.exec(printed) ?? []
-    if (address === undefined) return
-    child.stderr?.off('data', read).resume()
-    resolve(address)
-  }
-  child.stderr?.on('data', read)
-  child.once('error', reject).once('exit', () => reject(new Error(`moto exited: ${printed}`)))
-  return promise
 }

@@ -44,6 +44,10 @@ export const REMOTE = {
   abortAfterMs: 1_000,
   /** The timeout for aborting those uploads. */
   abortTimeoutMs: 30_000,
+  /** The interval at which a commit checks whether another save still claims its directory. */
+  claimPollMs: 250,
+  /** The number of those checks, after which the directory counts as existing. */
+  claimPollsMax: 60,
   /** How long a failed credentials lookup is cached. A lookup may take seconds. */
   anonymousMs: 60_000,
 } as const

@@ -179,15 +179,17 @@ export class Bucket {
       .catch(ignoreNotFound)
   }
 
-  /** Lists the multipart uploads in progress. */
-  async uploads(Prefix: string): Promise<Upload[]> {
+  /** Lists the multipart uploads in progress. MinIO adds those of other buckets, which cannot be aborted in this one. */
+  async uploads(prefix: string): Promise<Upload[]> {
+    // MinIO takes a prefix for a whole key.
+    const Prefix = this.#client.place.endpoint === undefined ? prefix : undefined
     const uploads: Upload[] = []
     for (let KeyMarker: string | undefined, UploadIdMarker: string | undefined; ;) {
-      const page = await this.#client.send(this.pathOf(Prefix), this.#options, (s3, how) =>
+      const page = await this.#client.send(this.pathOf(prefix), this.#options, (s3, how) =>
         s3.listMultipartUploads({ Bucket: this.#name, Prefix, KeyMarker, UploadIdMarker }, how),
       )
       for (const { Key = '', UploadId = '' } of page.Uploads ?? [])
-        uploads.push({ key: Key, uploadId: UploadId })
+        if (Key.startsWith(prefix)) uploads.push({ key: Key, uploadId: UploadId })
       if (page.IsTruncated !== true || page.NextUploadIdMarker === UploadIdMarker) return uploads
       KeyMarker = page.NextKeyMarker
       UploadIdMarker = page.NextUploadIdMarker

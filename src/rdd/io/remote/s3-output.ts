@@ -10,6 +10,7 @@ import { isS3Path, shownPath, type S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests } from './requests.ts'
 import { bucketOf, type Bucket, type S3Object, type Upload } from './s3-bucket.ts'
+import { claim, CLAIM, release } from './s3-claims.ts'
 import { S3Client } from './s3-client.ts'
 import { isFolderMarker } from './s3-matches.ts'
 import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
@@ -30,6 +31,8 @@ export interface S3Output {
   /** What follows `part-00000` in the names of its files. Absent where the user names them. */
   ending?: string
 }
+
+const CLAIMING_MODES: readonly SaveMode[] = ['errorIfExists', 'ignore']
 
 /** A directory in a bucket. */
 interface Place {
@@ -115,10 +118,14 @@ export async function commitOutput(
   const marker = prefix + SUCCESS_NAME
   if (await isOurs(marker)) return await sweep(output, staged)
   const keys = new Set(staged.map(({ key }) => key))
+  const isClaiming = CLAIMING_MODES.includes(mode)
+  const isRefused = isClaiming && !(await claim(bucket, prefix, id, options))
   // The names of appended part files are unique.
-  const found = mode === 'append' && output.ending !== undefined ? [] : await objectsAt(place)
+  const listed = mode === 'append' && output.ending !== undefined ? [] : await objectsAt(place)
+  const found = listed.filter(({ key }) => !isClaiming || !key.startsWith(prefix + CLAIM))
   const inTheWay = mode === 'overwrite' ? [] : found.filter(({ key }) => mode !== 'append' || keys.has(key))
   try {
+    if (isRefused) throw exists(path)
     await mapRequests(inTheWay, async ({ key }) => {
       if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
     })
@@ -132,21 +139,24 @@ export async function commitOutput(
   const replaced = mode === 'append' ? [] : found.filter(({ key }) => !keys.has(key))
   await mapRequests(replaced, ({ key }) => bucket.delete(key))
   const isSwept = await sweep(output, staged)
+  if (isClaiming) await release(bucket, prefix, id)
   await bucket.putEmpty(marker, id)
   return isSwept
 }
 
 /** After a refused commit. It leaves other uploads alone, because they may be those of the save that came first. */
-export async function discardStaged({ path, access }: S3Output, staged: readonly Upload[]): Promise<void> {
-  await abortUploads(placeOf(S3Client.of(access), path, {}).bucket, staged)
+export async function discardStaged(output: S3Output, staged: readonly Upload[]): Promise<void> {
+  const { bucket, prefix } = placeOf(S3Client.of(output.access), output.path, {})
+  await abortUploads(bucket, staged)
+  if (CLAIMING_MODES.includes(output.mode)) await release(bucket, prefix, output.id)
 }
 
 /** After a failed job. It never rejects. @returns false when uploads may remain */
 export async function abandonOutput(output: S3Output, staged: readonly Upload[] = []): Promise<boolean> {
   await sleep(REMOTE.abortAfterMs)
-  if (await sweep(output, staged)) return true
+  const isSwept = await sweep(output, staged)
   await discardStaged(output, staged).catch(() => undefined)
-  return false
+  return isSwept
 }
 
 /**

@@ -6,20 +6,9 @@ import type { Mesh } from '../../../../src/node/index.ts'
 import { shoal, type CommandResult } from '../../../support/cli/cli-process.ts'
 import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
 import { isFull } from '../../../support/test-mode.ts'
-import {
-  hasS3,
-  PROGRAM_KEYS,
-  serve,
-  setAwsVariables,
-  useS3,
-  withLimits,
-} from '../../../support/rdd/use-s3.ts'
+import { ROOT_KEYS as PEER_KEYS } from '../../../support/rdd/minio-server.ts'
+import { hasS3, serve, setAwsVariables, useS3, withLimits } from '../../../support/rdd/use-s3.ts'
 
-const PEER_KEYS = {
-  AWS_ACCESS_KEY_ID: 'PEERKEYID',
-  AWS_SECRET_ACCESS_KEY: 'peer-secret-51b0',
-  AWS_SESSION_TOKEN: undefined,
-}
 const NUMBERS = Array.from({ length: 2000 }, (_, n) => String(n))
 
 describe.runIf(hasS3)('S3 on a mesh', () => {
@@ -53,7 +42,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(await mesh.sql(`select count(*)::int as n from '${bucket}/a.csv'`).collect()).toEqual([
       { n: 2000 },
     ])
-    expect(signersOf(() => true)).toEqual([PROGRAM_KEYS.AWS_ACCESS_KEY_ID])
+    expect(signersOf(() => true)).toEqual([s3.programKeys.AWS_ACCESS_KEY_ID])
     s3.seen = []
     expect(await (await lines.detached().count()).result({ keep: true })).toBe(2000)
     expect(signersOf(() => true)).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
@@ -147,7 +136,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(s3.seen.filter(({ method, url }) => method === 'DELETE' && url.includes('uploadId'))).not.toEqual(
       [],
     )
-    expect(signersOf(() => true)).toEqual([PROGRAM_KEYS.AWS_ACCESS_KEY_ID])
+    expect(signersOf(() => true)).toEqual([s3.programKeys.AWS_ACCESS_KEY_ID])
     setAwsVariables({ ...s3.variables, ...PEER_KEYS })
     await cluster.heal()
     setAwsVariables(s3.variables)
@@ -169,7 +158,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     const files = readdirSync(cluster.directory, { recursive: true, withFileTypes: true }).filter(entry =>
       entry.isFile(),
     )
-    const secrets = [...Object.values(PROGRAM_KEYS), PEER_KEYS.AWS_SECRET_ACCESS_KEY, 'url-secret']
+    const secrets = [...Object.values(s3.programKeys), PEER_KEYS.AWS_SECRET_ACCESS_KEY, 'url-secret']
     const holding = (text: string): string[] =>
       files
         .map(({ parentPath, name }) => join(parentPath, name))

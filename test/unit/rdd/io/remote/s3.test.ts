@@ -4,7 +4,12 @@ import { promisify } from 'node:util'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
-import { commitOutput, newOutput, stagePartition } from '../../../../../src/rdd/io/remote/s3-output.ts'
+import {
+  abandonOutput,
+  commitOutput,
+  newOutput,
+  stagePartition,
+} from '../../../../../src/rdd/io/remote/s3-output.ts'
 import { commandEnvironment, QUICK_IMPORTS } from '../../../../support/cli/cli-process.ts'
 import {
   hasS3,
@@ -67,10 +72,11 @@ describe.runIf(hasS3)('S3', () => {
       ]
       const bucket = await s3.bucket({
         ...Object.fromEntries(keys.map(key => [key, key])),
-        d: '',
         'd/z/': '',
         'e/': '',
       })
+      // In AWS an empty object may stand for a directory. In MinIO it would hide the directory's objects.
+      s3.fault = ({ method, url }) => (method === 'HEAD' && url.endsWith('/d') ? 'empty' : undefined)
       await using mesh = createLocal({ files: { '/m.txt': 'mesh' } })
       const read = (path: string): Promise<string[]> => mesh.textFile(`${bucket}/${path}`).collect()
       const all = ['d/a/b.txt', 'd/a.txt', 'd/b c+ü&%.csv', 'd/z/y/w.txt']
@@ -291,13 +297,18 @@ describe.runIf(hasS3)('S3', () => {
     })
 
     test('errors show no credentials, and say when there are none', async () => {
-      const bucket = await s3.bucket()
-      await s3.direct.putObject({ Bucket: bucket.slice(5), Key: 'public', Body: 'open', ACL: 'public-read' })
+      const bucket = await s3.bucket({ public: 'open' })
+      const Resource = `arn:aws:s3:::${bucket.slice(5)}/public`
+      const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource }]
+      const Policy = JSON.stringify({ Version: '2012-10-17', Statement })
+      await s3.direct.putBucketPolicy({ Bucket: bucket.slice(5), Policy })
       await using mesh = createLocal()
       const failure = (path: string): Promise<string> => mesh.textFile(path).count().then(String, String)
       expect(await failure('s3://ID:se/cret@bucket/a')).toMatch(
         /^ShoalError: "s3:\/\/bucket\/a" is no valid path: credentials/,
       )
+      setAwsVariables({ ...s3.variables, AWS_SECRET_ACCESS_KEY: 'wrong-secret' })
+      expect(await failure(`${bucket}/a`)).toContain('403 SignatureDoesNotMatch')
       s3.fault = () => 'deny'
       expect(await failure(`${bucket}/a`)).toBe(
         `ShoalError: ${bucket}/a/: S3 answered 403 AccessDenied: Not for …`,
@@ -452,6 +463,105 @@ describe.runIf(hasS3)('S3', () => {
       expect(await s3.uploads(bucket)).toEqual([])
     })
 
+    describe('two saves to one new path', () => {
+      /** Holds the requests that match until there are two of them. */
+      function holdPair(isMeant: (request: Seen) => boolean): void {
+        const both = Promise.withResolvers<undefined>()
+        let count = 0
+        s3.fault = request => {
+          if (!isMeant(request)) return undefined
+          if (++count === 2) both.resolve(undefined)
+          return both.promise
+        }
+      }
+
+      /** Stages one file that is named like the save, and returns the commit. */
+      async function stage(path: string, id: string): Promise<() => Promise<boolean>> {
+        const output = { ...(await newOutput({ path, mode: 'errorIfExists', isNamed: true }, {})), id }
+        const staged = await stagePartition(output, 0, Readable.from([[{ file: id }]]), {})
+        return () => commitOutput(output, staged, {})
+      }
+
+      test.each(['errorIfExists', 'ignore'] as const)('in mode %s, exactly one writes', async mode => {
+        using _limits = withLimits({ claimPollMs: 10, claimPollsMax: Infinity })
+        const bucket = await s3.bucket()
+        await using first = createLocal()
+        await using second = createLocal()
+        // Both have found the directory empty when they first change it.
+        holdPair(({ method, url }) => /PUT|DELETE/.test(method) && !url.includes('uploadId'))
+        const ends = await Promise.all(
+          [first, second].map((mesh, n) =>
+            mesh
+              .parallelize([n, n], 2)
+              .saveAsTextFile(`${bucket}/out`, { mode })
+              .then(() => 'saved', String),
+          ),
+        )
+        const rows = await first.textFile(`${bucket}/out`).collect()
+        const winner = Number(rows[0])
+        expect(rows).toEqual([`${winner}`, `${winner}`])
+        expect(ends[winner]).toBe('saved')
+        expect(ends[1 - winner]).toMatch(mode === 'ignore' ? 'saved' : '/out exists already')
+        expect(
+          s3.seen.filter(({ method, url }) => method === 'POST' && url.includes('uploadId')),
+        ).toHaveLength(2)
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/part-00000', 'out/part-00001'])
+        expect(await s3.uploads(bucket)).toEqual([])
+      })
+
+      test.each([
+        ['a', 'b'],
+        ['b', 'a'],
+      ])('save %s is about to complete its uploads, so save %s is refused', async (early, late) => {
+        using _limits = withLimits({ claimPollMs: 0, claimPollsMax: 3 })
+        const bucket = await s3.bucket()
+        const commitEarly = await stage(`${bucket}/out`, early)
+        const commitLate = await stage(`${bucket}/out`, late)
+        let refusal: unknown
+        s3.fault = async ({ method, url }) => {
+          if (method === 'POST' && url.includes(`/out/${early}?`)) refusal = await commitLate().catch(String)
+          return undefined
+        }
+        await commitEarly()
+        expect(refusal).toContain('/out exists already')
+        expect((await s3.keys(bucket)).filter(key => !key.includes('/_'))).toEqual([`out/${early}`])
+      })
+
+      test('a path whose objects the server does not list is refused', async () => {
+        using _limits = withLimits({ claimPollMs: 0, claimPollsMax: 2 })
+        const bucket = await s3.bucket({ 'out/part-00000': 'first', out: '' })
+        await using mesh = createLocal()
+        await expect(mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`)).rejects.toThrow('exists already')
+        expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('first')
+      })
+
+      test('the claim of a killed program holds the path until an overwrite', async () => {
+        const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '' })
+        await using mesh = createLocal()
+        const rows = mesh.range(0, 1, 1, 1)
+        await expect(rows.saveAsTextFile(`${bucket}/out`)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+        await rows.saveAsTextFile(`${bucket}/out`, { mode: 'overwrite' })
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/part-00000'])
+      })
+    })
+
+    test('uploads of unknown attempts are aborted, but not those of other directories or buckets', async () => {
+      using _limits = withLimits({ abortAfterMs: 0 })
+      const [bucket, other] = [await s3.bucket(), await s3.bucket()]
+      const begin = (root: string, Key: string): Promise<unknown> =>
+        s3.direct.createMultipartUpload({ Bucket: root.slice(5), Key })
+      await begin(bucket, 'out/day=1/part-00007')
+      await begin(bucket, 'outside/part-00000')
+      await begin(other, 'out/part-00000')
+      const output = await newOutput(
+        { path: `${bucket}/out`, mode: 'errorIfExists', isNamed: true, ending: '' },
+        {},
+      )
+      expect(await abandonOutput(output)).toBe(true)
+      expect(await s3.uploads(bucket)).toEqual(['outside/part-00000'])
+      expect(await s3.uploads(other)).toEqual(['out/part-00000'])
+    })
+
     test('a save survives throttling and lost answers, and leaves no upload', async () => {
       using _limits = withLimits({ retryMs: 1 })
       const bucket = await s3.bucket()
@@ -473,7 +583,7 @@ describe.runIf(hasS3)('S3', () => {
         const staged = await stagePartition(output, 0, Readable.from([pieces]), {})
         s3.fault = ({ url }) => (url.includes('/out/b') ? 'deny' : undefined)
         await expect(commitOutput(output, staged, {})).rejects.toMatchObject({ code: 'REMOTE_FILE' })
-        expect(await s3.keys(bucket)).toEqual(['out/a'])
+        expect((await s3.keys(bucket)).filter(key => !key.includes('/_shoal-claim-'))).toEqual(['out/a'])
         s3.fault = () => undefined
         await commitOutput(output, staged, {})
         await commitOutput(output, staged, {})
