@@ -191,8 +191,8 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   ],
   'src/sql/delta': [
     { write: 'conflicts delta-types table-layout table-write transaction vacuum writer-features' },
-    { read: 'data-files delta-path parquet-source partition-values statistics vacuumed-files' },
-    { log: 'actions log-files schema snapshot table-files table-log' },
+    { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },
+    { log: 'actions history log-files schema snapshot table-files table-log' },
   ],
   'src/sql/duckdb': [
     {

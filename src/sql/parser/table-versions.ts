@@ -4,10 +4,11 @@ import { editedAgain, type Edit, type EditedText } from './source-text.ts'
 import { defaultAlias, opensTable } from './table-names.ts'
 import { argumentsAt, hasQuery, isSign, isWord, tokensOf, type Token } from './tokens.ts'
 
-/** `name AT (VERSION => sql)`. */
+/** `name AT (VERSION => sql)` or `name AT (TIMESTAMP => sql)`. */
 export interface TableVersion {
   name: string
   sql: string
+  isTime: boolean
 }
 
 /**
@@ -20,16 +21,14 @@ export function withNamedVersions(text: EditedText): EditedText & { versions: Ma
   const edits: Edit[] = []
   for (const [index, token] of tokens.entries()) {
     if (!isWord(token, 'at') || !isSign(tokens[index + 1], '(') || !isSign(tokens[index + 3], '=>')) continue
-    if (isWord(tokens[index + 2], 'timestamp'))
-      throw sqlRefused('AT (TIMESTAMP => …) is not supported: name a version, as in AT (VERSION => 3)')
     const table = tableBefore(tokens, index)
-    if (table === undefined || !isWord(tokens[index + 2], 'version')) continue
+    if (table === undefined || !isWord(tokens[index + 2], 'version', 'timestamp')) continue
     const { close } = argumentsAt(tokens, index + 1)
     if (hasQuery(tokens.slice(index + 2, close)))
       throw sqlRefused('the version of a table is a constant or a parameter, not a query')
     const key = `AT(…)${versions.size + 1}`
     const sql = text.sql.slice(tokens[index + 3]!.end, tokens[close]!.start)
-    versions.set(key, { name: table.value, sql })
+    versions.set(key, { name: table.value, sql, isTime: isWord(tokens[index + 2], 'timestamp') })
     const alias = table === tokens[index - 1] ? ` AS ${identifier(defaultAlias(table.value))}` : ''
     edits.push(
       { start: table.start, end: table.end, text: identifier(key) + alias },

@@ -5,6 +5,7 @@ import { unescapeGlob } from '../../base/glob.ts'
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { tableOrFiles } from '../delta/read/delta-path.ts'
+import { adviseCompaction } from '../delta/read/small-files.ts'
 import type { Database } from '../duckdb/database.ts'
 import { sqlInvalid, sqlRefused } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -33,6 +34,8 @@ export interface NamedFiles {
   format?: Scan['format'] | 'xlsx' | 'delta'
   /** The version of a Delta table. @default the latest */
   version?: number | undefined
+  /** Chooses the version by time instead. */
+  atMs?: number | undefined
   /** Reader options, as SQL. */
   options?: ReadonlyMap<string, string>
 }
@@ -61,7 +64,7 @@ const tableCache = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 
 /** Files as a table. All its uses read the same versions of them. @throws NOT_FOUND, BAD_CONTENT, SQL_INVALID, SQL_REFUSED */
 export async function filesSource(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
-  const { paths, format, version, options = new Map<string, string>() } = named
+  const { paths, format, version, atMs, options = new Map<string, string>() } = named
   const { resolver, signal } = lookup
   for (const path of paths) refuseScheme(path)
   const expected = format ?? formatByName(shownPath(paths[0] ?? ''))
@@ -71,13 +74,17 @@ export async function filesSource(named: NamedFiles, lookup: TableLookup): Promi
     if (cut === 'binary') directories = listingAhead(paths, resolver, { signal })
     return resolver.resolveFiles(paths, { signal, cut, isSampled: true })
   }
-  const mustBeTable = format === 'delta' || version !== undefined
+  const isLatest = version === undefined && atMs === undefined
+  const mustBeTable = format === 'delta' || !isLatest
+  const choice = { version, atMs, mustBeTable, signal, invalid: sqlInvalid }
   const found =
     mustBeTable || (cut === 'binary' && format !== 'xlsx')
-      ? await tableOrFiles(resolver, paths, { version, mustBeTable, signal, invalid: sqlInvalid }, resolve)
+      ? await tableOrFiles(resolver, paths, choice, resolve)
       : await resolve()
-  if (!Array.isArray(found))
-    return await deltaSource({ snapshot: found, isLatest: version === undefined, resolver }, options, lookup)
+  if (!Array.isArray(found)) {
+    if (isLatest) adviseCompaction(resolver, found, lookup.warn)
+    return await deltaSource({ snapshot: found, isLatest, resolver }, options, lookup)
+  }
   const plain = { paths, options, ...(format !== undefined && format !== 'delta' && { format }) }
   const relation = await storedTable(found, plain, directories, lookup)
   return { columns: async () => relation.columns, relation: async () => ({ relation, steps: [] }) }

@@ -136,7 +136,8 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
   }
 }
 
-function parseColumn(cursor: Cursor): ColumnDefinition {
+/** `name type [NOT NULL]`. The type may be empty. */
+export function parseColumn(cursor: Cursor): ColumnDefinition {
   const { position } = cursor
   const refuseClause = (words: readonly string[]): void => {
     if (!isWord(cursor.next, ...words)) return
@@ -161,7 +162,7 @@ function renamedQuery(script: Script, tokens: Tokens, names: readonly string[] |
 }
 
 /** A query without rows, so that DuckDB parses the types, and its errors point at them. */
-function emptyQuery(script: Script, columns: readonly ColumnDefinition[]): EditedText {
+export function emptyQuery(script: Script, columns: readonly ColumnDefinition[]): EditedText {
   const tokens = columns.flatMap(({ type }) => type)
   const edits = columns.map(({ name, type }, index): Edit => {
     const { end } = replacing(type, '')

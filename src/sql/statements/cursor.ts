@@ -69,6 +69,14 @@ export class Cursor {
     return name
   }
 
+  /** Digits, or a parameter with such a value. */
+  wholeNumber(what: string): number {
+    const text = this.next && this.script.settingOf(this.next)
+    if (text === undefined || !/^\d{1,15}$/.test(text)) throw this.expected(what)
+    this.#at++
+    return Number(text)
+  }
+
   /** The tokens between the parentheses that come next, if any do. */
   parenthesized(): Tokens | undefined {
     if (!isSign(this.next, '(')) return undefined

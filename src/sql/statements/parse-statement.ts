@@ -3,20 +3,26 @@ import { literal, literalList } from '../duckdb/sql-text.ts'
 import { findStored, tablePath } from '../sources/catalog/catalog.ts'
 import { isPathName } from '../parser/table-names.ts'
 import { isSign, isWord } from '../parser/tokens.ts'
+import { parseAlter } from './alter.ts'
 import { parseCopy } from './copy.ts'
 import { parseCreate } from './create.ts'
 import type { Cursor } from './cursor.ts'
 import { parseInsert } from './insert.ts'
+import { parseOptimize } from './optimize.ts'
 import { parseDrop, parseVacuum } from './removals.ts'
 import { RowChange } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
 import type { ParsedStatement, Session } from './session.ts'
+import { parseHistory, parseRestore } from './versions.ts'
 
 const PARSERS = new Map([
   ['create', parseCreate],
+  ['alter', parseAlter],
   ['copy', parseCopy],
   ['drop', parseDrop],
   ['vacuum', parseVacuum],
+  ['optimize', parseOptimize],
+  ['restore', parseRestore],
   ['explain', parseExplain],
   ['describe', parseDescribe],
   ['desc', parseDescribe],
@@ -25,14 +31,13 @@ const ROW_CHANGES = ['update', 'delete', 'merge', 'truncate']
 /** Unsupported statements by their first keyword, with the reason. */
 const REFUSALS = [
   ['begin start commit end rollback abort', 'each statement commits on its own'],
-  ['alter', 'CREATE OR REPLACE TABLE … AS SELECT changes the columns of a table'],
   ['set reset pragma', 'the time zone is the only setting, and it is an option'],
   ['install load force', 'extensions are never loaded'],
   ['attach detach use import export checkpoint', 'the mesh is the only database'],
   ['prepare execute deallocate', 'parameters take their values from an option'],
   [
     'call analyze comment grant revoke',
-    'the statements are CREATE, INSERT, COPY, DROP, VACUUM, EXPLAIN and queries',
+    'the statements are CREATE, ALTER, INSERT, COPY, DROP, OPTIMIZE, RESTORE, VACUUM, EXPLAIN and queries',
   ],
 ] as const
 
@@ -84,6 +89,9 @@ function parseExplain(cursor: Cursor): ParsedStatement {
 /** DuckDB knows only names and types. For a stored table, this adds NOT NULL and the partition columns. */
 function parseDescribe(cursor: Cursor): ParsedStatement {
   const { script, rest: tokens } = cursor
+  // Without a name after it, HISTORY is itself the name of a table.
+  if (isWord(tokens[1], 'history') && tokens[2] !== undefined && tokens[2].kind !== 'sign')
+    return parseHistory(cursor.over(tokens.slice(1)))
   const plain = parseQuery(cursor)
   const [table, more] = tokens.slice(isWord(tokens[1], 'table') ? 2 : 1)
   const name = table === undefined || more !== undefined ? undefined : script.stringOf(table)

@@ -79,10 +79,11 @@ class ScriptRun<Query extends ScriptQuery> {
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, ...report } = await withReruns(() => statement.run(this.#session), {
+        const { rows, values, ...report } = await withReruns(() => statement.run(this.#session), {
           signal: this.#host.signal,
         })
-        const bound = rows && (await this.#withQuery(rows, query => query.columns().then(() => query)))
+        const bound =
+          rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
         await this.#host.onResult(
           { command: statement.command, ...report },
           bound,
@@ -107,7 +108,7 @@ class ScriptRun<Query extends ScriptQuery> {
   }
 
   #withQuery<T>(text: EditedText, use: (query: Query) => Promise<T>, binding?: Binding): Promise<T> {
-    const values = Object.fromEntries(this.#script.valuesIn(text.sql))
+    const values = binding?.values ?? Object.fromEntries(this.#script.valuesIn(text.sql))
     const origin = { statement: this.#statement, ...binding }
     return this.#inText(text, () => use(this.#host.query(text.sql, values, origin)))
   }

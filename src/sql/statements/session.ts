@@ -18,6 +18,9 @@ export type StatementCommand =
   | 'DROP TABLE'
   | 'DROP VIEW'
   | 'VACUUM'
+  | 'ALTER TABLE'
+  | 'OPTIMIZE'
+  | 'RESTORE'
 
 /** The outcome of a statement. */
 export interface StatementReport {
@@ -52,7 +55,7 @@ export interface Session extends WriteContext {
   withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, binding?: Binding): Promise<T>
 }
 
-export interface Outcome extends Omit<StatementReport, 'command'> {
+export interface Outcome extends Omit<StatementReport, 'command'>, Pick<Binding, 'values'> {
   /** The query that gives its rows. */
   rows?: EditedText
 }

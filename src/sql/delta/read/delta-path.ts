@@ -4,6 +4,7 @@ import { isPattern, unescapeGlob } from '../../../base/glob.ts'
 import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { shownPath } from '../../../rdd/plan/remote-access.ts'
+import { historyOf, versionAt } from '../log/history.ts'
 import { LOG_FOLDER } from '../log/log-files.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
@@ -24,6 +25,8 @@ export async function isDeltaTable(
 export interface TableChoice extends AbortOptions {
   /** @default the latest */
   version?: number | undefined
+  /** Chooses the version by time instead. */
+  atMs?: number | undefined
   /** Fail unless the path is a Delta table. Implied by `version`. */
   mustBeTable?: boolean
   /** Creates the error for paths that cannot be read as requested. */
@@ -38,13 +41,16 @@ export interface TableChoice extends AbortOptions {
 export async function tableOrFiles(
   resolver: FileResolver,
   paths: readonly string[],
-  { version, mustBeTable = version !== undefined, invalid, signal }: TableChoice,
+  { version, atMs, mustBeTable = version !== undefined, invalid, signal }: TableChoice,
   resolve: () => Promise<FoundFile[]>,
 ): Promise<Snapshot | FoundFile[]> {
   const literals = paths.filter(path => !isPattern(path)).map(unescapeGlob)
   const only = paths.length === 1 ? literals[0] : undefined
   const load = async (path: string): Promise<Snapshot> => {
-    const snapshot = await loadSnapshot(resolver, path, { signal, version })
+    const table = path.replace(/\/+$/, '')
+    const wanted =
+      atMs === undefined ? version : versionAt(table, await historyOf(resolver, table, { signal }), atMs)
+    const snapshot = await loadSnapshot(resolver, table, { signal, version: wanted })
     if (snapshot === undefined) throw badContent(path, `its ${LOG_FOLDER} has no commit`)
     return snapshot
   }
@@ -52,7 +58,7 @@ export async function tableOrFiles(
   if (isCheckedFirst && (await isDeltaTable(resolver, only, { signal }))) return await load(only)
   const found = await resolve()
   if (mustBeTable) {
-    const needs = version === undefined ? '' : ', so it has no versions'
+    const needs = (version ?? atMs) === undefined ? '' : ', so it has no versions'
     throw invalid(`${paths.map(shownPath).join(', ')} is not the directory of a Delta table${needs}`)
   }
   const files = new Set(found.map(({ path }) => path))

@@ -2,6 +2,7 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, identifier, literal, literalList } from '../../duckdb/sql-text.ts'
 import { parseSqlType, withLists, type SqlType } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, type DeltaType, type Field } from '../log/schema.ts'
+import { typesIn } from './delta-types.ts'
 import { jsonValue } from './json-value.ts'
 
 /**
@@ -23,6 +24,8 @@ interface Target {
   nullable: boolean
   /** The number of enclosing lambdas, used to make parameter names unique. */
   depth: number
+  /** How each string in `type` was declared, in the order of `typesIn`: `string`, `varchar(3)` or `char(3)`. */
+  strings: readonly string[]
 }
 
 type Nested = Exclude<DeltaType, string>
@@ -31,12 +34,17 @@ const TEXT = parseSqlType('VARCHAR')
 /** A part of a JSON value. Unlike a JSON column, its strings lose their quotes when they become text. */
 const JSON_PART: SqlType = { kind: 'scalar', text: 'a part of JSON' }
 const SHOWN_CHARACTERS_MAX = 80
+/** The metadata key under which Spark keeps a declared type with lengths, such as `array<varchar(3)>`. */
+const DECLARED_TYPE = '__CHAR_VARCHAR_TYPE_STRING'
+const DECLARED_STRINGS = /(?<=^|[<,:] ?)(?:string(?: collate \w+)?|(?:var)?char\(\d+\))(?=$|[,>])/g
 /** The relative error allowed when casting a float to a decimal: a few ULPs. */
 const TOLERANCES: Record<string, number> = { FLOAT: 2e-7, DOUBLE: 2e-15 }
 
 /** @throws SQL_INVALID where no value could fit */
 export function checkedCast(value: string, type: string, field: Field): string {
-  return `(${castValue(withLists(value, type), { ...field, depth: 0 })})::${duckTypeOf(field.type)}`
+  const declared = field.metadata[DECLARED_TYPE]
+  const strings = typeof declared === 'string' ? (declared.match(DECLARED_STRINGS) ?? []) : []
+  return `(${castValue(withLists(value, type), { ...field, depth: 0, strings })})::${duckTypeOf(field.type)}`
 }
 
 /** SQL that fails the task. @param value Appears in the message before the reason. */
@@ -49,11 +57,20 @@ export function castFailure(name: string, type: DeltaType, value: string, reason
 function castValue(given: Source, target: Target): string {
   const { name, type, nullable } = target
   const source = fromJson(given, type)
-  const result =
-    typeof type === 'string' ? castScalar(source, target, type) : castNested(source, target, type)
+  const cast = typeof type === 'string' ? castScalar(source, target, type) : castNested(source, target, type)
+  const result = type === 'string' ? withDeclaredLength(cast, target) : cast
   if (nullable) return result
   const failure = literal(`column "${name}" is NOT NULL, and a row has no value for it`)
   return `CASE WHEN ${source.value} IS NULL THEN error(${failure}) ELSE ${result} END`
+}
+
+/** As in Spark, excess trailing spaces are dropped, and `char(n)` is padded. */
+function withDeclaredLength(text: string, { name, strings: [declared = ''] }: Target): string {
+  const [, kind, length] = /^(\w+)\((\d+)\)$/.exec(declared) ?? []
+  if (length === undefined) return text
+  const failure = castFailure(name, 'string', `(${text})`, `is too long for its declared type ${declared}`)
+  const fitted = kind === 'char' ? `rpad(${text}, ${length}, ' ')` : `left(${text}, ${length})`
+  return `CASE WHEN length(rtrim(${text}, ' ')) > ${length} THEN ${failure} ELSE ${fitted} END`
 }
 
 /** JSON's null becomes NULL, and its scalars are read as text. */
@@ -154,8 +171,13 @@ function castNested(source: Source, target: Target, to: Nested): string {
     return checked(source, target, `${opened.value} IS NOT NULL`, castNested(opened, target, to))
   }
   const item = `__v${target.depth}`
-  const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string =>
-    castValue(part, { name: target.name + name, type: partType, nullable, depth: target.depth + 1 })
+  const depth = target.depth + 1
+  // The parts are cast in the order of their types, and each takes its own strings.
+  const remaining = [...target.strings]
+  const inner = (part: Source, name: string, partType: DeltaType, nullable: boolean): string => {
+    const strings = remaining.splice(0, typesIn(partType).filter(each => each === 'string').length)
+    return castValue(part, { name: target.name + name, type: partType, nullable, depth, strings })
+  }
   if (type.kind === 'list' && to.type === 'array') {
     const each = inner({ value: item, type: type.item }, '[]', to.elementType, to.containsNull)
     return each === item ? value : `list_transform(${value}, lambda ${item}: ${each})`

@@ -120,7 +120,11 @@ async function ownerOf(
   if (actions.some(action => commitInfo.safeParse(action.commitInfo).data?.txnId === id)) return 'ours'
   // A missing commit proves nothing if the table was replaced: it may be in the trash with the old table.
   const latest = await loadSnapshot(files, path, options)
-  return latest !== undefined && latest.metadata.id === readSet?.snapshot.metadata.id ? 'not ours' : 'unknown'
+  if (latest === undefined || latest.metadata.id !== readSet?.snapshot.metadata.id) return 'unknown'
+  // Nor does it if VACUUM has removed it from the log.
+  if (content === undefined && version < (latest.checkpointVersion ?? 0))
+    throw new ShoalError('NOT_FOUND', { path: file }, `${file} has expired`)
+  return 'not ours'
 }
 
 function versionOf(path: string, outcome: CommitOutcome): number | undefined {

@@ -3,11 +3,12 @@ import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import { actionsOf } from '../log/actions.ts'
-import { commitName, listingOf, LOG_FOLDER } from '../log/log-files.ts'
+import { commitInfoOf } from '../log/history.ts'
+import { checkpointAt, commitName, listingOf, LOG_FOLDER, paddedVersion } from '../log/log-files.ts'
 import { LogReplay, pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
-import { DAY_MS, RETENTION_PROPERTY, retentionMs } from './retention.ts'
+import { DAY_MS, logRetentionMs, RETENTION_PROPERTY, retentionMs } from './retention.ts'
 import { DATA_FOLDER, PENDING_COMMIT } from './staged-write.ts'
 import { noTable } from './table-write.ts'
 import { checkWriterProtocol } from './writer-features.ts'
@@ -26,7 +27,7 @@ interface Found extends StoreEntry {
 
 /**
  * Moves the files that no recent version needs to the trash, where running tasks can still read them. An untracked file
- * may belong to an unfinished write, so it is retained for at least a day.
+ * may belong to an unfinished write, so it is retained for at least a day. Expired log files go to the trash too.
  * @returns the number and size of the removed files
  * @throws NOT_FOUND if there is no table
  */
@@ -82,9 +83,39 @@ export async function vacuum(
     ({ path, isDirectory }) => isDirectory && DATA_FOLDER.test(path) && !inUse.has(path),
   )
   const single = garbage.filter(({ path }) => writeFolderOf(path) === '' || inUse.has(writeFolderOf(path)))
+  const expired = await expiredLogFiles(files, before, unfinished, expiredMs, options)
   if (!dryRun)
-    await inBatches([...folders, ...single], ({ path }) => store.remove(`${root}/${path}`, options))
-  return { files: garbage.length, bytes: garbage.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) }
+    await inBatches([...folders, ...single, ...expired], ({ path }) =>
+      store.remove(`${root}/${path}`, options),
+    )
+  const removed = [...garbage, ...expired]
+  return { files: removed.length, bytes: removed.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) }
+}
+
+/**
+ * The log files before the newest checkpoint that is older than both `sinceMs` and the log's retention, oldest first.
+ * @param snapshot Loaded before the `pending` commits were listed, so other writes commit after its version.
+ */
+async function expiredLogFiles(
+  files: FileResolver,
+  snapshot: Snapshot,
+  pending: readonly Found[],
+  sinceMs: number,
+  options: AbortOptions,
+): Promise<Found[]> {
+  const expiredMs = Math.min(sinceMs, Date.now() - logRetentionMs(snapshot))
+  const entries = await files.store.list(`${snapshot.path}/${LOG_FOLDER}`, options)
+  const old = listingOf(entries.filter(({ modifiedMs }) => modifiedMs <= expiredMs).map(({ name }) => name))
+  // A delayed write could take the name of a removed commit, and would be acknowledged but never read.
+  const readVersions = await inBatches(pending, async ({ path }) => {
+    const content = await files.store.read(`${snapshot.path}/${path}`, options)
+    return content === undefined ? Infinity : (commitInfoOf(actionsOf(path, content)).readVersion ?? 0)
+  })
+  const version = checkpointAt(old, Math.min(snapshot.version, ...readVersions)) ?? 0
+  const expired = entries.filter(({ name }) => /^\d{20}\./.test(name) && name < paddedVersion(version))
+  // This fails for a damaged checkpoint, which only the earlier commits could replace.
+  if (expired.length > 0) await loadSnapshot(files, snapshot.path, { ...options, version })
+  return expired.map(entry => ({ ...entry, path: `${LOG_FOLDER}/${entry.name}` }))
 }
 
 /** A checkpoint drops the tombstones that are older than the table's own retention, but the commits still have them. */

@@ -17,11 +17,14 @@ import {
   namePosition,
   outerTables,
 } from '../../parser/table-names.ts'
+import type { TableVersion } from '../../parser/table-versions.ts'
 import { copied } from '../../parser/tree.ts'
 import { View } from './views.ts'
 
 /** Paths of the mesh, datasets and other queries, by folded name. */
 export type TableNames = ReadonlyMap<string, string | TableSource>
+
+type VersionChoice = Pick<NamedFiles, 'version' | 'atMs'>
 
 /** Views that one view may expand to, and how deeply they may nest. */
 const VIEWS = { countMax: 1_000, depthMax: 32 } as const
@@ -119,7 +122,7 @@ export class NamedTables {
     if (pinned !== undefined) return await pinned(lookup)
     const at = statement.versions.get(given)
     const name = at?.name ?? given
-    const version = at && { version: await versionOf(at.sql, lookup) }
+    const version = at && (await versionOf(at, lookup))
     const registered = this.#names.get(folded(name))
     if (registered !== undefined && this.#views.length > 0)
       throw sqlRefused(`a view is stored for all connections, so it cannot read the registered name ${name}`)
@@ -148,7 +151,7 @@ export class NamedTables {
 
   async #stored(
     name: string,
-    at: { version: number } | undefined,
+    at: VersionChoice | undefined,
     lookup: TableLookup,
   ): Promise<TableSource | undefined> {
     const views = [...this.#views, folded(name)]
@@ -173,13 +176,13 @@ export class NamedTables {
 
   async #files(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
     const { meshOnly, files } = this.#shared
-    const { paths, format, options = [], version } = named
+    const { paths, format, options = [], version, atMs } = named
     for (const path of paths) {
       if (meshOnly) checkInMesh(path)
       if (this.#views.length > 0 && isLocal(path))
         throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
     }
-    const key = JSON.stringify([paths, format, [...options], version])
+    const key = JSON.stringify([paths, format, [...options], version, atMs])
     try {
       return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
     } catch (error) {
@@ -218,10 +221,13 @@ function firstOf(found: Map<string, TableSource>, key: string, source: TableSour
   return found.get(key)!
 }
 
-async function versionOf(sql: string, { database }: TableLookup): Promise<number> {
-  const [row] = await database.rows<[string | null]>(`SELECT (${sql}\n)::VARCHAR`)
+async function versionOf({ sql, isTime }: TableVersion, { database }: TableLookup): Promise<VersionChoice> {
+  const value = isTime ? `epoch_ms((${sql}\n)::TIMESTAMPTZ)` : `(${sql}\n)`
+  const [row] = await database.rows<[string | null]>(`SELECT ${value}::VARCHAR`)
   const [text] = row!
-  if (text !== null && /^\d{1,15}$/.test(text)) return Number(text)
+  if (isTime && text === null) throw sqlInvalid('the timestamp of a version cannot be NULL or infinite')
+  if (isTime) return { atMs: Number(text) }
+  if (text !== null && /^\d{1,15}$/.test(text)) return { version: Number(text) }
   throw sqlInvalid(`the version of a table is a whole number from 0 on, not ${text ?? 'NULL'}`)
 }
 

@@ -3,11 +3,15 @@ import { literal } from '../../duckdb/sql-text.ts'
 import type { SharedLookup } from '../../sources/catalog/named-tables.ts'
 import { deltaSource } from '../../sources/delta/delta-source.ts'
 
-/** How the names of a query are resolved. */
+/** How a query of a statement is bound and planned. */
 export interface Binding {
   /** The query is to be stored as the view of this name. */
   view?: string | undefined
   pins?: Pins | undefined
+  /** Overrides the number of tasks per step. */
+  parts?: number
+  /** The parameters of a generated query. @default those of the script */
+  values?: Record<string, string | number | null> | undefined
 }
 
 /** Makes all queries of a statement see the same versions of tables, and the same time. */

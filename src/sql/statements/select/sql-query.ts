@@ -68,14 +68,14 @@ export class SqlQuery implements ComputedSource {
     text: string,
     options: QueryOptions,
     names: TableNames | NamedTables,
-    { store, view, pins, ...context }: QueryContext,
+    { store, view, pins, parts, values: _values, ...context }: QueryContext,
   ) {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
     checkOptions(options)
     const parameters = parametersOf(options)
     const { timeZone = 'UTC', meshOnly = false } = options
-    const tuning = { ...TUNING, ...options.tuning }
+    const tuning = { ...TUNING, ...options.tuning, ...(parts !== undefined && { parts }) }
     const settings = {
       ...plainSettings(),
       values: encodeRows([...parameters]),

@@ -37,7 +37,8 @@ export function lastStatement(script: string): string {
 export function mayWrite(script: string): boolean {
   return tokensOf(script).some(
     (token, at, all) =>
-      (at === 0 || isSign(all[at - 1], ';')) && isWord(token, 'create', 'insert', 'copy', 'drop', 'vacuum'),
+      (at === 0 || isSign(all[at - 1], ';')) &&
+      isWord(token, 'create', 'insert', 'copy', 'drop', 'vacuum', 'alter', 'optimize', 'restore'),
   )
 }
 
