@@ -28,6 +28,7 @@ import { restore } from './failures/restore.ts'
 import { deltaLog } from './sql/delta-log.ts'
 import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
+import { rowChange, tableMaintenance } from './sql/table-changes.ts'
 import { survival } from './failures/survival.ts'
 import { tables, tablesFirstRun, tablesSurvival, type TablesOptions } from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
@@ -75,6 +76,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   placement,
   records,
   restore,
+  'row-change': rowChange,
   saves,
   scale,
   'three-peers': threePeers,
@@ -85,6 +87,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'small-jobs': smallJobs,
   'sql-memory': sqlMemory,
   survival,
+  'table-maintenance': tableMaintenance,
   tables,
   'tables-first-run': tablesFirstRun,
   'tables-survival': tablesSurvival,

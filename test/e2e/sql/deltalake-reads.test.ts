@@ -148,4 +148,20 @@ table = DeltaTable(sys.argv[1])
 print(rows(table)['id'].to_pylist(), rows(table, 'id > 4')['id'].to_pylist(), table.transaction_version('a'), len(list(table.history())))`
     expect(await python(reading, `${folder.path}/second`)).toBe('[2, 4, 5, 6] [5, 6] 99 2\n')
   })
+
+  test('reads added columns, merged files, a restored version and their history', async () => {
+    await using folder = await tempFolder('delta')
+    const mesh = createLocal()
+    await mesh.execute(`create table '/t' partitioned by (p) as select 1 id, 'a' p; insert into '/t' values (2, 'a');
+      alter table '/t' add column ts timestamp; insert into '/t' values (3, 'a', '2020-01-01'); optimize '/t';
+      create or replace table '/t' as select 9 id; restore table '/t' to version as of 4; vacuum '/t' retain 0 hours`)
+    copyOut(mesh.files, '/t', folder.path)
+    const reading = `${HEAD}
+table = DeltaTable(sys.argv[1])
+found = rows(table)
+print(found['id'].to_pylist(), found['ts'].null_count, len(table.file_uris()), [each['operation'] for each in table.history(5)])`
+    expect(await python(reading, folder.path)).toBe(
+      `[1, 2, 3] 2 1 ['RESTORE', 'WRITE', 'OPTIMIZE', 'WRITE', 'ADD COLUMNS']\n`,
+    )
+  })
 })

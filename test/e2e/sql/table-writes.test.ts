@@ -108,4 +108,18 @@ describe.runIf(isFull)('writes to tables on a mesh', () => {
     await mesh.fs.rm(live.path, { recursive: true })
     await expect(mesh.table('gone').collect()).rejects.toThrow('is missing')
   })
+
+  test('OPTIMIZE runs beside appends, and earlier versions stay readable by their time', async () => {
+    await mesh.execute('create table busy as select 0 id; insert into busy values (1)')
+    const appends = [2, 3, 4].map(id => mesh.execute('insert into busy values ($1)', { values: [id] }))
+    await Promise.all([mesh.execute('optimize busy'), ...appends])
+    await mesh.execute('alter table busy add note text; optimize busy')
+    const summary = `select count(distinct f)::int files, sum(id)::int total from delta_scan('/tables/busy', filename = 'f')`
+    expect(await mesh.sql(summary).first()).toEqual({ files: 1, total: 10 })
+    const history = await (await mesh.execute('describe history busy')).table.collect()
+    const first = mesh.sql('from busy at (timestamp => $1)', { values: [history.at(-1).timestamp] })
+    expect(await first.collect()).toEqual([{ id: 0 }])
+    await mesh.execute('restore table busy to version as of 0')
+    expect(await mesh.table('busy').collect()).toEqual([{ id: 0 }])
+  })
 })
