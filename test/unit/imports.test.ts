@@ -167,7 +167,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     {
       csv: 'csv-files csv-options csv-reader csv-text',
       parquet:
-        'file-types parquet-bytes parquet-reader parquet-values table-rows typed-folder writer/index writer/row-group',
+        'deleted-rows file-types parquet-bytes parquet-reader parquet-values stored-names table-rows typed-folder writer/index writer/row-group',
     },
     { schema: '*' },
   ],
@@ -192,7 +192,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/sql/delta': [
     { write: 'conflicts delta-types table-layout table-write transaction vacuum writer-features' },
     { read: 'data-files delta-path parquet-source partition-values small-files statistics vacuumed-files' },
-    { log: 'actions history log-files schema snapshot table-files table-log' },
+    { log: 'actions deletion-vectors history log-files schema snapshot table-files table-log' },
   ],
   'src/sql/duckdb': [
     {

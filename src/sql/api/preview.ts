@@ -130,7 +130,7 @@ function firstPieces(table: StoredTable): Piece[] {
   let bytes = 0
   for (const piece of startingPieces(table)) {
     taken.push(piece)
-    rows += piece.rows ?? 0
+    if (table.scan.files[piece.file]!.deletionVector === undefined) rows += piece.rows ?? 0
     bytes += piece.end - piece.start
     if (rows > ROWS || bytes >= PIECES.bytes || taken.length === PIECES.count) break
   }
@@ -163,11 +163,12 @@ function hostOf(
         bytes: (start: number, end: number) =>
           resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
       }
+      if (format === 'parquet') return stored
       // A JSON document (reading 1) cannot be truncated, and small files are concatenated from their stored bytes.
       const { reading } = files.find(({ path }) => path === file.path)!
       const isDocument = format === 'json' && reading === 1
       const isJoined = files.length > 1 && sizeBytes <= JOINED.fileBytes
-      if (format === 'parquet' || isDocument || isJoined) return stored
+      if (isDocument || isJoined) return stored
       // An error's line number includes the lines of the empty range before the piece.
       return {
         ...stored,

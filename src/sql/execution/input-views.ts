@@ -11,9 +11,11 @@ import {
   type Scan,
   type ScannedRange,
 } from '../../rdd/plan/fragment.ts'
+import { storedNames } from '../../rdd/io/formats/parquet/stored-names.ts'
 import { decodedColumn } from '../duckdb/exchange-types.ts'
 import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
 import type { Database } from '../duckdb/database.ts'
+import { shadowsVirtualColumns, withDeletedRows } from '../sources/files/deletion-filter.ts'
 import { fileError } from '../sources/files/file-errors.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { isSmall, stageJoined, type Staged, type Stager } from '../sources/files/joined-files.ts'
@@ -23,7 +25,7 @@ import { unknownKey } from '../sources/json/json-keys.ts'
 import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
 import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
 import { DuckError } from '../duckdb/sql-errors.ts'
-import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
+import { identifier, noRows, reader } from '../duckdb/sql-text.ts'
 import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
 import { SchemaAdapter } from '../sources/delta/schema-adapter.ts'
 
@@ -116,10 +118,11 @@ export class InputViews {
     const stored = columns.filter(({ name }) => !scan.constants.includes(name))
     const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
     const unsure: Staged[] = []
-    const schema = scan.table && new SchemaAdapter(this.#database, stored)
+    const schema = scan.table && new SchemaAdapter(this.#database, stored, scan.mapping)
     const own = ofPart(ranges, this.#host.partition)
     // One strict reader per kind suffices to fail on an open quote. One overall would not: filters may skip a kind.
     const failing = new Set<string>()
+    const hasVectors = own.some(({ file }) => scan.files[file]!.deletionVector !== undefined)
     let followsPlain = false
     for (const { kind, group } of groupsOf(scan, own, columns)) {
       const { where, file: first } = group[0]!
@@ -128,8 +131,7 @@ export class InputViews {
       for (const staging of await this.#stage(group, scan, wanted)) {
         const fitted = await schema?.adapt(staging)
         const names = fitted?.names ?? reading.names
-        // A column of this name shadows the virtual column that identifies a reader's files.
-        const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
+        const isAlone = (scan.constants.length > 0 || hasVectors) && shadowsVirtualColumns(names)
         if (reading.mayHaveMore === true) unsure.push(staging)
         // Pre-checking one small file's numbers costs more than checking them in SQL, but far less than an extra
         // reader.
@@ -151,7 +153,7 @@ export class InputViews {
             where,
             scan: new CheckedScan(scan, plain ?? reading, options, columns, fitted?.values),
           })
-        runs.at(-1)!.scan.files.push(staging)
+        runs.at(-1)!.scan.files.push(await withDeletedRows(staging))
       }
     }
     // All readings of JSON have the same names.
@@ -178,6 +180,7 @@ export class InputViews {
       encoding,
       files.length > 1 ? [reading, first.file.constants] : [reading.quoting, reading.footerLines],
       [...wanted],
+      scan.mapping,
     ])
     const known = this.staged.get(key)
     if (known !== undefined) return files.length > 1 ? known : [{ ...known[0]!, file: first.file }]
@@ -191,7 +194,11 @@ export class InputViews {
         }
         const footer = await footerOf(staging)
         const names = scan.table === undefined ? reading.names : footer.names()
-        const columns = names.flatMap((name, at) => (wanted.has(name.toLowerCase()) ? [at] : []))
+        const storedName = scan.mapping && storedNames(staging.file.path, footer.elements(), scan.mapping)
+        const read = new Set(
+          Array.from(wanted, name => (storedName ? storedName([name], names) : name)?.toLowerCase()),
+        )
+        const columns = names.flatMap((name, at) => (read.has(name.toLowerCase()) ? [at] : []))
         await stageParquet(staging, footer, new Set(columns))
         return { ...staging, footer }
       },
@@ -234,12 +241,12 @@ export class InputViews {
     this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
   }
 
-  /** The lower-case names of the columns that any input reads from these files. */
+  /** The names of the columns that any input reads from these files. */
   #wantedOf({ files }: Scan): Set<string> {
     const same = this.#inputs.filter(
       ({ source }) => source.kind === 'files' && source.scan.files[0]?.path === files[0]?.path,
     )
-    return new Set(same.flatMap(({ columns }) => columns.map(({ name }) => name.toLowerCase())))
+    return new Set(same.flatMap(({ columns }) => columns.map(({ name }) => name)))
   }
 }
 

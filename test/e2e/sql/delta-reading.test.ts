@@ -8,6 +8,7 @@ import { copyOut } from '../../support/sql/deltalake.ts'
 import { Duck } from '../../support/sql/duckdb.ts'
 import { bytesOf } from '../../support/file-bytes.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
+import { comparable, expectedRows, sparkFiles } from '../../support/sql/spark-tables.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 import { hasS3, useS3, withLimits } from '../../support/rdd/use-s3.ts'
@@ -63,6 +64,20 @@ test('a Delta table of large and small files is read in the mesh and on this mac
   for (const path of [`file:${folder}`, pathToFileURL(folder).href]) {
     expect(await days(`'${path}'`)).toEqual([first])
     expect(await mesh.parquet(path).first()).toEqual({ id: 0, day: 'a b' })
+  }
+})
+
+test('peers apply the deletion vector of a file of several blocks, and map columns', async () => {
+  const files = sparkFiles()
+  const mesh = await cluster().connectWith({ onWarning: text => expect.fail(text) })
+  const lake = own('/spark')
+  for (const name of ['vectors-row-groups', 'mapping-id']) {
+    for (const [path, content] of Object.entries(files))
+      if (path.startsWith(`/tables/${name}/`))
+        await mesh.fs.put(lake + path, bytesOf(content), { parents: true, partitionBytes: 16_384 })
+    const table = `${lake}/tables/${name}`
+    for (const rows of [mesh.parquet(table), mesh.sql(`from '${table}'`, { tuning: WAYS['in place'] })])
+      expect(comparable(await rows.collect())).toEqual(expectedRows(files, `${name}.0.jsonl`))
   }
 })
 

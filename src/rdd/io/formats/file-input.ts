@@ -17,6 +17,8 @@ export interface FileInput {
   bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined>
   /** Reads bytes [start, end) in one piece, and charges them to the task. */
   gather(start: number, end: number): Promise<Uint8Array<ArrayBuffer>>
+  /** Another file that the plan names. */
+  open(file: StoredFile): FileInput
   /** Charges the task for what the reader has in memory now. @throws TASK_MEMORY */
   hold(bytes: number): void
   /** Reports lines that are invalid in the encoding. */
@@ -82,6 +84,7 @@ export function fileInput(
       }
       return whole
     },
+    open: other => fileInput(task, other, { start: 0, end: 0 }, operator),
     hold: held => memory.resize(held),
     noticeMalformed: lines => task.noticeMalformed(path, lines),
     warn: (topic, text) => task.warn(topic, `${path}: ${text}`),
@@ -109,6 +112,7 @@ export function requesterInput(
       for await (const chunk of bytes(start, end)) chunks.push(chunk)
       return new Uint8Array(Buffer.concat(chunks))
     },
+    open: other => requesterInput(other, resolver, options),
     hold() {},
     noticeMalformed() {},
     warn() {},

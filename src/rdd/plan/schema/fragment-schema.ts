@@ -65,6 +65,22 @@ export const tableVersion = z.object({
   isLatest: z.boolean(),
 })
 
+/** The rows of a Delta table's file that are deleted. Since plan version 3. */
+export const deletionVector = z.object({
+  /** The vector itself, or the file that has it at `offset`. */
+  source: z.union([bytes, storedFile]),
+  offset: count,
+  sizeBytes: count,
+  /** The number of deleted rows. */
+  cardinality: count,
+})
+
+/**
+ * The physical name or the Parquet field id of each field of a Delta table. A key is the JSON array of a field's path, in which
+ * `element`, `key` and `value` lead into lists and maps. Since plan version 3.
+ */
+export const columnMapping = z.record(text, z.union([text, z.number()]))
+
 /** Reader settings for those files of a table that share their columns and dialect. */
 export const reading = z.object({
   /** The columns of these files. */
@@ -102,6 +118,7 @@ export const scan = z.object({
       constants: z.array(text.nullable()),
       /** Parquet: saves tasks from reading the last block. They then forgo the Bloom filters stored there. */
       footer: bytes.exactOptional(),
+      deletionVector: deletionVector.exactOptional(),
     }),
   ),
   readings: z.array(reading),
@@ -113,6 +130,7 @@ export const scan = z.object({
   paths: texts.exactOptional(),
   /** Set for a Delta table. Its one reading has no names: tasks map the columns of each file to the table's. */
   table: tableVersion.exactOptional(),
+  mapping: columnMapping.exactOptional(),
 })
 
 /** `where` is a SQL condition that selects this task's rows of the range. Other tasks read the rest. */

@@ -15,16 +15,17 @@ function optional<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>
 
 /** Checkpoints yield bigints. Transaction versions may exceed 2^53, but are never used in arithmetic. */
 const integer = z.union([z.number().refine(Number.isInteger), z.bigint().transform(Number)])
+const count = integer.refine(value => value >= 0, 'a negative number')
 const stringMap = z.record(z.string(), z.string().nullable())
 const stringMapOrEmpty = stringMap.nullish().transform(given => given ?? {})
 
 const deletionVector = z.object({
   storageType: z.string(),
   pathOrInlineDv: z.string(),
-  offset: optional(integer),
-  sizeInBytes: integer,
+  offset: optional(count),
+  sizeInBytes: count,
   /** The number of deleted rows. */
-  cardinality: integer,
+  cardinality: count,
 })
 
 const protocol = z.object({
@@ -39,7 +40,8 @@ const metadata = z.object({
   name: optional(z.string()),
   description: optional(z.string()),
   format: z.object({ provider: z.string(), options: stringMapOrEmpty }),
-  schemaString: z.string(),
+  /** Delta Live Tables omits it from metadata that a later commit replaces. */
+  schemaString: optional(z.string()).transform(given => given ?? ''),
   partitionColumns: z.array(z.string()),
   configuration: stringMapOrEmpty,
   createdTime: optional(integer),
@@ -78,6 +80,8 @@ const action = z.compile(
     add: optional(add),
     remove: optional(remove),
     txn: optional(txn),
+    /** In a V2 checkpoint: a file with more of its actions. */
+    sidecar: optional(z.object({ path: z.string() })),
     commitInfo: z.unknown().optional(),
   }),
 )

@@ -24,7 +24,7 @@ export function vectorPath({ path, deletionVector: vector }: Add | Remove): stri
 }
 
 /** Decodes Z85, in which five characters stand for four bytes. @param path The data file, for the error. */
-function z85Bytes(path: string, text: string): Buffer {
+export function z85Bytes(path: string, text: string): Buffer {
   const bytes = Buffer.alloc(4 * Math.ceil(text.length / 5))
   for (let word = 0; word < bytes.length / 4; word++) {
     const digits = Array.from(text.slice(5 * word, 5 * word + 5).padEnd(5), char => Z85.indexOf(char))

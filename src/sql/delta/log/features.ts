@@ -2,28 +2,26 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Add, Metadata, Protocol } from './actions.ts'
-import { fieldNamed, isPrimitive, type DeltaType, type Field } from './schema.ts'
+import { vectorPath } from './deletion-vectors.ts'
+import { fieldNamed, isPrimitive, typeChangesOf, type DeltaType, type Field } from './schema.ts'
 
 /**
  * Reader protocol checks. Each throws BAD_CONTENT naming the cause. Together they guarantee that:
  * - the reader version, and every reader feature in use, is supported;
  * - the schema has only known types and unique names, and partition columns are top-level primitives;
- * - every live file is Parquet, is inside the table's directory, and has no deletion vector.
+ * - every live file is Parquet, and is inside the table's directory with its deletion vector.
  */
 
 const READER_VERSION_MAX = 3
-const SUPPORTED = ['timestampNtz', 'vacuumProtocolCheck']
-/** Writers declare these features long before using them. The other checks detect actual use. */
-const ALLOWED_WHILE_UNUSED = [
-  'columnMapping',
-  'deletionVectors',
-  'typeWidening',
-  'typeWidening-preview',
-  'variantType',
-  'variantType-preview',
-  'variantShredding',
-  'variantShredding-preview',
+/** Writers declare variants long before using them. `checkType` detects actual use. */
+const WITH_PREVIEW = ['typeWidening', 'variantType', 'variantShredding']
+const SUPPORTED = ['columnMapping', 'deletionVectors', 'timestampNtz', 'v2Checkpoint', 'vacuumProtocolCheck']
+const WIDENINGS = [
+  /^(?:byte|short|integer) to (?:short|integer|long|double)$/,
+  /^(?:byte|short|integer|long|decimal\(.*\)) to decimal\(/,
+  /^(?:float to double|date to timestamp_ntz)$/,
 ]
+const OUTSIDE = /^\/|(?:^|\/)\.\.(?:\/|$)/
 
 export function unsupported(table: string, what: string): ShoalError<'BAD_CONTENT'> {
   return badContent(
@@ -35,18 +33,16 @@ export function unsupported(table: string, what: string): ShoalError<'BAD_CONTEN
 export function checkProtocol(table: string, { minReaderVersion, readerFeatures = [] }: Protocol): void {
   if (minReaderVersion > READER_VERSION_MAX) throw unsupported(table, `reader version ${minReaderVersion}`)
   const unknown = readerFeatures.filter(
-    name => !SUPPORTED.includes(name) && !ALLOWED_WHILE_UNUSED.includes(name),
+    name => !SUPPORTED.includes(name) && !WITH_PREVIEW.includes(name.replace(/-preview$/, '')),
   )
   if (unknown.length > 0)
     throw unsupported(table, `the feature${unknown.length > 1 ? 's' : ''} ${unknown.join(', ')}`)
 }
 
 export function checkMetadata(table: string, metadata: Metadata, fields: Field[]): void {
-  const { format, configuration, partitionColumns } = metadata
+  const { format, partitionColumns } = metadata
   if (format.provider.toLowerCase() !== 'parquet')
     throw unsupported(table, `data files of the format ${format.provider}`)
-  const mode = configuration['delta.columnMapping.mode'] ?? 'none'
-  if (mode.toLowerCase() !== 'none') throw unsupported(table, `the feature columnMapping (mode ${mode})`)
   if (fields.length === 0) throw badContent(table, 'this Delta table has no columns')
   checkType(table, { type: 'struct', fields }, [])
   // The log parser drops values under this key.
@@ -72,8 +68,9 @@ function checkType(table: string, type: DeltaType, names: readonly string[]): vo
       if (seen.has(folded(field.name)))
         throw badContent(table, `its schema has column "${inner.join('.')}" twice`)
       seen.add(folded(field.name))
-      if ('delta.typeChanges' in field.metadata)
-        throw unsupported(table, `the feature typeWidening (column "${inner.join('.')}")`)
+      const change = typeChangesOf(field).find(each => !WIDENINGS.some(known => known.test(each)))
+      if (change !== undefined)
+        throw unsupported(table, `the feature typeWidening (column "${inner.join('.')}", ${change})`)
       checkType(table, field.type, inner)
     }
   }
@@ -81,7 +78,8 @@ function checkType(table: string, type: DeltaType, names: readonly string[]): vo
 
 /** @param path The decoded path of a live file. */
 export function checkFile(table: string, path: string, add: Add): void {
-  if (add.deletionVector !== undefined) throw unsupported(table, `the feature deletionVectors (in ${path})`)
-  if (/^[a-z][a-z\d+.-]*:\//i.test(add.path) || /^\/|(?:^|\/)\.\.(?:\/|$)/.test(path))
+  if (!['i', 'u', undefined].includes(add.deletionVector?.storageType) || OUTSIDE.test(vectorPath(add) ?? ''))
+    throw unsupported(table, `the feature deletionVectors with a vector outside its directory (in ${path})`)
+  if (/^[a-z][a-z\d+.-]*:\//i.test(add.path) || OUTSIDE.test(path))
     throw unsupported(table, `a data file outside its directory, as a shallow clone does (${add.path})`)
 }

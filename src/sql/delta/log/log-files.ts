@@ -1,6 +1,5 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { unsupported } from './features.ts'
 
 /**
  * Selects the log files that make up a table version. A `LogSegment` guarantees that:
@@ -10,6 +9,8 @@ import { unsupported } from './features.ts'
 
 export const LOG_FOLDER = '_delta_log'
 export const LAST_CHECKPOINT = '_last_checkpoint'
+/** A classic checkpoint of one part, or a V2 checkpoint, which has a UUID. */
+const SINGLE_CHECKPOINT = /^checkpoint\.(?:parquet|[\da-fA-F-]{36}\.(?:json|parquet))$/
 
 /** The prefix of a version's file names, which also serves as the start key of a listing. */
 export function paddedVersion(version: number): string {
@@ -28,20 +29,13 @@ export interface LogListing {
   commits: Set<number>
   /** The files of each complete checkpoint, by version. */
   checkpoints: Map<number, string[]>
-  /** Versions with a checkpoint of the feature v2Checkpoint. */
-  unreadable: number[]
   /** Undefined without a commit or checkpoint. */
   latest: number | undefined
 }
 
 /** Checksums, compacted commits and temporary files are left out. */
 export function listingOf(names: readonly string[]): LogListing {
-  const listing: LogListing = {
-    commits: new Set(),
-    checkpoints: new Map(),
-    unreadable: [],
-    latest: undefined,
-  }
+  const listing: LogListing = { commits: new Set(), checkpoints: new Map(), latest: undefined }
   const parts = new Map<string, string[]>()
   for (const name of names) {
     const [, digits, rest = ''] = /^(\d{20})\.(.+)$/.exec(name) ?? []
@@ -49,8 +43,7 @@ export function listingOf(names: readonly string[]): LogListing {
     if (!Number.isSafeInteger(version)) continue
     const count = /^checkpoint\.\d{10}\.(\d{10})\.parquet$/.exec(rest)?.[1]
     if (rest === 'json') listing.commits.add(version)
-    else if (rest === 'checkpoint.parquet') listing.checkpoints.set(version, [name])
-    else if (/^checkpoint\.[\da-f-]{36}\.(?:json|parquet)$/i.test(rest)) listing.unreadable.push(version)
+    else if (SINGLE_CHECKPOINT.test(rest)) listing.checkpoints.set(version, [name])
     else if (count === undefined) continue
     else {
       const key = `${version} ${count}`
@@ -100,10 +93,8 @@ export function segmentOf(listing: LogListing, version: number): LogSegment | un
 
 /** Explains why a full listing of the log has no segment for a version. */
 export function missingVersion(table: string, listing: LogListing, version: number): ShoalError {
-  const { commits, checkpoints, unreadable, latest = 0 } = listing
+  const { commits, checkpoints, latest = 0 } = listing
   const start = checkpointAt(listing, version) ?? -1
-  if (version <= latest && unreadable.some(each => each > start && each <= version))
-    return unsupported(table, 'the feature v2Checkpoint')
   const oldest = commits.has(0) ? 0 : Math.min(...checkpoints.keys())
   if (version > latest || (version < oldest && oldest <= latest))
     return new ShoalError(

@@ -15,6 +15,8 @@ export interface Field {
   type: DeltaType
   nullable: boolean
   metadata: Record<string, unknown>
+  /** With column mapping: its name in partition values and statistics. */
+  physicalName?: string
 }
 
 const PRIMITIVES = new Map([
@@ -63,6 +65,7 @@ const struct = z.object({
     }),
   ),
 })
+const typeChanges = z.array(z.object({ fromType: z.string(), toType: z.string() })).default([])
 
 /** The columns in a `schemaString`. Their types are not checked yet. @throws BAD_CONTENT */
 export function fieldsOf(table: string, schemaString: string): Field[] {
@@ -98,6 +101,24 @@ export function duckTypeOf(type: DeltaType): string {
   if (type.type === 'array') return `${duckTypeOf(type.elementType)}[]`
   if (type.type === 'map') return `MAP(${duckTypeOf(type.keyType)}, ${duckTypeOf(type.valueType)})`
   return `STRUCT(${type.fields.map(field => `${identifier(field.name)} ${duckTypeOf(field.type)}`).join(', ')})`
+}
+
+/** All fields in a type, each with its path. The steps into lists and maps are `element`, `key` and `value`. */
+export function fieldsByPath(type: DeltaType, path: string[] = []): [path: string[], field: Field][] {
+  if (typeof type === 'string') return []
+  if (type.type === 'array') return fieldsByPath(type.elementType, [...path, 'element'])
+  if (type.type === 'map')
+    return (['key', 'value'] as const).flatMap(part => fieldsByPath(type[`${part}Type`], [...path, part]))
+  return type.fields.flatMap(field => {
+    const own = [...path, field.name]
+    return [[own, field], ...fieldsByPath(field.type, own)]
+  })
+}
+
+/** The changes of a field's type, such as `short to long`. Older files keep the former type. */
+export function typeChangesOf({ metadata }: Field): string[] {
+  const { data } = typeChanges.safeParse(metadata['delta.typeChanges'])
+  return data?.map(({ fromType, toType }) => `${fromType} to ${toType}`) ?? ['malformed']
 }
 
 /** Delta column names are case-insensitive. An exact match wins. */

@@ -1,8 +1,10 @@
 import { badContent } from '../../../base/content/bad-content.ts'
+import type { ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import type { Action, Add, Metadata, Protocol, Remove, Txn } from './actions.ts'
+import { mappedFields } from './column-mapping.ts'
 import { logicalFileKey, vectorPath } from './deletion-vectors.ts'
 import { checkFile, checkMetadata, checkProtocol } from './features.ts'
-import { fieldsOf, type Field } from './schema.ts'
+import type { Field } from './schema.ts'
 
 /**
  * An immutable version of a Delta table. `LogReplay` guarantees that it has a protocol and metadata, that these and all
@@ -16,6 +18,7 @@ export interface Snapshot {
   protocol: Protocol
   metadata: Metadata
   fields: Field[]
+  mapping?: ColumnMapping | undefined
   /** Keyed by decoded path, relative to the table. */
   files: ReadonlyMap<string, Add>
   /** Keyed by `logicalFileKey`: a path has one for each deletion vector that it had, even while it is live. */
@@ -73,8 +76,7 @@ export class LogReplay {
     if (protocol === undefined) throw badContent(path, 'its Delta log has no protocol action')
     checkProtocol(path, protocol)
     if (metadata === undefined) throw badContent(path, 'its Delta log has no metaData action')
-    const { schemaString } = metadata
-    const fields = schemaString === base?.metadata.schemaString ? base.fields : fieldsOf(path, schemaString)
+    const { fields, mapping } = metadata === base?.metadata ? base : mappedFields(path, metadata)
     checkMetadata(path, metadata, fields)
     for (const file of this.#added) {
       const add = this.#files.get(file)
@@ -87,6 +89,7 @@ export class LogReplay {
       protocol,
       metadata,
       fields,
+      mapping,
       files: this.#files,
       tombstones: this.#tombstones,
       transactions: this.#transactions,
@@ -95,7 +98,7 @@ export class LogReplay {
 }
 
 /** The path of an action's file, relative to the table. @throws BAD_CONTENT */
-function decodedPath(table: string, { path }: { path: string }): string {
+export function decodedPath(table: string, { path }: { path: string }): string {
   try {
     return decodeURIComponent(path).replace(/^(?:\.\/)+/, '')
   } catch (error) {

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { LRUCache } from 'lru-cache'
 import { z } from 'zod'
 import { badContent } from '../../../base/content/bad-content.ts'
@@ -18,7 +19,7 @@ import {
   type LogListing,
   type LogSegment,
 } from './log-files.ts'
-import { LogReplay, type Snapshot } from './snapshot.ts'
+import { decodedPath, LogReplay, type Snapshot } from './snapshot.ts'
 import { contentsOf, filesBelow, isMissing } from './table-files.ts'
 
 /**
@@ -135,15 +136,24 @@ class TableLog {
   async #replay({ checkpoint, commits }: LogSegment, replay: LogReplay): Promise<Loaded['anchor']> {
     const names = [...checkpoint, ...commits]
     const found = await this.#find(names)
-    const parts: Action[][] = []
-    for await (const { file, content } of contentsOf(this.#files, found, this.#options)) {
-      if (parts.length === checkpoint.length) replay.apply(actionsOf(file.path, content))
-      else {
-        parts.push(await checkpointActions(this.#table, file, content, this.#options.signal))
-        if (parts.length === checkpoint.length) replay.apply(parts.flat())
-      }
-    }
+    const actions = await this.#checkpointActions(found.slice(0, checkpoint.length))
+    // A sidecar may be named by a URI, but always lies in this folder.
+    const sidecars = actions.flatMap(({ sidecar }) =>
+      sidecar === undefined ? [] : `_sidecars/${posix.basename(decodedPath(this.#table, sidecar))}`,
+    )
+    replay.apply(actions.concat(await this.#checkpointActions(await this.#find(sidecars))))
+    const later = found.slice(checkpoint.length)
+    for await (const { file, content } of contentsOf(this.#files, later, this.#options))
+      replay.apply(actionsOf(file.path, content))
     return { name: names.at(-1)!, identity: identityOf(found.at(-1)!) }
+  }
+
+  async #checkpointActions(files: readonly FoundFile[]): Promise<Action[]> {
+    if (files.length === 0) return []
+    const parts: Action[][] = []
+    for await (const { file, content } of contentsOf(this.#files, files, this.#options))
+      parts.push(await checkpointActions(file, content, this.#options.signal))
+    return parts.flat()
   }
 
   async #hasAnchor({ anchor }: Loaded): Promise<boolean> {

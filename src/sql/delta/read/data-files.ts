@@ -1,10 +1,12 @@
 import { posix } from 'node:path'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import type { DeletionVector } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
-import { fieldNamed, type Field } from '../log/schema.ts'
+import { vectorPath, z85Bytes } from '../log/deletion-vectors.ts'
+import { fieldNamed, fieldsByPath, typeChangesOf, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { filesBelow, isMissing } from '../log/table-files.ts'
 import { canonicalValue } from './partition-values.ts'
@@ -20,13 +22,15 @@ export interface DataFile {
   values: (string | null)[]
 }
 
+type LocatedFile = FoundFile & { deletionVector?: DeletionVector }
+
 /** Up to this many files are resolved for every query. That costs one request and detects a lost file immediately. */
 const UNCACHED_FILES_MAX = 64
 /** Data files never change, but their holders do, which decide where tasks run. */
 const CACHED_MS = 600_000
 
 const listed = new WeakMap<Snapshot['files'], readonly DataFile[]>()
-const located = new WeakMap<Add, { file: FoundFile; untilMs: number }>()
+const located = new WeakMap<Add, { file: LocatedFile; untilMs: number }>()
 
 export function partitionFields({ fields, metadata }: Snapshot): Field[] {
   return metadata.partitionColumns.map(name => fieldNamed(fields, name)!)
@@ -46,7 +50,8 @@ export function dataFilesOf(snapshot: Snapshot): readonly DataFile[] {
   return files
 }
 
-function valueReader(table: string, { name, type }: Field): (path: string, add: Add) => string | null {
+function valueReader(table: string, field: Field): (path: string, add: Add) => string | null {
+  const { type, physicalName: name = field.name } = field
   const spellings = new Map<string, string>()
   return (path, { partitionValues: given }) => {
     const key = Object.hasOwn(given, name)
@@ -58,20 +63,20 @@ function valueReader(table: string, { name, type }: Field): (path: string, add: 
     if (value === undefined)
       throw badContent(
         `${table}/${path}`,
-        `the Delta log gives it ${JSON.stringify(text)} for the partition column "${name}" of type ${JSON.stringify(type)}`,
+        `the Delta log gives it ${JSON.stringify(text)} for the partition column "${field.name}" of type ${JSON.stringify(type)}`,
       )
     spellings.set(text, value)
     return value
   }
 }
 
-/** Resolves the blocks of each file, and checks its size against the log. @throws NOT_FOUND, BAD_CONTENT */
+/** Resolves the blocks of each file and its vector, and checks its size against the log. @throws NOT_FOUND, BAD_CONTENT */
 export async function locateFiles(
   resolver: FileResolver,
   snapshot: Snapshot,
   files: readonly DataFile[],
   options: VersionOptions,
-): Promise<FoundFile[]> {
+): Promise<LocatedFile[]> {
   const nowMs = performance.now()
   // Uploaded copies of local files expire with their session.
   const usesCache = files.length > UNCACHED_FILES_MAX && !/^file:/i.test(snapshot.path)
@@ -80,7 +85,7 @@ export async function locateFiles(
     return entry !== undefined && entry.untilMs > nowMs ? entry.file : undefined
   })
   const unknown = files.filter((_, index) => known[index] === undefined)
-  const paths = unknown.map(({ path }) => path)
+  const paths = [...new Set(unknown.flatMap(({ path, add }) => [path, vectorPath(add) ?? path]))]
   const found = await withTrashFallback(resolver, snapshot, options, async trashed => {
     if (trashed.size === 0) return await filesBelow(resolver, snapshot.path, paths, options)
     const shown = paths.map(path => posix.join(snapshot.path, path))
@@ -90,15 +95,41 @@ export async function locateFiles(
   }).catch((error: unknown) => {
     throw error instanceof ShoalError && isMissing(error) ? lostFile(snapshot, error) : error
   })
-  for (const [index, file] of found.entries()) {
-    const { add } = unknown[index]!
+  const byPath = new Map(found.map((file, index) => [paths[index], file]))
+  return files.map(({ path, add }, index) => {
+    if (known[index] !== undefined) return known[index]
+    const deletionVector = vectorOf(add, byPath.get(vectorPath(add)))
+    const file = { ...byPath.get(path)!, ...(deletionVector && { deletionVector }) }
     const sizeBytes = sizeOf(file.blocks)
     if (sizeBytes !== add.size)
       throw badContent(file.path, `it has ${sizeBytes} bytes, but the Delta log says ${add.size}`)
     if (usesCache) located.set(add, { file, untilMs: nowMs + CACHED_MS })
+    return file
+  })
+}
+
+/** @param file Undefined for an inline vector. */
+function vectorOf({ path, deletionVector }: Add, file: FoundFile | undefined): DeletionVector | undefined {
+  if (deletionVector === undefined) return undefined
+  // The first byte of a file of vectors is its version.
+  const { pathOrInlineDv, offset = 1, sizeInBytes: sizeBytes, cardinality } = deletionVector
+  const stored = file && { path: file.path, fileId: file.fileId, blocks: file.blocks }
+  return {
+    source: stored ?? z85Bytes(path, pathOrInlineDv).subarray(0, sizeBytes),
+    offset,
+    sizeBytes,
+    cardinality,
   }
-  let next = 0
-  return known.map(file => file ?? found[next++]!)
+}
+
+export function isWidened({ fields }: Snapshot): boolean {
+  return fieldsByPath({ type: 'struct', fields }).some(([, field]) => typeChangesOf(field).length > 0)
+}
+
+/** Peers of 0.3.0 would return deleted rows, NULL for mapped columns, and values of former types. */
+export function planVersionOf(snapshot: Snapshot, files: readonly LocatedFile[]): { planVersion?: 3 } {
+  const hasVectors = files.some(({ deletionVector }) => deletionVector !== undefined)
+  return hasVectors || snapshot.mapping !== undefined || isWidened(snapshot) ? { planVersion: 3 } : {}
 }
 
 function lostFile({ path, version }: Snapshot, cause: ShoalError): ShoalError {

@@ -13,7 +13,7 @@ import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
 import { rowTypeOf } from '../../duckdb/sql-types.ts'
 import { duckTypeOf, isInstant, type DeltaType, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { dataFilesOf, locateFiles, partitionFields } from './data-files.ts'
+import { dataFilesOf, isWidened, locateFiles, partitionFields, planVersionOf } from './data-files.ts'
 import { tableOrFiles } from './delta-path.ts'
 
 /** `mesh.parquet()`: Parquet files, or the rows of a Delta table. */
@@ -44,8 +44,13 @@ export function parquetSource(
       const partitions = columns.some(({ partition }) => partition !== undefined)
         ? Object.fromEntries(files.map((file, index) => [file.path, live[index]!.values]))
         : {}
-      const rows: TableRows = { columns, partitions }
+      const vectors = Object.fromEntries(
+        files.flatMap(file => (file.deletionVector ? [[file.path, file.deletionVector]] : [])),
+      )
+      const rows: TableRows = { columns, partitions, vectors, isWidened: isWidened(found) }
+      if (found.mapping !== undefined) rows.mapping = found.mapping
       return {
+        ...planVersionOf(found, files),
         files,
         read: builtin('readParquet', [], [options, rows]),
         table: { path: found.path, id: found.metadata.id, version: found.version, isLatest },

@@ -32,7 +32,8 @@ export function canonicalValue(type: DeltaType, text: string): string | undefine
       return dateMs(text) === undefined ? undefined : text
     case 'timestamp':
     case 'timestamp_ntz':
-      return timestampOf(text, type === 'timestamp')
+      // The column may have been widened from a date.
+      return timestampOf(dateMs(text) === undefined ? text : `${text} 00:00:00`, type === 'timestamp')
     case 'binary':
       return bytesOf(text).toString('hex').replaceAll(/../g, '\\x$&')
     default:

@@ -1,5 +1,5 @@
 import type { Add } from '../log/actions.ts'
-import { decimalOf, INSTANT, type Field } from '../log/schema.ts'
+import { decimalOf, INSTANT, typeChangesOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
 
 /** Per-file min/max statistics for data skipping. Writers round and truncate them, so the bounds are widened. */
@@ -50,10 +50,13 @@ export function textKey(text: string): string {
   return Buffer.from(text).toString('latin1')
 }
 
-function columnStatistics({ name, type: read, metadata }: Field, { stats }: Add): ColumnStatistics {
+function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {
+  const { type: read, metadata, physicalName: name = field.name } = field
   // Instants are stored without a zone, however they are read.
   const type = read === 'timestamp' && metadata[INSTANT] === true ? 'timestamp_ntz' : read
-  if (typeof type !== 'string') return { hasNoNulls: false, hasOnlyNulls: false }
+  // The shortest digits of a float are not those of the double that it was widened to.
+  const wasFloat = 'delta.typeChanges' in metadata && typeChangesOf(field).includes('float to double')
+  if (typeof type !== 'string' || wasFloat) return { hasNoNulls: false, hasOnlyNulls: false }
   const all = parsed(stats)
   const nulls = member(member(all, 'nullCount'), name)
   return {

@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import type { Snapshot } from '../log/snapshot.ts'
+import { pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { isMissing } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 
@@ -45,7 +45,8 @@ async function vacuumed(
   const found = new Map<string, string>()
   const latest = await loadSnapshot(resolver, table, options)
   if (latest?.metadata.id !== metadata.id) return found
-  const replaced = [...files.keys()].filter(name => !latest.files.has(name))
+  const live = new Set(latest.files.values().flatMap(add => pathsOf(table, add)))
+  const replaced = [...files.values()].flatMap(add => pathsOf(table, add)).filter(name => !live.has(name))
   if (replaced.length === 0) return found
   const removals = (await resolver.store.trash?.(options)) ?? []
   const places = new Map(removals.map(({ path, trashPath }) => [path, trashPath]))

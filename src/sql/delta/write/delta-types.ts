@@ -88,15 +88,6 @@ export function checkDeclared(type: SqlType, column: string): void {
   }
 }
 
-/** These fields, and those of all structs in them. */
-export function allFields(fields: readonly Field[]): Field[] {
-  const structs = fields.flatMap(({ type }) => typesIn(type))
-  return [
-    ...fields,
-    ...structs.flatMap(type => (typeof type !== 'string' && type.type === 'struct' ? type.fields : [])),
-  ]
-}
-
 /** A type, and all types in it. */
 export function typesIn(type: DeltaType): DeltaType[] {
   if (typeof type === 'string') return [type]

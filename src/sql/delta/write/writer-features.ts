@@ -1,8 +1,8 @@
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { Protocol } from '../log/actions.ts'
-import type { Field } from '../log/schema.ts'
+import { fieldsByPath, type Field } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
-import { allFields, typesIn } from './delta-types.ts'
+import { typesIn } from './delta-types.ts'
 
 /**
  * Writer protocol checks. They guarantee that no write bypasses a constraint, generated column, change feed or other
@@ -60,7 +60,7 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   const { path, fields, metadata } = snapshot
   const is = (property: string, value: string): boolean =>
     metadata.configuration[property]?.toLowerCase() === value
-  for (const field of allFields(fields)) {
+  for (const [, field] of fieldsByPath({ type: 'struct', fields })) {
     const keys = Object.keys(field.metadata)
     const [, feature] =
       Object.entries(OF_FIELDS).find(([start]) => keys.some(key => key.startsWith(start))) ?? []
@@ -69,8 +69,7 @@ export function checkWritable(snapshot: Snapshot, removesRows: boolean): void {
   }
   const constraint = Object.keys(metadata.configuration).find(key => key.startsWith('delta.constraints.'))
   if (constraint !== undefined) throw unwritable(path, `the feature checkConstraints (${constraint})`)
-  if (is('delta.columnMapping.mode', 'name') || is('delta.columnMapping.mode', 'id'))
-    throw unwritable(path, 'the feature columnMapping')
+  if (snapshot.mapping !== undefined) throw unwritable(path, 'the feature columnMapping')
   if (snapshot.files.values().some(({ deletionVector }) => deletionVector !== undefined))
     throw unwritable(path, 'the feature deletionVectors')
   if (is('delta.enableChangeDataFeed', 'true')) throw unwritable(path, 'the feature changeDataFeed')

@@ -45,6 +45,7 @@ interface SchemaElement {
   children: number
   convertedType?: number
   hasLogicalType?: boolean
+  field_id?: number
 }
 
 export const PARQUET_MAGIC = Buffer.from('PAR1')
@@ -58,7 +59,7 @@ const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
 /** Field ids from parquet.thrift. */
 const FILE = { schema: 2, rows: 3, rowGroups: 4, metadata: 5 } as const
-const ELEMENT = { name: 4, children: 5, convertedType: 6, logicalType: 10 } as const
+const ELEMENT = { name: 4, children: 5, convertedType: 6, id: 9, logicalType: 10 } as const
 const KEY = 1
 const TIMESTAMP_MILLIS = 9
 export const GROUP = { chunks: 1, rows: 3 } as const
@@ -166,21 +167,26 @@ export class ParquetFooter {
     return [...own.map(({ name }) => name), ...this.marked]
   }
 
-  #columns(): SchemaElement[] {
+  /** The whole schema, depth first from its root. */
+  elements(): SchemaElement[] {
     const reader = new ThriftReader(Buffer.from(this.schema, 'latin1'))
-    const elements = reader.list(() => {
+    return reader.list(() => {
       const element: SchemaElement = { name: '', children: 0 }
       reader.struct(field => {
         if (field === ELEMENT.name) element.name = reader.binary().toString()
         else if (field === ELEMENT.children) element.children = reader.integer()
         else if (field === ELEMENT.convertedType) element.convertedType = reader.integer()
+        else if (field === ELEMENT.id) element.field_id = reader.integer()
         else if (field === ELEMENT.logicalType) element.hasLogicalType = true
       })
       return element
     })
+  }
+
+  #columns(): SchemaElement[] {
     const columns: SchemaElement[] = []
     let below = 0
-    for (const element of elements.slice(1)) {
+    for (const element of this.elements().slice(1)) {
       if (below === 0) columns.push(element)
       else below--
       below += element.children

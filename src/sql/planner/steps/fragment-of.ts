@@ -60,7 +60,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   return {
     op: 'fragment',
     label: labelOf(step),
-    marks: { cachedAs: new Set(), ...(step.inputs.some(convertsInstants) && { planVersion: 3 }) },
+    marks: { cachedAs: new Set(), ...(step.inputs.some(needsVersion3) && { planVersion: 3 }) },
     parents,
     fragment,
     partitions: step.parts,
@@ -68,10 +68,15 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
   }
 }
 
-/** Peers of 0.3.0 would take these times for local ones. */
-function convertsInstants({ relation, columns }: Input): boolean {
-  const readings = relation.kind === 'stored' ? relation.scan.readings : []
-  return readings.some(({ instants }) => columns.some(({ name }) => instants?.includes(folded(name))))
+function needsVersion3({ relation, columns }: Input): boolean {
+  if (relation.kind !== 'stored') return false
+  // Peers of 0.3.0 would take these times for local ones.
+  return (
+    relation.planVersion === 3 ||
+    relation.scan.readings.some(({ instants }) =>
+      columns.some(({ name }) => instants?.includes(folded(name))),
+    )
+  )
 }
 
 /** The maximum length of a step's description in job and stage names. */

@@ -4,6 +4,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Column, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
+import { withoutDeletedRows } from '../files/deletion-filter.ts'
 import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
 import type { Staged } from '../files/joined-files.ts'
 import { nameOf, mismatchError, mismatchWarning, type TypeMismatch } from '../inference/type-mismatch.ts'
@@ -66,7 +67,7 @@ export class CheckedScan {
     const items = this.#columns.map(
       (column, index) => `(${this.#valueOf(column, index)})::${column.type} AS ${identifier(column.name)}`,
     )
-    return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}`
+    return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}${withoutDeletedRows(this.files)}`
   }
 
   /** Diagnoses a failed SELECT. Undefined if none of these files caused it. */

@@ -3,13 +3,20 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { duckTypeOf, fieldNamed, isInstant, type Field } from '../../delta/log/schema.ts'
 import type { Snapshot } from '../../delta/log/snapshot.ts'
-import { dataFilesOf, locateFiles, partitionFields, type DataFile } from '../../delta/read/data-files.ts'
+import {
+  dataFilesOf,
+  locateFiles,
+  partitionFields,
+  planVersionOf,
+  type DataFile,
+} from '../../delta/read/data-files.ts'
 import { rowCountOf } from '../../delta/read/statistics.ts'
 import { withTrashFallback } from '../../delta/read/vacuumed-files.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
+import { storedNames } from '../../../rdd/io/formats/parquet/stored-names.ts'
 import type { Column } from '../../../rdd/plan/fragment.ts'
 import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
@@ -90,7 +97,7 @@ async function relationOf(
   options: AbortOptions,
 ): Promise<StoredTable> {
   const { snapshot, isLatest, columns, filename, resolver } = table
-  const { path, version } = snapshot
+  const { path, version, mapping } = snapshot
   const withNul = live.find(({ values }) => values.some(value => value?.includes('\0')))
   if (withNul !== undefined)
     throw badContent(
@@ -99,11 +106,17 @@ async function relationOf(
     )
   const found = await locateFiles(resolver, snapshot, live, { ...options, isLatest })
   const partitions = partitionFields(snapshot)
-  const storedColumn = (name: string): Column => {
-    const field = fieldNamed(snapshot.fields, name)
-    return field === undefined || partitions.includes(field)
-      ? { name: '', type: '' }
-      : { name: folded(field.name), type: duckTypeOf(field.type) }
+  const stored = snapshot.fields.filter(field => !partitions.includes(field))
+  const columnsOf = (file: FoundFile, footer: ParquetFooter): Column[] => {
+    const names = footer.names()
+    const storedName = storedNames(file.path, footer.elements(), mapping)
+    const byName = new Map(
+      stored.map(({ name, type }) => [
+        storedName([name], names),
+        { name: folded(name), type: duckTypeOf(type) },
+      ]),
+    )
+    return names.map(name => byName.get(name) ?? { name: '', type: '' })
   }
   const opened = await withTrashFallback(resolver, snapshot, { ...options, isLatest }, async trashed => {
     const placed = found.map((file, index) => {
@@ -118,13 +131,14 @@ async function relationOf(
   for (const [index, file] of found.entries()) {
     const footer = opened[index]
     if (footer === undefined) pieces.push(wholePiece(file, index, rowCountOf(live[index]!.add)))
-    else pieces.push(...groups.add(file, index, footer, footer.names().map(storedColumn), true))
+    else pieces.push(...groups.add(file, index, footer, columnsOf(file, footer), true))
   }
   const files = found.map((file, index) => ({
     path: file.path,
     fileId: file.fileId,
     blocks: file.blocks,
     reading: 0,
+    ...(file.deletionVector && { deletionVector: file.deletionVector }),
     constants: filename === undefined ? live[index]!.values : [...live[index]!.values, file.path],
   }))
   return {
@@ -132,12 +146,14 @@ async function relationOf(
     columns,
     pieces,
     warnings: [],
+    ...planVersionOf(snapshot, found),
     ...groups.sizes(),
     scan: {
       format: 'parquet',
       encoding: 'utf-8',
       paths: [path],
       table: { path, id: snapshot.metadata.id, version, isLatest },
+      ...(mapping && { mapping }),
       files,
       readings: [{ names: [], options: [], headOptions: [] }],
       constants: [...partitions.map(({ name }) => name), ...(filename === undefined ? [] : [filename])],

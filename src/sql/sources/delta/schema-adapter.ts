@@ -1,6 +1,7 @@
 import type { DuckDBType } from '@duckdb/node-api'
 import { badContent } from '../../../base/content/bad-content.ts'
-import type { Column } from '../../../rdd/plan/fragment.ts'
+import { storedNames, type StoredName } from '../../../rdd/io/formats/parquet/stored-names.ts'
+import type { Column, ColumnMapping } from '../../../rdd/plan/fragment.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literal, reader } from '../../duckdb/sql-text.ts'
@@ -26,11 +27,13 @@ export interface AdaptedFile {
 export class SchemaAdapter {
   readonly #database: Database
   readonly #columns: readonly Column[]
+  readonly #mapping: ColumnMapping | undefined
   readonly #bySchema = new Map<string | undefined, AdaptedFile>()
   #types: Map<string, DuckDBType> | undefined
 
   /** @param columns The columns that the query reads from the files. */
-  constructor(database: Database, columns: readonly Column[]) {
+  constructor(database: Database, columns: readonly Column[], mapping: ColumnMapping | undefined) {
+    this.#mapping = mapping
     this.#database = database
     this.#columns = columns
   }
@@ -54,12 +57,15 @@ export class SchemaAdapter {
       .catch(async (error: unknown) => {
         throw (error instanceof DuckError ? await fileError(error, [staged]) : undefined) ?? error
       })
+    const { path } = staged.file
+    const storedName = storedNames(path, staged.footer?.elements() ?? [], this.#mapping)
     for (const [name, to] of this.#types) {
-      const [own, from] = entryNamed(stored, name) ?? []
+      const place = { path, names: [name], storedName, isMapped: this.#mapping !== undefined }
+      const [own, from] = entryAt(stored, place) ?? []
       if (own === undefined || from === undefined) continue
-      values.set(name, adaptedValue(identifier(own), from, to, { path: staged.file.path, names: [name] }))
+      values.set(name, adaptedValue(identifier(own), from, to, place))
     }
-    return { kind: stored.toString(), names, values }
+    return { kind: [stored, ...values].join(), names, values }
   }
 }
 
@@ -67,17 +73,21 @@ interface Place {
   path: string
   /** From the column down to the value. */
   names: readonly string[]
+  storedName: StoredName
+  isMapped: boolean
 }
 
 /** An expression whose cast to `to` changes no value. */
 function adaptedValue(value: string, from: DuckDBType, to: DuckDBType, place: Place): string {
   const [stored, wanted] = [from.toString(), to.toString()]
-  if (stored === wanted || stored === 'SQLNULL') return value
+  // With column mapping, equal names may belong to different fields.
+  if (stored === 'SQLNULL' || (stored === wanted && !(place.isMapped && stored.includes('STRUCT('))))
+    return value
   const below = (name: string): Place => ({ ...place, names: [...place.names, name] })
   const item = `__v${place.names.length}`
   if (stored.startsWith('STRUCT(') && 'entryNames' in from && 'entryNames' in to) {
     const fields = Array.from(entriesOf(to), ([name, type]) => {
-      const found = entryNamed(from, name)
+      const found = entryAt(from, below(name))
       const field =
         found && adaptedValue(`struct_extract(${value}, ${literal(found[0])})`, found[1], type, below(name))
       return `${literal(name)}: ${field ?? 'NULL'}`
@@ -102,9 +112,11 @@ function adaptedValue(value: string, from: DuckDBType, to: DuckDBType, place: Pl
 
 function adaptedScalar(value: string, from: string, to: string): string | undefined {
   if ((INTEGER.test(from) && INTEGER.test(to)) || (from === 'FLOAT' && to === 'DOUBLE')) return value
+  if (INTEGER.test(from) && (to.startsWith('DECIMAL(') || (to === 'DOUBLE' && from !== 'BIGINT')))
+    return value
   if (from === 'BLOB' && to === 'VARCHAR') return `decode(${value})`
   if (from === 'VARCHAR' && to === 'BLOB') return `encode(${value})`
-  if (LOCAL_TIMESTAMP.test(from) && to === 'TIMESTAMP') return value
+  if ((LOCAL_TIMESTAMP.test(from) || from === 'DATE') && to === 'TIMESTAMP') return value
   // Spark's INT96 has no zone in the file, and a cast would take that of the session.
   if (LOCAL_TIMESTAMP.test(from) && to === ZONED_TIMESTAMP) return `timezone('UTC', ${value}::TIMESTAMP)`
   if (from === ZONED_TIMESTAMP && to === 'TIMESTAMP') return `timezone('UTC', ${value})`
@@ -117,10 +129,8 @@ function entriesOf(struct: DuckDBType): Map<string, DuckDBType> {
   )
 }
 
-/** Delta column names are case-insensitive. An exact match wins. */
-function entryNamed(struct: DuckDBType, name: string): [string, DuckDBType] | undefined {
-  const entries = [...entriesOf(struct)]
-  return (
-    entries.find(([own]) => own === name) ?? entries.find(([own]) => own.toLowerCase() === name.toLowerCase())
-  )
+function entryAt(struct: DuckDBType, { names, storedName }: Place): [string, DuckDBType] | undefined {
+  const entries = entriesOf(struct)
+  const name = storedName(names, [...entries.keys()])
+  return name === undefined ? undefined : [name, entries.get(name)!]
 }

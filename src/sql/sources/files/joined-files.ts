@@ -19,6 +19,8 @@ const CHECKED_BYTES = 4 * 2 ** 20
 export interface Staged extends Staging {
   /** Only for Parquet. Combined files have the schema of the first. */
   footer?: ParquetFooter | undefined
+  /** The mask of `DeletedRows` for the staged row groups of a file with a deletion vector. */
+  deleted?: Buffer
   /** Set for combined files, of which `file` is the first. Stages each of them separately. */
   split?: () => Promise<Staging[]>
 }
@@ -48,8 +50,10 @@ export interface Stager {
 }
 
 /** Whether the range is in a small file of a multi-file scan. For text it must cover the whole file. */
-export function isSmall({ files, format }: Scan, { blocks }: ScannedFile, { start, end }: Extent): boolean {
-  const sizeBytes = sizeOf(blocks)
+export function isSmall({ files, format }: Scan, file: ScannedFile, { start, end }: Extent): boolean {
+  // A deletion vector numbers the rows of one file.
+  if (file.deletionVector !== undefined) return false
+  const sizeBytes = sizeOf(file.blocks)
   return (
     files.length > 1 && sizeBytes <= JOINED.fileBytes && (format === 'parquet' || end - start === sizeBytes)
   )

@@ -64,8 +64,10 @@ export async function stageParquet(
   const source = host.open(file)
   const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
   const chunks: ColumnChunk[] = []
+  // The first pages may have only deleted rows.
+  const firstRows = file.deletionVector === undefined ? host.firstRows : undefined
   for (const group of groups) {
-    const all = host.firstRows === undefined ? group.chunks : await firstPages(source, group, host.firstRows)
+    const all = firstRows === undefined ? group.chunks : await firstPages(source, group, firstRows)
     chunks.push(...all.filter(({ column }) => columns.has(column)))
   }
   const [only, other] = file.blocks

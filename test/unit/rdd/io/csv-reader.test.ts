@@ -16,6 +16,7 @@ function inputOf(bytes: Uint8Array, start: number, end: number, chunkBytes: numb
     end,
     bytes: read,
     gather: async (from, to) => new Uint8Array(bytes.subarray(from, to)),
+    open: () => expect.fail('it reads one file'),
     hold: () => {},
     noticeMalformed: () => {},
     warn: () => {},

@@ -230,6 +230,7 @@ describe('sinks', () => {
           yield content.subarray(from, to)
         },
         gather: async (from: number, to: number) => Uint8Array.from(content.subarray(from, to)),
+        open: () => expect.fail('it reads one file'),
         hold: () => {},
         noticeMalformed: () => {},
         warn: () => {},

@@ -122,8 +122,8 @@ describe.runIf(hasDeltalake)('tables of deltalake', () => {
     ])
   })
 
-  test('column mapping is refused by name', async () => {
-    await expect(texts(`from '/mapped'`)).rejects.toThrow('columnMapping')
+  test('mapped columns have their logical names', async () => {
+    expect(await texts(`from '/mapped'`)).toEqual([{ id: '1' }])
   })
 
   test('the INT96 timestamps of Spark are instants', async () => {

@@ -153,11 +153,18 @@ test.for<[string, (log: WrittenLog) => void]>([
 })
 
 test.for<[string, object[]]>([
-  ['deletionVectors', [features('deletionVectors'), removeOf(add('0')), add('0', VECTOR)]],
+  ['deletionVectors', [add('0', { deletionVector: { ...DESCRIPTOR, storageType: 'p' } })]],
   ['columnMapping', [metaData({ id: 'long' }, { configuration: { 'delta.columnMapping.mode': 'name' } })]],
+  ['mode hash', [metaData({ id: 'long' }, { configuration: { 'delta.columnMapping.mode': 'hash' } })]],
   ['variantType', [features('variantType'), metaData({ s: structOf({ v: 'variant' }) })]],
-  ['typeWidening', [metaData({ s: structOf({ n: 'long' }, { 'delta.typeChanges': [] }) })]],
-  ['v2Checkpoint', [features('v2Checkpoint')]],
+  [
+    'typeWidening',
+    [
+      metaData({
+        s: structOf({ n: 'long' }, { 'delta.typeChanges': [{ fromType: 'double', toType: 'long' }] }),
+      }),
+    ],
+  ],
   ['catalogManaged, tomorrow', [features('timestampNtz', 'catalogManaged', 'tomorrow')]],
   ['reader version 4', [{ protocol: { minReaderVersion: 4, minWriterVersion: 7 } }]],
   ['format orc', [metaData({ id: 'long' }, { format: { provider: 'orc' } })]],
@@ -175,13 +182,21 @@ test.for<[string, object[]]>([
   expect(await live(0)).toBe('0')
 })
 
-test('checkpoints of version 2 are refused by name', async () => {
+test('a V2 checkpoint has the files of its sidecars, and fails without one', async () => {
   const { log, live } = growing(3)
   log.delete(commitName(0))
-  log.write(`${paddedVersion(1)}.checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json`, '{}')
-  await expect(live()).rejects.toThrow('v2Checkpoint')
-  log.write(checkpointName(2), await checkpointOf(duck, [...HEAD, { sidecar: { path: 'a.parquet' } }]))
-  await expect(live()).rejects.toThrow('v2Checkpoint')
+  log.write('_sidecars/a b.parquet', await checkpointOf(duck, [add('x')]))
+  const actions = [
+    ...HEAD,
+    add('y'),
+    { sidecar: { path: 's3://bucket/t/_delta_log/_sidecars/a%20b.parquet' } },
+  ]
+  log.write(`${paddedVersion(1)}.checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json`, commitOf(actions))
+  expect(await live(2)).toBe('2,x,y')
+  log.write(checkpointName(2), await checkpointOf(duck, actions))
+  expect(await live(2)).toBe('x,y')
+  log.delete('_sidecars/a b.parquet')
+  await expect(live()).rejects.toThrow('a b.parquet')
 })
 
 test('a file has a tombstone for each deletion vector that it had', async () => {

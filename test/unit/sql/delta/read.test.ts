@@ -178,6 +178,7 @@ test.for([
   ['double', '0x10', undefined],
   ['timestamp', '2024-01-01 01:02:03.5+02:00', '2024-01-01T01:02:03.5+02:00'],
   ['timestamp_ntz', '2024-01-01 01:02:03+02:00', undefined],
+  ['timestamp_ntz', '2024-02-29', '2024-02-29T00:00:00'],
   ['timestamp', '2024-01-01 25:02:03', undefined],
   ['binary', String.raw`\u0000\u00FF`, String.raw`\x00\xff`],
   ['binary', 'é', String.raw`\xc3\xa9`],

@@ -9,7 +9,9 @@ import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
 import { parseJsonLine } from '../json-line.ts'
 import { millisecondsFor } from '../stored-values.ts'
+import { readDeletedRows, withoutDeleted } from './deleted-rows.ts'
 import { ParquetValueError, type ParquetValueOptions } from './parquet-values.ts'
+import { storedNames } from './stored-names.ts'
 import { fileRows, type TableRows } from './table-rows.ts'
 
 export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
@@ -73,7 +75,7 @@ async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> 
   return { ...COMPRESSORS, LZ4: decompressLz4, LZ4_RAW: decompressLz4Raw }
 }
 
-/** Rows are built in batches, so that most are garbage before a collection would copy them. */
+/** Rows are built in batches, so that most are garbage before a collection would copy them. A multiple of 8. */
 const BATCH_ROWS = 2_048
 
 /**
@@ -98,7 +100,11 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
       compressors: { ...(await compressorsOf(metadata.row_groups)), SNAPPY: checkedSnappy() },
     }))
     const names = children.map(({ element }) => element.name)
-    const fitted = table && (await file.decode(async () => fileRows(table, path, names, options)))
+    const storedName = storedNames(path, metadata.schema, table?.mapping)
+    const fitted =
+      table && (await file.decode(async () => fileRows(table, { path, names, storedName }, options)))
+    const vector = table?.vectors?.[path]
+    const deletedRows = vector && (await readDeletedRows(path, vector, input))
     const columns = fitted?.columns ?? options.columns?.filter(name => !Object.hasOwn(ofFolders ?? {}, name))
     const missing = columns?.find(name => !names.includes(name))
     if (missing !== undefined && metadata.num_rows > 0n)
@@ -113,15 +119,19 @@ export function parquetReader(options: ParquetOptions, table?: TableRows): FileR
     for (const group of groups) {
       input.hold(Number(group.total_byte_size))
       const only = { ...metadata, row_groups: [group], num_rows: group.num_rows }
+      const before = deletedRows ? metadata.row_groups.slice(0, metadata.row_groups.indexOf(group)) : []
+      const first = before.reduce((sum, { num_rows: rows }) => sum + Number(rows), 0)
+      const mask = deletedRows?.(first, Number(group.num_rows))
       try {
         const next = await file.decode(() => groupColumns({ ...reading, metadata: only }, options, parsers))
-        for (let left = Number(group.num_rows); left > 0; left -= BATCH_ROWS) {
-          const count = Math.min(BATCH_ROWS, left)
+        for (let at = 0; at < group.num_rows; at += BATCH_ROWS) {
+          const count = Math.min(BATCH_ROWS, Number(group.num_rows) - at)
           const read = new Map(await file.decode(async () => next(count)))
           for (const [name, value] of Object.entries(ofFolders ?? {}))
             read.set(name, Array(count).fill(value))
-          const values = fitted?.fit(read, count) ?? read
-          yield objectBuilder([...values.keys()], 'parquet')([...values.values()], count)
+          const values = fitted === undefined ? read : await file.decode(async () => fitted.fit(read, count))
+          const rows = objectBuilder([...values.keys()], 'parquet')([...values.values()], count)
+          yield mask === undefined ? rows : withoutDeleted(rows, mask.subarray(at / 8))
         }
       } catch (error) {
         // Other tasks read the later groups of a large file anyway, so damage costs only its own group.

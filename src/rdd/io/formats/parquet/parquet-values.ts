@@ -15,7 +15,7 @@ export interface ParquetValueOptions {
 }
 
 /** Converts a stored value to its row value. */
-type Convert = (value: unknown) => unknown
+export type Convert = (value: unknown) => unknown
 
 /** A value that the given options cannot represent. The message names the column. */
 export class ParquetValueError extends Error {}

@@ -1,5 +1,7 @@
 import type { DecodedArray } from 'hyparquet'
-import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet-values.ts'
+import type { ColumnMapping, DeletionVector } from '../../../plan/fragment.ts'
+import { decimalOf, safeNumber, type Convert, type ParquetValueOptions } from './parquet-values.ts'
+import type { StoredName } from './stored-names.ts'
 
 /**
  * Projects the rows of a Delta table's files onto the table's schema. Older files lack columns, and none stores the
@@ -20,6 +22,11 @@ export interface TableRows {
   columns: TableColumn[]
   /** By path, in the spelling of `canonicalValue`. Text, because the arguments in a plan would lose digits. */
   partitions: Record<string, (string | null)[]>
+  /** By path. This and the following fields are absent in plans of 0.3.0. */
+  vectors?: Record<string, DeletionVector>
+  mapping?: ColumnMapping
+  /** Older files may have narrower types. */
+  isWidened?: boolean
 }
 
 type Row = Record<string, unknown>
@@ -32,17 +39,22 @@ export interface FileRows {
   fit: (stored: Columns, count: number) => Columns
 }
 
-/** @param names The columns of the file. @throws ParquetValueError */
+interface Fitting {
+  storedName: StoredName
+  isWidened: boolean
+  options: ParquetValueOptions
+}
+
+/** `names` are the columns of the file. @throws ParquetValueError */
 export function fileRows(
-  { columns, partitions }: TableRows,
-  path: string,
-  names: readonly string[],
+  { columns, partitions, isWidened = false }: TableRows,
+  { path, names, storedName }: { path: string; names: readonly string[]; storedName: StoredName },
   options: ParquetValueOptions,
 ): FileRows {
   const read: string[] = []
   const makers = columns.map((column): ((stored: Columns, length: number) => DecodedArray) => {
     const { name, shape, partition } = column
-    const own = partition === undefined ? storedName(names, name) : undefined
+    const own = partition === undefined ? storedName([name], names) : undefined
     if (own === undefined) {
       const value = partitionValue(
         column,
@@ -52,7 +64,7 @@ export function fileRows(
       return (_, length) => Array.from({ length }, value)
     }
     read.push(own)
-    const fit = fitterOf(shape)
+    const fit = fitterOf(shape, [name], { storedName, isWidened, options })
     return stored => (fit === undefined ? stored.get(own)! : Array.from(stored.get(own)!, fit))
   })
   return {
@@ -61,31 +73,39 @@ export function fileRows(
   }
 }
 
-function storedName(names: readonly string[], name: string): string | undefined {
-  return names.includes(name) ? name : names.find(each => each.toLowerCase() === name.toLowerCase())
-}
-
-/** Undefined for values without a struct in them, which stay as they are. */
-function fitterOf(shape: ValueShape): ((value: unknown) => unknown) | undefined {
-  if (typeof shape === 'string') return undefined
+/** Undefined for values that stay as they are. @param path As in `ColumnMapping`. */
+function fitterOf(shape: ValueShape, path: string[], fitting: Fitting): Convert | undefined {
+  if (typeof shape === 'string') {
+    if (!fitting.isWidened || !/^(?:long|decimal)/.test(shape)) return undefined
+    const { options } = fitting
+    const column = { name: path.join('.'), shape }
+    const wanted = shape === 'long' ? (options.integers ?? 'bigint') : (options.decimals ?? 'number')
+    // The text of a narrower decimal lacks trailing zeros.
+    const isNarrow = (value: unknown): boolean =>
+      value !== null && (typeof value !== wanted || wanted === 'string')
+    return value => (isNarrow(value) ? primitiveOf(column, String(value), options) : value)
+  }
   if ('items' in shape) {
-    const fit = fitterOf(shape.items)
+    const fit = fitterOf(shape.items, [...path, 'element'], fitting)
     return fit && (list => (Array.isArray(list) ? list.map(fit) : list))
   }
   if ('values' in shape) {
-    const fit = fitterOf(shape.values)
+    const fit = fitterOf(shape.values, [...path, 'value'], fitting)
     return (
       fit &&
       (map =>
         isRow(map) ? Object.fromEntries(Object.entries(map).map(([key, value]) => [key, fit(value)])) : map)
     )
   }
-  const fields = shape.fields.map(field => ({ name: field.name, fit: fitterOf(field.shape) }))
+  const fields = shape.fields.map(field => ({
+    name: field.name,
+    fit: fitterOf(field.shape, [...path, field.name], fitting),
+  }))
   // All structs of one column of a file have the same keys.
   let names: (string | undefined)[] | undefined
   return struct => {
     if (!isRow(struct)) return struct
-    names ??= fields.map(({ name }) => storedName(Object.keys(struct), name))
+    names ??= fields.map(({ name }) => fitting.storedName([...path, name], Object.keys(struct)))
     const values = names.map(own => (own === undefined ? null : struct[own]))
     return Object.fromEntries(
       fields.map(({ name, fit }, at) => [name, fit === undefined ? values[at] : fit(values[at])]),
@@ -124,5 +144,6 @@ function primitiveOf({ name, shape }: TableColumn, text: string, options: Parque
   if (shape === 'long') return options.integers === 'number' ? safeNumber(BigInt(text), name) : BigInt(text)
   if (typeof shape !== 'string' || !shape.startsWith('decimal')) return Number(text)
   const [whole, fraction = ''] = text.split('.')
-  return decimalOf(fraction.length, options.decimals ?? 'number', name)(BigInt(whole + fraction))
+  const scale = Number(/(\d+)\s*\)$/.exec(shape)![1])
+  return decimalOf(scale, options.decimals ?? 'number', name)(BigInt(whole + fraction.padEnd(scale, '0')))
 }

@@ -1,0 +1,186 @@
+import { expect, test, vi } from 'vitest'
+import { preview } from '../../../../src/sql/api/preview.ts'
+import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
+import { checkpointIfDue } from '../../../../src/sql/delta/write/checkpoint.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+import { comparable, expectedRows, sparkFiles } from '../../../support/sql/spark-tables.ts'
+import { WAYS } from '../../../support/sql/ways.ts'
+import { isFull } from '../../../support/test-mode.ts'
+
+const FILES = sparkFiles()
+const NAMES = Object.keys(FILES).flatMap(path => /^\/expected\/([^.]+)\.json$/.exec(path)?.[1] ?? [])
+const GROUPS = '/tables/vectors-row-groups'
+
+function start() {
+  const mesh = createLocal({ onWarning: text => expect.fail(text) })
+  for (const [path, content] of Object.entries(FILES)) mesh.files.write(path, content)
+  return mesh
+}
+
+test('there are 13 tables', () => expect(NAMES).toHaveLength(13))
+
+test.for(NAMES.filter(name => isFull || /^(?:vectors$|mapping|v2|widening|first)/.test(name)))(
+  '%s has the rows that Spark reads',
+  async name => {
+    const mesh = start()
+    const path = `/tables/${name}`
+    const cases: { where: string; version: number | null; rows: string }[] = JSON.parse(
+      String(FILES[`/expected/${name}.json`]),
+    )
+    for (const { where, version, rows } of cases) {
+      const expected = expectedRows(FILES, rows)
+      // Spark prints the shortest digits of a FLOAT.
+      if (name === 'widening' && version === 1) Object.assign(expected[0]!, { f: Math.fround(0.1) })
+      const from = `from '${path}' ${version === null ? '' : `at (version => ${version})`} where ${where}`
+      expect(comparable(await mesh.sql(from).collect()), from).toEqual(expected)
+      if (where !== 'true') continue
+      expect(await mesh.sql(from).count()).toBe(expected.length)
+      expect(comparable(await mesh.parquet(path, version === null ? {} : { version }).collect())).toEqual(
+        expected,
+      )
+    }
+  },
+)
+
+test('a vector applies to a file that is split among tasks', async () => {
+  const mesh = start()
+  const expected = expectedRows(FILES, 'vectors-row-groups.0.jsonl')
+  const split = mesh.sql(`from '${GROUPS}'`, { tuning: WAYS['in place'] })
+  expect(await split.getNumPartitions()).toBe(3)
+  expect(await split.collect()).toEqual(expected)
+
+  const resolve = mesh.files.resolveFiles.bind(mesh.files)
+  vi.spyOn(mesh.files, 'resolveFiles').mockImplementation(async paths =>
+    (await resolve(paths)).map(file => {
+      if (!file.path.endsWith('.parquet')) return file
+      const { blockId, bytes } = file.blocks[0]!
+      const offset = bytes >> 1
+      return {
+        ...file,
+        blocks: [
+          { blockId, bytes: offset },
+          { blockId, offset, bytes: bytes - offset },
+        ],
+      }
+    }),
+  )
+  const halves = await mesh.parquet(GROUPS).glom().collect()
+  expect(halves.filter(rows => rows.length > 0)).toHaveLength(2)
+  expect(halves.flat()).toEqual(expected)
+})
+
+test('a preview has no deleted rows', async () => {
+  const { rows } = await preview(GROUPS, start().files, AbortSignal.timeout(60_000))
+  expect(rows.length).toBeGreaterThan(10)
+  expect(rows.map(([id]) => id)).toEqual(rows.map((_, at) => String(5 + 16 * at)))
+})
+
+test('versions of a file with different vectors or names meet in one query', async () => {
+  const mesh = start()
+  const gone = `select id from '/tables/vectors' at (version => 2) except select id from '/tables/vectors' order by id`
+  expect(await mesh.sql(gone).collect()).toEqual([10, 11, 12, 13].map(id => ({ id })))
+  const notes = `select a.note as before, b.note as after
+    from '/tables/mapping-name' a at (version => 1) join '/tables/mapping-name' b using (id) where id = 1`
+  expect(await mesh.sql(notes).collect()).toEqual([{ before: 'dropped', after: null }])
+})
+
+test('statistics of mapped columns skip files', async () => {
+  const mesh = start()
+  const resolve = vi.spyOn(mesh.files, 'resolveFiles')
+  expect(await mesh.sql(`select id from '/tables/mapping-id' where price > 8`).collect()).toEqual([{ id: 3 }])
+  expect(
+    resolve.mock.calls.flatMap(([paths]) => paths).filter(path => path.endsWith('.parquet')),
+  ).toHaveLength(1)
+})
+
+test('parquet() gives widened values in the type of the table', async () => {
+  const mesh = start()
+  const first = (options: object) => mesh.parquet('/tables/widening', options).first()
+  expect(await first({})).toMatchObject({ n: 7n, d: 1.25, whole: 3 })
+  expect(await first({ integers: 'number', decimals: 'string' })).toMatchObject({
+    n: 7,
+    d: '1.2500',
+    whole: '3.0',
+  })
+  // The statistics of the older file say 0.1.
+  const sql = `select id from '/tables/widening' where f between 0.100000001 and 0.2`
+  expect(await mesh.sql(sql).collect()).toEqual([{ id: 1 }])
+})
+
+test.for([
+  ['vectors', 3],
+  ['mapping-name', 3],
+  ['widening', 3],
+  ['vectors-purged', 2],
+  ['v2-checkpoint-json', 2],
+] as const)('scans of %s need plan version %i', async ([name, version]) => {
+  const mesh = start()
+  using run = vi.spyOn(mesh.runner, 'run')
+  await mesh.sql(`from '/tables/${name}'`).collect()
+  await mesh.parquet(`/tables/${name}`).map(String).collect()
+  expect(run.mock.calls.map(([plan]) => plan.version)).toEqual([version, version])
+})
+
+test.for([
+  ['mapping-name', 'columnMapping'],
+  ['mapping-id', 'columnMapping'],
+  ['v2-checkpoint-json', 'v2Checkpoint'],
+  ['widening', 'typeWidening'],
+  ['vectors', 'deletionVectors'],
+])('writes to %s are refused by name', async ([name, feature]) => {
+  const mesh = start()
+  const table = `'/tables/${name}'`
+  const before = mesh.files.list('/tables')
+  for (const statement of [
+    `insert into ${table} from ${table}`,
+    `optimize ${table}`,
+    `alter table ${table} add column more int`,
+    `restore table ${table} to version as of 2`,
+    `create or replace table ${table} as from ${table}`,
+  ])
+    await expect(mesh.execute(statement), statement).rejects.toMatchObject({
+      code: 'SQL_REFUSED',
+      message: expect.stringContaining(feature!),
+    })
+  expect(mesh.files.list('/tables')).toEqual(before)
+})
+
+test('a version with deletion vectors is not restored', async () => {
+  const restore = start().execute(`restore table '/tables/vectors-purged' to version as of 2`)
+  await expect(restore).rejects.toThrow('deletionVectors')
+})
+
+test('a checkpoint keeps the vectors of files and tombstones', async () => {
+  const { files } = start()
+  const path = '/tables/vectors'
+  const before = (await loadSnapshot(files, path))!
+  using _now = vi.spyOn(Date, 'now').mockReturnValue(before.metadata.createdTime!)
+  await checkpointIfDue(files, before, 200, 'shop=s0', {})
+  const after = (await loadSnapshot(files, path, { version: before.version }))!
+  expect(after.checkpointVersion).toBe(before.version)
+  for (const part of ['files', 'tombstones'] as const) {
+    const vectors = (snapshot: typeof before) =>
+      [...snapshot[part]].map(([key, file]) => [key, file.deletionVector])
+    expect(vectors(after)).toEqual(vectors(before))
+  }
+})
+
+test('a query finds the vectors that VACUUM has moved to the trash since it began', async () => {
+  const mesh = start()
+  const path = '/tables/vectors-purged'
+  const purge = `${path}/_delta_log/00000000000000000003.json`
+  mesh.files.discard(purge)
+  const vector = mesh.files.list(path).find(file => file.endsWith('.bin'))!
+  Object.assign(mesh.files.store, { trash: async () => [{ path: vector, trashPath: '/trash/vector' }] })
+  const resolve = mesh.files.resolveFiles.bind(mesh.files)
+  vi.spyOn(mesh.files, 'resolveFiles').mockImplementation(async paths => {
+    if (paths.includes(vector)) {
+      mesh.files.write(purge, FILES[purge]!)
+      mesh.files.write('/trash/vector', FILES[vector]!)
+      mesh.files.discard(vector)
+    }
+    return await resolve(paths)
+  })
+  expect(await mesh.parquet(path).count()).toBe(9)
+  expect(mesh.files.list(path)).not.toContain(vector)
+})
