@@ -132,7 +132,10 @@ function keepingDigits(_key: string, value: unknown, { source }: { source?: stri
     : value
 }
 
-/** Replaces nodes that DuckDB misprints: a cross join (as a comma, with lower precedence) and 1e9 (as a decimal). */
+/**
+ * Replaces nodes that DuckDB misprints: a cross join (as a comma, with lower precedence), 1e9 (as a decimal), and the
+ * constant of IS TRUE (as a literal, which it parses as a cast).
+ */
 function printable(query: Query): Query {
   walk(query, node => {
     if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {
@@ -141,6 +144,8 @@ function printable(query: Query): Query {
     }
     if (isExpression(node) && node.value?.type.id === 'DOUBLE')
       replaceNode(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
+    if (isExpression(node) && node.value?.type.id === 'BOOLEAN')
+      replaceNode(node, typed(node.value.value === true ? 't' : 'f', 'BOOLEAN'))
     if (!isQuery(node) || node.type !== 'SELECT_NODE') return
     unwrapValues(node)
     if (node.group_sets.length > 1) sortKeys(node)

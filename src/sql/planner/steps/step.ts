@@ -108,9 +108,11 @@ export function bucketOf(view: View, relation: Exchange, parts: number): Input {
     relation,
     hash: cut.hash,
     buckets: numbers.map(own => filled.filter(bucket => bucket % parts === own || bucket === cut.buckets)),
-    ...(filled.includes(cut.buckets) && {
-      where: numbers.map(own => `${cut.hash} % ${cut.buckets} % ${parts} = ${own}`),
-    }),
+    // Without `rowsMin` that bucket stays empty, and the filter would drop rows whose NULL keys were salted.
+    ...(cut.rowsMin > 0 &&
+      filled.includes(cut.buckets) && {
+        where: numbers.map(own => `${cut.hash} % ${cut.buckets} % ${parts} = ${own}`),
+      }),
   }
 }
 

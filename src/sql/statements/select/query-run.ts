@@ -196,9 +196,10 @@ class QueryRun {
     })
   }
 
-  /** A tree has lost how lambdas and intervals were written, which shows in the names of columns without an alias. */
+  /** A tree has lost how lambdas, intervals and IS TRUE were written, which shows in implicit column names. */
   async #namedAsWritten(columns: Column[], sources: ReadonlyMap<string, TableSource>): Promise<Column[]> {
-    const mayDiffer = ({ name }: Column): boolean => / -> |\bto_\w+\(CAST\(/.test(name)
+    const mayDiffer = ({ name }: Column): boolean =>
+      / -> |\bto_\w+\(CAST\(|DISTINCT FROM CAST\('[tf]'/.test(name)
     if (!columns.some(mayDiffer)) return columns
     const tables = new Map<string, string>()
     for (const [name, source] of sources) {
