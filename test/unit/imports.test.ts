@@ -232,7 +232,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
         'common-columns inference-warnings inferred-column long-fractions nested-types type-mismatch value-checks verify-types',
     },
   ],
-  'src/sql/statements': [{ 'row-changes': 'row-change', select: 'pins saved-formats sql-options sql-query' }],
+  'src/sql/statements': [
+    { 'row-changes': 'replace-where row-change' },
+    { select: 'pins saved-formats sql-options sql-query' },
+  ],
   'src/web': [
     { page: 'main' },
     {

@@ -28,7 +28,9 @@ export const SHOAL_JOBS: Record<RecordJobName, (mesh: Mesh, order: ShoalOrder) =
   'json-parquet': (mesh, order) =>
     events(mesh, order).map(withGross).saveAsParquet(order.output, schemaOptions(order)),
 
-  'json-table': (mesh, order) => events(mesh, order).map(withGross).saveAsTable(TABLE, schemaOptions(order)),
+  'json-table': async (mesh, order) => {
+    await events(mesh, order).map(withGross).saveAsTable(TABLE, schemaOptions(order))
+  },
 
   'parquet-objects': (mesh, { inputs }) => mesh.parquet(inputs[0], { integers: 'number' }).map(weight).sum(),
 

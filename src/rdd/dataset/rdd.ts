@@ -45,7 +45,7 @@ import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
 import { saveAsParquet, saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type CompressedSaveOptions, type SaveOptions } from './saving.ts'
-import type { TableSaveOptions } from './table-sink.ts'
+import type { SavedTable, TableSaveOptions } from './table-sink.ts'
 
 type PartitionFunc<K> = (key: K) => number
 /** A list of values for each dataset. */
@@ -944,7 +944,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * Writes rows that are objects to a Delta table, all or nothing. It needs DuckDB, as `sql` does.
    * @param name That of a stored table, or a path of the mesh that begins with `/`.
    */
-  async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<void> {
+  async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     return this.#dataset.environment.tableSink.save(this.#dataset, name, options)
   }
 

@@ -7,7 +7,7 @@ import type { ActionOptions } from './run.ts'
 /** Writes RDDs to tables. SQL implements it, so RDDs depend on no table format. */
 export interface TableSink {
   /** Implements `RDD.saveAsTable`. */
-  save(dataset: Dataset, name: string, options?: TableSaveOptions & SchemaOptions): Promise<void>
+  save(dataset: Dataset, name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable>
   /** Whether the directory is a table, whose readers would miss files that a plain save appends. */
   isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
 }
@@ -26,4 +26,24 @@ export interface TableSaveOptions extends ActionOptions {
   partitionBy?: string | readonly string[]
   /** Copies of the data files, 1–16. @default the mesh's, 3 */
   replication?: number
+  /** With `mode: 'overwrite'`, replaces only the rows that satisfy this SQL condition. All new rows must satisfy it. */
+  replaceWhere?: string
+  /** As in Spark, 'dynamic' turns `mode: 'overwrite'` into 'overwritePartitions'. @default 'static' */
+  partitionOverwriteMode?: 'static' | 'dynamic'
+  /** Keeps the table's columns, and adds those of the rows that it lacks. @default false */
+  mergeSchema?: boolean
+  /** Identifies the application for `txnVersion`. */
+  txnAppId?: string
+  /** The save is skipped if the application has already saved this number, or a higher one, to the table. */
+  txnVersion?: number
+}
+
+/** The result of `saveAsTable`. */
+export interface SavedTable {
+  /** The table's version after the save. */
+  version: number
+  /** The rows that were saved. */
+  rowCount: number
+  /** True if `mode: 'ignore'` or `txnVersion` has prevented the save. */
+  skipped: boolean
 }

@@ -1,6 +1,7 @@
 import { atCaller } from '../../rdd/call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import type {
+  QueryHost,
   QueryOptions,
   QueryOrigin,
   ScriptQuery,
@@ -8,11 +9,14 @@ import type {
   StatementReport,
 } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
-import { RDD } from '../../rdd/dataset/rdd.ts'
+import { freeze } from '../../rdd/lineage/freeze.ts'
+import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
-import type { SqlOptions, TableRegistry } from './table-registry.ts'
-import { tableRows } from './table-saving.ts'
-import { rowsOf, writeTable, type Table } from './table.ts'
+import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
+import { NamedResult } from './named-result.ts'
+import { tablesReadBy } from './stored-results.ts'
+import { tableRows, type JobOptions } from './table-saving.ts'
+import { holdQuery, rowsOf, writeTable, type Table } from './table.ts'
 
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
   /** The rows of a query or of EXPLAIN. The query is bound, but does not run until its first action. */
@@ -53,35 +57,11 @@ export async function execute<Row extends object>(
     ...(tags !== undefined && { tags }),
   }
   const scope = registry.scope(text, sqlOptions)
-  const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
-    const table = scope.query<Row>(sql, options, origin)
-    return {
-      table,
-      columns: () => table.columns({ signal }),
-      explain: analyze => table.explain({ analyze, signal }),
-      write: (path, how) => writeTable(table, path, { ...action, ...how }),
-      stage: async (transaction, schema, match) => {
-        using rows = await tableRows(environment, rowsOf(table), action)
-        return await transaction.write(rows, schema, match)
-      },
-      save: (path, saved, mode) => {
-        if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })
-        if (saved.format === 'json') return table.saveAsJsonLines(path, { ...saved, ...action, mode })
-        return table.saveAsParquet(path, { ...saved, ...action, mode })
-      },
-      // `Table.count` would prune the columns, including an error() call that should stop the script.
-      drain: () => RDD.prototype.count.call(scope.query(sql, { ...options, asText: true }, origin), action),
-    }
-  }
   let last: StatementResult<Row> | undefined
   try {
     const { runScript } = await import('./query-engine.ts')
     await runScript<HostedQuery<Row>>(text, scope.options, {
-      files: environment.files,
-      signal,
-      warn: environment.onWarning,
-      isRegistered: table => scope.has(table),
-      query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
+      ...queryHost<Row>(environment, scope, action),
       onStart: commands => onStart?.(commands),
       onResult: async (report, rows, isLast) => {
         last = { ...report, ...(rows && { table: rows.table }) }
@@ -93,4 +73,49 @@ export async function execute<Row extends object>(
     throw atCaller(error)
   }
   return last!
+}
+
+/** Runs the queries of statements as tables of a context. */
+export function queryHost<Row extends object>(
+  environment: DatasetEnvironment,
+  scope: QueryScope,
+  action: JobOptions,
+): QueryHost<HostedQuery<Row>> {
+  const { signal } = action
+  const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
+    const table = scope.query<Row>(sql, options, origin)
+    return {
+      table,
+      columns: () => table.columns({ signal }),
+      explain: analyze => table.explain({ analyze, signal }),
+      write: (path, how) => writeTable(table, path, { ...action, ...how }),
+      stage: async (transaction, schema, match) => {
+        using rows = await tableRows(environment, rowsOf(table), action)
+        return await transaction.write(rows, schema, match)
+      },
+      rows: () => table.collect(action),
+      prepare: async () => {
+        const held = holdQuery(table)
+        const labelled = { ...action, labels: environment.runner.labels(action) }
+        const { nodes } = await freeze(insideOf(table).lineage, { kind: 'collect' }, environment, labelled)
+        const { isStored } = await held.source.get(labelled)
+        const reads = tablesReadBy(environment.files, nodes)
+        return { source: new NamedResult(held, false), isDeterministic: !isStored, reads }
+      },
+      save: (path, saved, mode) => {
+        if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })
+        if (saved.format === 'json') return table.saveAsJsonLines(path, { ...saved, ...action, mode })
+        return table.saveAsParquet(path, { ...saved, ...action, mode })
+      },
+      // `Table.count` would prune the columns, including an error() call that should stop the script.
+      drain: () => RDD.prototype.count.call(scope.query(sql, { ...options, asText: true }, origin), action),
+    }
+  }
+  return {
+    files: environment.files,
+    signal,
+    warn: environment.onWarning,
+    isRegistered: table => scope.has(table),
+    query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
+  }
 }

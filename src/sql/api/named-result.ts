@@ -7,8 +7,8 @@ import type { Lazy } from '../../rdd/dataset/lazy.ts'
  */
 const BACKGROUND = { bytesMax: 64 * 2 ** 20, delayMs: 3_000 } as const
 
-export interface HeldSource {
-  source: Pick<Lazy<ComputedSource, ActionContext['options']>, 'get'>
+export interface HeldSource<Source extends ComputedSource = ComputedSource> {
+  source: Pick<Lazy<Source, ActionContext['options']>, 'get'>
   release(): void
 }
 

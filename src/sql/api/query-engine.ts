@@ -11,7 +11,7 @@ export {
   type ComputedSource,
   type DatasetSource,
 } from '../statements/select/sql-query.ts'
-export { runScript, type QueryOrigin } from '../statements/run-script.ts'
+export { rowReplacer, runScript, type QueryHost, type QueryOrigin } from '../statements/run-script.ts'
 export type { ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
 export type { Workers } from '../planner/steps/locality.ts'
 export type { ActionContext } from '../planner/steps/step-runner.ts'

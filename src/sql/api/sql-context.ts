@@ -6,7 +6,7 @@ import { checkOptionsOf } from '../../rdd/known-options.ts'
 import { parquetSource } from '../delta/read/parquet-source.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
-import { execute, type ExecuteOptions, type StatementResult } from './execute.ts'
+import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
 import type { Preview } from './query-engine.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type TableOptions,
   type WorkersOf,
 } from './table-registry.ts'
-import { deltaTableSink } from './table-saving.ts'
+import { deltaTableSink, queryHosts } from './table-saving.ts'
 import type { Table } from './table.ts'
 
 declare module '../../rdd/dataset/context.ts' {
@@ -40,6 +40,9 @@ export class SqlContext extends DatasetContext {
   constructor(options: SqlContextOptions) {
     super(options, { context: () => this, tableSink: deltaTableSink })
     this.#tables = new TableRegistry(this.#environment, options.workers)
+    queryHosts.set(this.#environment, (text, action) =>
+      queryHost(this.#environment, this.#tables.scope(text, {}), action),
+    )
   }
 
   /**
@@ -77,7 +80,7 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * Runs SQL statements now, one after the other: CREATE TABLE, CREATE VIEW, INSERT, COPY, DROP, VACUUM, EXPLAIN and queries.
+   * Runs SQL statements now, one after the other: CREATE TABLE, CREATE VIEW, INSERT, UPDATE, DELETE, MERGE, COPY, DROP, VACUUM, EXPLAIN and queries.
    * Each commits on its own, and the first that fails ends the script. docs/tables.md has the rest.
    * @returns the result of the last one
    */

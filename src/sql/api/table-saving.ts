@@ -1,13 +1,13 @@
 import type { GivenRows, TableFiles } from '../delta/write/table-layout.ts'
 import type { TableRows } from '../delta/write/transaction.ts'
-import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import type { TableWrite } from '../delta/write/table-write.ts'
 import type { SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
 import { deltaSink } from '../../rdd/lineage/saved-lineage.ts'
 import type { JobLabels } from '../../rdd/plan/job-runner.ts'
-import type { ActionContext, SqlQuery } from './query-engine.ts'
+import type { ActionContext, QueryHost, SqlQuery } from './query-engine.ts'
 import type { Dataset } from '../../rdd/dataset/dataset.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
@@ -15,8 +15,8 @@ import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
-import type { TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { folded } from '../duckdb/sql-text.ts'
+import type { SavedTable, TableSaveOptions, TableSink } from '../../rdd/dataset/table-sink.ts'
 import { isDeltaTable } from '../delta/read/delta-path.ts'
 
 /** Writes queries and datasets to Delta tables. */
@@ -27,7 +27,10 @@ export const deltaTableSink: TableSink = {
   isTable: isDeltaTable,
 }
 
-type WriteOptions = TableWrite & ActionOptions & { replication?: number }
+export type JobOptions = ActionOptions & { replication?: number }
+
+/** Runs the queries for a `replaceWhere` condition in the context that an environment belongs to. */
+export const queryHosts = new WeakMap<DatasetEnvironment, (text: string, options: JobOptions) => QueryHost>()
 
 /** Rows with known columns. */
 interface OpenRows extends GivenRows, Disposable {
@@ -93,33 +96,62 @@ export async function saveAsTable(
   name: string,
   open: RowsOpener,
   given: TableSaveOptions = {},
-): Promise<void> {
-  const { overwrite: _overwrite, partitionBy, ...options } = given
+): Promise<SavedTable> {
+  const { overwrite: _overwrite, partitionBy, replaceWhere, ...rest } = given
+  const options = { name: 'saveAsTable', ...rest }
   if (typeof name !== 'string')
     throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
-  const mode = modeOf('saveAsTable', given, ['overwritePartitions'])
+  const [mode, txn] = [tableModeOf(given), txnOf(given)]
   const names = partitionBy === undefined ? undefined : [partitionBy].flat()
   if (names?.some(each => typeof each !== 'string'))
     throw invalid(`saveAsTable(): partitionBy is a list of column names, such as ['year', 'month']`)
+  if (typeof (given.mergeSchema ?? false) !== 'boolean')
+    throw invalid('saveAsTable(): mergeSchema is true or false')
   const labels = environment.runner.labels(options)
-  const { writablePath } = await import('./query-engine.ts')
+  const { rowReplacer, writablePath } = await import('./query-engine.ts')
+  const write: TableWrite = { mode, partitionBy: names, txn }
+  if (replaceWhere !== undefined && mode === 'overwrite')
+    write.replaceWhere = rowReplacer(replaceWhere, queryHosts.get(environment)!(replaceWhere, options))
+  else if (replaceWhere !== undefined)
+    environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
   const path = await writablePath(environment.files, name, { signal: options.signal })
-  await writeToTable(
-    environment,
-    path,
-    open,
-    { name: 'saveAsTable', ...options, mode, partitionBy: names },
-    labels,
+  return await writeToTable(environment, path, open, { ...options, ...write }, labels)
+}
+
+function tableModeOf(options: TableSaveOptions): TableWrite['mode'] {
+  const { partitionOverwriteMode = 'static', replaceWhere } = options
+  if (!/^(?:static|dynamic)$/i.test(partitionOverwriteMode))
+    throw invalid(`saveAsTable(): partitionOverwriteMode is 'static' or 'dynamic'`)
+  const given = modeOf('saveAsTable', options, ['overwritePartitions'])
+  const mode = given === 'overwrite' && /^d/i.test(partitionOverwriteMode) ? 'overwritePartitions' : given
+  if (replaceWhere === undefined) return mode
+  if (typeof replaceWhere !== 'string' || replaceWhere.trim() === '')
+    throw invalid(`saveAsTable(): replaceWhere is a SQL condition, such as "day = '2025-06-01'"`)
+  if (mode === 'overwritePartitions')
+    throw invalid('saveAsTable(): replaceWhere and an overwrite of partitions exclude each other')
+  return mode
+}
+
+function txnOf({ txnAppId: appId, txnVersion: version }: TableSaveOptions): TableWrite['txn'] {
+  if (appId === undefined && version === undefined) return undefined
+  if (
+    typeof appId !== 'string' ||
+    appId === '' ||
+    version === undefined ||
+    !Number.isSafeInteger(version) ||
+    version < 0
   )
+    throw invalid('saveAsTable(): pass both txnAppId, a name, and txnVersion, a whole number from 0 on')
+  return { appId, version }
 }
 
 export async function writeToTable(
   environment: DatasetEnvironment,
   path: string,
   open: RowsOpener,
-  options: WriteOptions,
+  options: TableWrite & JobOptions,
   labels: JobLabels = environment.runner.labels(options),
-): Promise<WrittenTable | undefined> {
+): Promise<SavedTable> {
   const { writeRows } = await import('../delta/write/table-write.ts')
   const context = { files: environment.files, signal: options.signal, warn: environment.onWarning }
   return await writeRows(context, path, options, () => tableRows(environment, open, options, labels))
@@ -129,7 +161,7 @@ export async function writeToTable(
 export async function tableRows(
   environment: DatasetEnvironment,
   open: RowsOpener,
-  options: ActionOptions & { replication?: number },
+  options: JobOptions,
   labels: JobLabels = environment.runner.labels(options),
 ): Promise<TableRows> {
   const { signal, taskTimeoutMs } = options

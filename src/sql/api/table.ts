@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
 import { useCallerStacks } from '../../rdd/call-site.ts'
-import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import type { TableWrite } from '../delta/write/table-write.ts'
 import type { CsvSaveOptions } from '../../rdd/io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions, SchemaOptions } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../rdd/known-options.ts'
@@ -28,7 +28,7 @@ import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
-import type { TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
+import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 
 export interface ExplainOptions extends AbortOptions {
   /**
@@ -39,17 +39,17 @@ export interface ExplainOptions extends AbortOptions {
 }
 
 /** Retains a table's query for other queries to read. Until it is released, all actions return the same rows. */
-export let holdQuery: (table: Table<object>) => HeldSource
+export let holdQuery: (table: Table<object>) => HeldSource<SqlQuery>
 
 /** The rows of a table's query, for writes to Delta tables. */
 export let rowsOf: (table: Table<object>) => RowsOpener
 
-/** Writes the rows of a query to the Delta table at a path of the mesh. Undefined if it exists, and the mode is 'ignore'. */
+/** Writes the rows of a query to the Delta table at a path of the mesh. */
 export function writeTable(
   table: Table<object>,
   path: string,
   options: TableWrite & ActionOptions,
-): Promise<WrittenTable | undefined> {
+): Promise<SavedTable> {
   return writeToTable(insideOf(table).environment, path, rowsOf(table), options)
 }
 
@@ -168,10 +168,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** The table gets the types of the query's columns. */
-  override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<void> {
+  override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
-    await saveAsTable(insideOf(this).environment, name, rowsOf(this), options)
+    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options)
   }
 
   /** Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. */

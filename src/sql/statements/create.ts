@@ -123,7 +123,7 @@ function parseTable(cursor: Cursor, target: Target, mode: Mode): ParsedStatement
         const partitionBy = spelledAs(given, partitions)
         return await rows.write(path, { mode, partitionBy, notNull })
       })
-      if (written === undefined) return left
+      if (written.skipped) return left
       const { version, rowCount } = written
       const done = `${version === 0 ? 'created' : 'replaced'} the table ${name}`
       return {

@@ -8,7 +8,7 @@ import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type
 import { counted, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
 
-const TO_REPLACE = `CREATE OR REPLACE TABLE replaces rows, and saveAsTable() with mode: 'overwritePartitions' some partitions`
+const TO_REPLACE = 'MERGE updates or inserts rows by key, and CREATE OR REPLACE TABLE replaces all rows'
 
 /** @param prefix The WITH clause before INSERT, if any. */
 export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
@@ -48,7 +48,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
       const written = await session.withQuery(query, each =>
         each.write(target.path, { mode: 'append', mustExist: true, match }),
       )
-      const { version, rowCount } = written!
+      const { version, rowCount } = written
       const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`
       return { ...target.fields, version, rowCount, message }
     },

@@ -10,7 +10,7 @@ import type { Cursor } from './cursor.ts'
 import { parseInsert } from './insert.ts'
 import { parseOptimize } from './optimize.ts'
 import { parseDrop, parseVacuum } from './removals.ts'
-import { RowChange } from './row-changes/row-change.ts'
+import { ROW_CHANGES, RowChangeStatement } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
 import type { ParsedStatement, Session } from './session.ts'
 import { parseHistory, parseRestore } from './versions.ts'
@@ -27,7 +27,6 @@ const PARSERS = new Map([
   ['describe', parseDescribe],
   ['desc', parseDescribe],
 ])
-const ROW_CHANGES = ['update', 'delete', 'merge', 'truncate']
 /** Unsupported statements by their first keyword, with the reason. */
 const REFUSALS = [
   ['begin start commit end rollback abort', 'each statement commits on its own'],
@@ -37,16 +36,17 @@ const REFUSALS = [
   ['prepare execute deallocate', 'parameters take their values from an option'],
   [
     'call analyze comment grant revoke',
-    'the statements are CREATE, ALTER, INSERT, COPY, DROP, OPTIMIZE, RESTORE, VACUUM, EXPLAIN and queries',
+    'the statements are CREATE, ALTER, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, DROP, OPTIMIZE, RESTORE, VACUUM, EXPLAIN and queries',
   ],
 ] as const
 
 /** Anything unknown counts as a query, so that it gets DuckDB's syntax error. @throws SQL_INVALID, SQL_REFUSED */
-export function parseStatement(cursor: Cursor): ParsedStatement | RowChange {
+export function parseStatement(cursor: Cursor): ParsedStatement {
   const prefix = cursor.skip(prefixLength(cursor.rest))
   const word = cursor.next?.kind === 'word' ? cursor.next.value : ''
   if (word === 'insert') return parseInsert(cursor, prefix)
-  if (ROW_CHANGES.includes(word)) return new RowChange(cursor, prefix)
+  const change = ROW_CHANGES.find(command => command.toLowerCase() === word)
+  if (change !== undefined) return new RowChangeStatement(change, cursor, prefix)
   const [, reason] = REFUSALS.find(([words]) => words.split(' ').includes(word)) ?? []
   if (reason !== undefined) throw cursor.refused(`${word.toUpperCase()} is not supported: ${reason}`)
   return (PARSERS.get(word) ?? parseQuery)(cursor)
@@ -59,7 +59,7 @@ function prefixLength(tokens: Tokens): number {
     index =>
       isSign(tokens[index - 1], ')') && !isSign(tokens[index], ',') && !isWord(tokens[index], 'as', 'using'),
   )
-  return end !== undefined && isWord(tokens[end], 'insert', ...ROW_CHANGES) ? end : 0
+  return end !== undefined && isWord(tokens[end], 'insert', 'update', 'delete', 'merge') ? end : 0
 }
 
 function parseQuery(cursor: Cursor): ParsedStatement {
@@ -73,7 +73,7 @@ function parseExplain(cursor: Cursor): ParsedStatement {
   const analyze = cursor.accept('analyze') || cursor.accept('analyse')
   const { position } = cursor
   const inner = cursor.peek('explain') ? undefined : parseStatement(cursor.over(cursor.query()))
-  const query = inner instanceof RowChange ? undefined : inner?.query
+  const query = inner?.query
   if (query === undefined)
     throw cursor.script.refused(position, 'EXPLAIN takes a query, CREATE, INSERT or COPY')
   return {

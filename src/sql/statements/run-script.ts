@@ -1,5 +1,6 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withReruns } from '../delta/write/conflicts.ts'
+import type { TableWrite } from '../delta/write/table-write.ts'
 import { Database } from '../duckdb/database.ts'
 import { loadLibrary } from '../duckdb/library.ts'
 import type { SqlValue } from '../duckdb/parameters.ts'
@@ -11,7 +12,7 @@ import { errorPosition, located, relocated, withPosition, type EditedText } from
 import { readStatement } from '../parser/statement.ts'
 import { Cursor } from './cursor.ts'
 import { parseStatement } from './parse-statement.ts'
-import { RowChange } from './row-changes/row-change.ts'
+import { replaceWhere } from './row-changes/replace-where.ts'
 import { Script } from './script.ts'
 import type { Binding } from './select/pins.ts'
 import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
@@ -22,9 +23,15 @@ export interface QueryOrigin extends Binding {
   statement?: string
 }
 
-/** The context that runs a script. */
-export interface ScriptHost<Query extends ScriptQuery> extends Omit<Session, 'withQuery' | 'meshOnly'> {
+/** The context that runs the queries of statements. */
+export interface QueryHost<Query extends ScriptQuery = ScriptQuery> extends Omit<
+  Session,
+  'withQuery' | 'meshOnly'
+> {
   query(sql: string, values: Record<string, SqlValue>, origin: QueryOrigin): Query
+}
+
+interface ScriptListener<Query> {
   onStart(commands: StatementCommand[]): unknown
   /** The next statement waits for it. @param rows Bound, but not run. */
   onResult(report: StatementReport, rows: Query | undefined, isLast: boolean): Promise<void>
@@ -34,29 +41,37 @@ export interface ScriptHost<Query extends ScriptQuery> extends Omit<Session, 'wi
 export async function runScript<Query extends ScriptQuery>(
   text: string,
   options: QueryOptions,
-  host: ScriptHost<Query>,
+  host: QueryHost<Query> & ScriptListener<Query>,
 ): Promise<void> {
   checkOptions(options)
   const script = new Script(text, parametersOf(options))
-  await new ScriptRun(script, options, host).run()
+  await new ScriptRun(script, options, host).run(host)
+}
+
+/** Implements the option `replaceWhere` of a save. @throws SQL_INVALID */
+export function rowReplacer(condition: string, host: QueryHost): NonNullable<TableWrite['replaceWhere']> {
+  const script = new Script(condition, new Map())
+  const { session } = new ScriptRun(script, {}, host)
+  return (transaction, tables) => replaceWhere(session, script, transaction, tables)
 }
 
 class ScriptRun<Query extends ScriptQuery> {
   readonly #script: Script
   readonly #options: QueryOptions
-  readonly #host: ScriptHost<Query>
-  readonly #session: Session
+  readonly #host: QueryHost<Query>
+  readonly session: Session
   /** If true, errors identify their statement. */
   readonly #hasSeveral: boolean
   /** The text of the statement that runs. */
-  #statement = ''
+  #statement: string
 
-  constructor(script: Script, options: QueryOptions, host: ScriptHost<Query>) {
+  constructor(script: Script, options: QueryOptions, host: QueryHost<Query>) {
     this.#script = script
     this.#options = options
     this.#host = host
+    this.#statement = script.text
     this.#hasSeveral = script.statements.length > 1
-    this.#session = {
+    this.session = {
       files: host.files,
       signal: host.signal,
       warn: host.warn,
@@ -66,25 +81,23 @@ class ScriptRun<Query extends ScriptQuery> {
     }
   }
 
-  async run(): Promise<void> {
+  async run(listener: ScriptListener<Query>): Promise<void> {
     const statements: ParsedStatement[] = []
     for (const [index, tokens] of this.#script.statements.entries())
-      await this.#inStatement(index, async () => {
-        const statement = parseStatement(new Cursor(this.#script, tokens))
-        if (statement instanceof RowChange) throw await statement.refusal(this.#session)
-        statements.push(statement)
-      })
+      await this.#inStatement(index, async () =>
+        statements.push(parseStatement(new Cursor(this.#script, tokens))),
+      )
     if (this.#hasSeveral) await this.#checkQueries(statements)
-    await this.#host.onStart(statements.map(({ command }) => command))
+    await listener.onStart(statements.map(({ command }) => command))
     for (const [index, statement] of statements.entries())
       await this.#inStatement(index, async () => {
         this.#host.signal?.throwIfAborted()
-        const { rows, values, ...report } = await withReruns(() => statement.run(this.#session), {
+        const { rows, values, ...report } = await withReruns(() => statement.run(this.session), {
           signal: this.#host.signal,
         })
         const bound =
           rows && (await this.#withQuery(rows, each => each.columns().then(() => each), { values }))
-        await this.#host.onResult(
+        await listener.onResult(
           { command: statement.command, ...report },
           bound,
           index === statements.length - 1,
@@ -99,7 +112,7 @@ class ScriptRun<Query extends ScriptQuery> {
     await database.set('TimeZone', this.#options.timeZone ?? 'UTC').catch((error: unknown) => {
       throw error instanceof DuckError ? sqlInvalid(error.reason) : error
     })
-    for (const [index, { query }] of statements.entries()) {
+    for (const [index, { syntax, query = syntax }] of statements.entries()) {
       if (query === undefined) continue
       await this.#inStatement(index, () =>
         this.#inText(query, () => readStatement(query.sql, this.#script.valuesIn(query.sql), binder)),

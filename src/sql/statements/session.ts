@@ -1,8 +1,10 @@
 import type { ColumnMatch, TableSchema } from '../delta/write/table-layout.ts'
 import type { Transaction, WriteContext } from '../delta/write/transaction.ts'
-import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import type { TableWrite } from '../delta/write/table-write.ts'
 import { folded } from '../duckdb/sql-text.ts'
-import type { Column } from '../../rdd/plan/fragment.ts'
+import type { SavedTable } from '../../rdd/dataset/table-sink.ts'
+import type { Column, TableVersion } from '../../rdd/plan/fragment.ts'
+import type { TableSource } from '../sources/table-source.ts'
 import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
@@ -14,6 +16,10 @@ export type StatementCommand =
   | 'CREATE TABLE'
   | 'CREATE VIEW'
   | 'INSERT'
+  | 'UPDATE'
+  | 'DELETE'
+  | 'MERGE'
+  | 'TRUNCATE'
   | 'COPY'
   | 'DROP TABLE'
   | 'DROP VIEW'
@@ -31,8 +37,10 @@ export interface StatementReport {
   name?: string
   /** The directory that was written or dropped. */
   path?: string
-  /** The rows that were written to a table. */
+  /** The rows that were written to a table, or changed in it. */
   rowCount?: number
+  /** The parts of `rowCount`, for UPDATE, DELETE, MERGE and TRUNCATE. */
+  rowCounts?: { updated: number; deleted: number; inserted: number }
   /** The table's version after the write. */
   version?: number
 }
@@ -40,8 +48,11 @@ export interface StatementReport {
 /** A query of a script, with the actions that statements run on it. */
 export interface ScriptQuery {
   columns(): Promise<readonly Column[]>
+  rows(): Promise<object[]>
+  /** Runs all steps but the last. Afterwards it always gives the same rows, also to queries that read `source`. */
+  prepare(): Promise<{ source: TableSource; isDeterministic: boolean; reads: TableVersion[] }>
   explain(analyze: boolean): Promise<string>
-  write(path: string, how: TableWrite): Promise<WrittenTable | undefined>
+  write(path: string, how: TableWrite): Promise<SavedTable>
   /** Writes the rows as data files of a transaction. @returns their number */
   stage(transaction: Transaction, schema: TableSchema, match: ColumnMatch): Promise<number>
   save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
@@ -64,6 +75,8 @@ export interface ParsedStatement {
   command: StatementCommand
   /** For checks of its syntax, and for EXPLAIN. */
   query?: EditedText
+  /** A query with its expressions, for checks of their syntax if it has no `query`. */
+  syntax?: EditedText
   /** Runs again if it fails with WRITE_CONFLICT. */
   run(session: Session): Promise<Outcome>
 }

@@ -119,6 +119,26 @@ print('checked')`
     expect(await texts('partitions')).toEqual(await texts('columns'))
   })
 
+  test('reads the results of row changes and of the options of saves', async () => {
+    await using folder = await tempFolder('delta')
+    const mesh = createLocal()
+    await mesh.execute(`
+      create table t partitioned by (p) as select i::int id, (i % 2)::int p from range(6) r(i);
+      update t set p = 2 where id = 0;
+      delete from t where id = 1;
+      merge into t using (values (2, 3), (6, 3)) s(id, p) using (id) when matched then update set * when not matched then insert *`)
+    const options = { replaceWhere: 'id = 3', mergeSchema: true, txnAppId: 'a', txnVersion: 7 }
+    await mesh.sql(`select 3 id, 1 p, 'new' note`).saveAsTable('t', { mode: 'overwrite', ...options })
+    copyOut(mesh.files, '/tables/t', folder.path)
+    const script = `${HEAD}
+table = DeltaTable(sys.argv[1])
+print(*(f"{row['id']}:{row['p']}:{row['note']}" for row in rows(table).to_pylist()))
+print(table.transaction_version('a'), *(commit['operation'] for commit in table.history()))`
+    expect(await python(script, folder.path)).toBe(
+      '0:2:None 2:3:None 3:1:new 4:0:None 5:1:None 6:3:None\n7 WRITE MERGE DELETE UPDATE WRITE\n',
+    )
+  })
+
   test('reads earlier versions and our checkpoint, and writes in turn with Shoal', async () => {
     await using folder = await tempFolder('delta')
     const mesh = createLocal()

@@ -77,6 +77,18 @@ export class StagedWrite implements Disposable {
     return lists.flat()
   }
 
+  /** Moves the files of another job of this write into a subfolder. */
+  async adopt(other: StagedWrite, name: string): Promise<void> {
+    const { store } = this.#files
+    const [from, to] = [`${other.table}/${other.folder}`, `${this.table}/${this.folder}/${name}`]
+    await this.#withRetry(async () => {
+      // An earlier attempt may have succeeded.
+      if ((await store.list(to, this.#options)).length === 0)
+        await store.rename(from, to, { ...this.#options, parents: true })
+    })
+    this.#hasFiles = true
+  }
+
   async putCommit(content: Uint8Array, isCreation: boolean): Promise<void> {
     const name = isCreation ? `${LOG_FOLDER}/${commitName(0)}` : `${this.folder}/${PENDING_COMMIT}`
     const options = { ...this.#options, overwrite: true, parents: true }

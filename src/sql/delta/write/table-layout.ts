@@ -42,7 +42,12 @@ export interface GivenRows {
 }
 
 /** By name, by position, or to the listed columns in turn. The table's other columns get NULL. */
-export type ColumnMatch = 'name' | 'position' | readonly string[]
+export type ColumnMatch = 'name' | 'position' | readonly string[] | Updates
+
+/** The rows have the table's columns, the number of the clause that updates them, and a value for each of `updates`. */
+export interface Updates {
+  updates: readonly { column: string; clause: number }[]
+}
 
 export function schemaOf({ fields, metadata }: Snapshot): TableSchema {
   return { fields, partitionFields: metadata.partitionColumns.map(name => fieldNamed(fields, name)!) }
@@ -69,6 +74,12 @@ export function newSchema(
   return { fields, partitionFields }
 }
 
+/** Appends the columns that a table lacks. They are nullable, because its rows have no values for them. */
+export function mergedSchema(schema: TableSchema, columns: readonly GivenColumn[]): TableSchema {
+  const added = columns.filter(({ name }) => fieldNamed(schema.fields, name) === undefined)
+  return { ...schema, fields: [...schema.fields, ...newSchema(added, [], []).fields] }
+}
+
 /** @throws SQL_INVALID where the columns do not match */
 export function tableFiles(
   table: string,
@@ -76,7 +87,9 @@ export function tableFiles(
   { columns, isZoned }: GivenRows,
   match: ColumnMatch,
 ): TableFiles {
-  const targets = targetsOf(table, fields, columns, match)
+  const isUpdate = typeof match === 'object' && 'updates' in match
+  const targets = isUpdate ? fields : targetsOf(table, fields, columns, match)
+  const updates = isUpdate ? match.updates : []
   const stored = fields.filter(field => !partitionFields.includes(field))
   if (stored.length === 0)
     throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
@@ -85,7 +98,13 @@ export function tableFiles(
     if (at < 0 && !field.nullable)
       throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
     if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
-    return `${storedValue(`__c${at}`, columns[at]!, field, isZoned)} AS ${identifier(field.name)}`
+    const value = (index: number): string => storedValue(`__c${index}`, columns[index]!, field, isZoned)
+    const cases = updates.flatMap(({ column, clause }, index) =>
+      fieldNamed(fields, column) === field ? `WHEN ${clause} THEN ${value(fields.length + 1 + index)}` : [],
+    )
+    const chosen =
+      cases.length === 0 ? value(at) : `CASE __c${fields.length} ${cases.join(' ')} ELSE ${value(at)} END`
+    return `${chosen} AS ${identifier(field.name)}`
   })
   const items = [
     ...stored.map(({ name }) => identifier(name)),
@@ -113,7 +132,12 @@ function storedValue(value: string, { type, isNumber }: GivenColumn, field: Fiel
 }
 
 /** The field of each column. */
-function targetsOf(table: string, fields: Field[], columns: readonly Column[], match: ColumnMatch): Field[] {
+function targetsOf(
+  table: string,
+  fields: Field[],
+  columns: readonly Column[],
+  match: Exclude<ColumnMatch, Updates>,
+): Field[] {
   const names = match === 'name' ? columns.map(({ name }) => name) : match
   const targets = names === 'position' ? fields : names.map(name => named(fields, name, table))
   const shown = targets.map(({ name }) => name).join(', ')

@@ -4,15 +4,16 @@ import { ShoalError } from '../../../base/errors.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { NO_COLUMNS } from '../../duckdb/sql-types.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
-import type { Add } from '../log/actions.ts'
+import type { Add, Txn } from '../log/actions.ts'
 import { fieldNamed } from '../log/schema.ts'
 import type { Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
+import { withReruns, type ReadSet } from './conflicts.ts'
 import { partitionKey } from './partition-values.ts'
-import { newSchema, schemaOf, type ColumnMatch, type TableSchema } from './table-layout.ts'
+import { mergedSchema, newSchema, schemaOf, type ColumnMatch, type TableSchema } from './table-layout.ts'
 import { Transaction, type TableRows, type WriteContext } from './transaction.ts'
 import { checkWritable } from './writer-features.ts'
-import type { TableMode } from '../../../rdd/dataset/table-sink.ts'
+import type { SavedTable, TableMode } from '../../../rdd/dataset/table-sink.ts'
 
 /** Writes rows to a Delta table: checks, the job, and the commit. */
 
@@ -26,36 +27,48 @@ export interface TableWrite {
   match?: ColumnMatch
   /** NOT NULL columns, if this write defines the schema. */
   notNull?: readonly string[]
+  /** Keeps the table's columns, and adds those that it lacks. */
+  mergeSchema?: boolean | undefined
+  /** The write is skipped if the table has this version of the application, or a later one. */
+  txn?: Txn | undefined
+  /** Limits an overwrite to some rows. It is called once the new ones are written. */
+  replaceWhere?: ((transaction: Transaction, tables: ReplacedTables) => Promise<Replaced>) | undefined
 }
 
-export interface WrittenTable {
-  /** The table's version after the write. */
-  version: number
-  rowCount: number
+export interface ReplacedTables {
+  /** The files of the new rows. */
+  written: Snapshot
+  /** Undefined for a new table. */
+  base: Snapshot | undefined
 }
 
-/**
- * @param open Called once, and only if there is something to write.
- * @returns undefined if the table exists, and the mode is 'ignore'
- */
+export type Replaced = Pick<ReadSet, 'removes' | 'dependsOn'>
+
+/** @param open Called once, and only if there is something to write. */
 export async function writeRows(
   context: WriteContext,
   given: string,
   write: TableWrite,
   open: () => Promise<TableRows>,
-): Promise<WrittenTable | undefined> {
+): Promise<SavedTable> {
   const path = posix.resolve('/', given)
+  const { txn } = write
+  const options = { signal: context.signal }
   using stack = new DisposableStack()
   let rows: TableRows | undefined
-  // A writer that loses the race to create the table retries against the existing one.
-  for (;;) {
-    const base = await existingTable(context.files, path, write, { signal: context.signal })
-    if (base !== undefined && write.mode === 'ignore') return undefined
+  const attempt = async (): Promise<SavedTable> => {
+    const base = await existingTable(context.files, path, write, options)
+    const isRepeated = txn && (base?.transactions.get(txn.appId)?.version ?? -1) >= txn.version
+    if (base !== undefined && (write.mode === 'ignore' || isRepeated))
+      return { version: base.version, rowCount: 0, skipped: true }
     checkMode(path, base, write)
     rows ??= stack.use(await open())
-    const written = await writeOnce(context, path, base, write, rows)
-    if (written !== undefined) return written
+    // A writer that loses the race to create the table retries against the existing one.
+    return (await writeOnce(context, path, base, write, rows)) ?? (await attempt())
   }
+  // These options say what is to happen to whatever the table holds by then.
+  const isRerun = txn !== undefined || write.mergeSchema === true || write.replaceWhere !== undefined
+  return await (isRerun ? withReruns(attempt, options) : attempt())
 }
 
 async function existingTable(
@@ -83,7 +96,8 @@ export function noTable(path: string): ShoalError<'NOT_FOUND'> {
   return new ShoalError('NOT_FOUND', { path }, `there is no table at ${path}`)
 }
 
-function checkMode(path: string, base: Snapshot | undefined, { mode, partitionBy }: TableWrite): void {
+function checkMode(path: string, base: Snapshot | undefined, write: TableWrite): void {
+  const { mode, partitionBy } = write
   if (base !== undefined && mode === 'errorIfExists')
     throw new ShoalError(
       'ALREADY_EXISTS',
@@ -97,7 +111,7 @@ function checkMode(path: string, base: Snapshot | undefined, { mode, partitionBy
     )
   if (base === undefined) return
   checkWritable(base, mode !== 'append')
-  if (mode === 'overwrite' || partitionBy === undefined) return
+  if (replacesSchema(write) || partitionBy === undefined) return
   const { fields, partitionFields } = schemaOf(base)
   const isSame =
     partitionBy.length === partitionFields.length &&
@@ -107,6 +121,10 @@ function checkMode(path: string, base: Snapshot | undefined, { mode, partitionBy
     throw sqlInvalid(`${path} is partitioned by ${shown(current)}, this write by ${shown(partitionBy)}`)
 }
 
+function replacesSchema({ mode, mergeSchema, replaceWhere }: TableWrite): boolean {
+  return mode === 'overwrite' && mergeSchema !== true && replaceWhere === undefined
+}
+
 /** Undefined if another writer has created the table first. */
 async function writeOnce(
   context: WriteContext,
@@ -114,41 +132,58 @@ async function writeOnce(
   base: Snapshot | undefined,
   write: TableWrite,
   rows: TableRows,
-): Promise<WrittenTable | undefined> {
-  const { mode, partitionBy = base?.metadata.partitionColumns ?? [], notNull = [], match = 'name' } = write
+): Promise<SavedTable | undefined> {
+  const {
+    mode,
+    txn,
+    partitionBy = base?.metadata.partitionColumns ?? [],
+    notNull = [],
+    match = 'name',
+  } = write
   const columns = rows.columns.length === 1 && rows.columns[0]!.name === NO_COLUMNS ? [] : rows.columns
   if (base === undefined && columns.length === 0)
     throw sqlInvalid(
       `the table ${path} would have no columns: rows must be objects, and if there are none, name the columns with { columns: { id: 'INT64' } }`,
     )
-  const isDefining = base === undefined || (mode === 'overwrite' && columns.length > 0)
-  const schema = isDefining ? newSchema(columns, partitionBy, notNull) : schemaOf(base)
+  const isDefining = base === undefined || (replacesSchema(write) && columns.length > 0)
+  const schema = isDefining
+    ? newSchema(columns, partitionBy, notNull)
+    : mergedSchema(schemaOf(base), write.mergeSchema ? columns : [])
   using transaction = new Transaction(context, path, base)
   const rowCount =
     columns.length === 0 ? 0 : await transaction.write(rows, schema, isDefining ? 'position' : match)
-  if (base !== undefined && mode !== 'overwrite' && rowCount === 0) return { version: base.version, rowCount }
+  const changesTable =
+    mode === 'overwrite' || txn !== undefined || schema.fields.length !== base?.fields.length
+  if (base !== undefined && rowCount === 0 && !changesTable)
+    return { version: base.version, rowCount, skipped: false }
 
-  const replaces = replacedBy(mode, transaction.adds, schema)
+  const replaced = await write.replaceWhere?.(transaction, { written: transaction.written(schema), base })
   const version = await transaction.commit({
     operation: 'WRITE',
     parameters: {
-      mode: base === undefined ? 'ErrorIfExists' : replaces === undefined ? 'Append' : 'Overwrite',
+      mode: base === undefined ? 'ErrorIfExists' : mode === 'append' ? 'Append' : 'Overwrite',
       partitionBy: JSON.stringify(schema.partitionFields.map(({ name }) => name)),
     },
     metrics: { numOutputRows: rowCount },
     schema,
-    removes: replaces && base?.files.values().filter(replaces).toArray(),
-    dependsOn: replaces && (({ files }) => transaction.reads.length > 0 || files.values().some(replaces)),
+    txn,
+    ...(replaced ?? replacedBy(mode, base, transaction, schema)),
   })
-  return version === undefined ? undefined : { version, rowCount }
+  return version === undefined ? undefined : { version, rowCount, skipped: false }
 }
 
 function replacedBy(
   mode: TableMode,
-  adds: readonly Add[],
+  base: Snapshot | undefined,
+  { adds, reads }: Transaction,
   { partitionFields }: TableSchema,
-): ((file: Add) => boolean) | undefined {
-  if (mode !== 'overwritePartitions') return mode === 'overwrite' ? () => true : undefined
+): Replaced {
+  if (base === undefined || mode === 'append') return {}
   const keys = new Set(adds.map(add => partitionKey(add.partitionValues, partitionFields)))
-  return file => keys.has(partitionKey(file.partitionValues, partitionFields))
+  const isReplaced = (file: Add): boolean =>
+    mode === 'overwrite' || keys.has(partitionKey(file.partitionValues, partitionFields))
+  return {
+    removes: base.files.values().filter(isReplaced).toArray(),
+    dependsOn: ({ files }) => reads.length > 0 || files.values().some(isReplaced),
+  }
 }

@@ -5,7 +5,7 @@ import { hasCode } from '../../../base/errors.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
-import type { Snapshot } from '../log/snapshot.ts'
+import { LogReplay, type Snapshot } from '../log/snapshot.ts'
 import { loadSnapshot } from '../log/table-log.ts'
 import { checkpointIfDue } from './checkpoint.ts'
 import { actionLines, addsOf, commitActions, type Change } from './commit-actions.ts'
@@ -42,7 +42,8 @@ export class Transaction implements Disposable {
   readonly #path: string
   readonly #base: Snapshot | undefined
   readonly #staged: StagedWrite
-  readonly #warnings: string[] = []
+  readonly #warnings = new Set<string>()
+  #jobCount = 0
 
   /** @param base Undefined for a new table. The caller checks it with `checkWritable`. */
   constructor(context: WriteContext, path: string, base: Snapshot | undefined) {
@@ -52,17 +53,34 @@ export class Transaction implements Disposable {
     this.#staged = new StagedWrite(context.files, this.#id, { signal: context.signal })
   }
 
-  /** Runs the job that writes the data files. @returns the number of rows */
+  /** Runs a job that writes data files. @returns the number of rows */
   async write(rows: TableRows, schema: TableSchema, match: ColumnMatch): Promise<number> {
-    const [path, staged] = [this.#path, this.#staged]
-    const layout = tableFiles(path, schema, rows, match)
-    const read = await rows.save(layout, staged.directory, staged.prefix)
+    const { files, signal } = this.#context
+    const layout = tableFiles(this.#path, schema, rows, match)
+    // Each job needs an output directory of its own.
+    using later = this.#jobCount++ === 0 ? undefined : new StagedWrite(files, this.#id, { signal })
+    const [staged, subfolder] = [later ?? this.#staged, `job-${this.#jobCount}`]
+    this.addReads(await rows.save(layout, staged.directory, staged.prefix))
     const written = await staged.writtenFiles()
-    const adds = addsOf(staged.folder, written, schema)
+    if (later !== undefined && written.length > 0) await this.#staged.adopt(later, subfolder)
+    const adds = addsOf(later ? `${staged.folder}/${subfolder}` : staged.folder, written, schema)
     for (const add of adds) this.adds.push(add)
-    this.reads.push(...read.filter(each => each.isLatest && posix.normalize(`${each.path}/`) === `${path}/`))
-    this.#warnings.push(...textWarnings(path, schema, layout, adds))
+    for (const warning of textWarnings(this.#path, schema, layout, adds)) this.#warnings.add(warning)
     return written.reduce((sum, { statistics }) => sum + statistics.rows, 0)
+  }
+
+  /** Records the tables that a query of this transaction has read. */
+  addReads(tables: readonly TableVersion[]): void {
+    const own = `${this.#path}/`
+    this.reads.push(...tables.filter(({ isLatest, path }) => isLatest && posix.normalize(`${path}/`) === own))
+  }
+
+  /** The files written so far, as a table that queries can read before the commit. */
+  written(schema: TableSchema): Snapshot {
+    const replay = new LogReplay(this.#staged.table)
+    const staged = { id: this.#id, base: undefined, adds: this.adds, readsTable: false }
+    replay.apply(commitActions({ operation: 'WRITE', schema }, staged))
+    return replay.finish(0, undefined)
   }
 
   /**

@@ -1,104 +1,146 @@
-import { hasCode, type ShoalError } from '../../../base/errors.ts'
-import { loadSnapshot } from '../../delta/log/table-log.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
-import { withShownPaths } from '../../../rdd/plan/remote-access.ts'
-import { isWord } from '../../parser/tokens.ts'
-import { ChangedTable } from './changed-table.ts'
+import { fieldNamed } from '../../delta/log/schema.ts'
+import { Transaction } from '../../delta/write/transaction.ts'
+import { checkWritable } from '../../delta/write/writer-features.ts'
+import { folded, identifier } from '../../duckdb/sql-text.ts'
+import { defaultAlias } from '../../parser/table-names.ts'
+import { hasQuery, isSign, isWord } from '../../parser/tokens.ts'
 import type { Cursor } from '../cursor.ts'
-import { mergedRows } from './merged-rows.ts'
-import { indexOfWord, type Tokens } from '../script.ts'
-import type { Session } from '../session.ts'
+import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
+import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
 import { Target } from '../target.ts'
+import { textOf } from './assignments.ts'
+import { checkQuery, SOURCE, type RowChange } from './change-queries.ts'
+import { ChangeRun, type StagedChange } from './change-run.ts'
+import { parseMerge, parseRows, parseSource, parseUpdate, type ColumnNames } from './parse-clauses.ts'
 
-const QUERIES = new Map<
-  string,
-  (cursor: Cursor, table: ChangedTable, session: Session) => string | Promise<string>
->([
-  ['update', updatedRows],
-  ['delete', remainingRows],
-  ['truncate', remainingRows],
-  ['merge', mergedRows],
-])
+export const ROW_CHANGES = ['UPDATE', 'DELETE', 'MERGE', 'TRUNCATE'] as const
 
-/** UPDATE, DELETE, TRUNCATE or MERGE. None of them runs: each is refused with the CREATE OR REPLACE that does the same. */
-export class RowChange {
-  readonly #cursor: Cursor
-  readonly #prefix: Tokens
+/** UPDATE, DELETE, MERGE or TRUNCATE. */
+export class RowChangeStatement implements ParsedStatement {
+  readonly command: (typeof ROW_CHANGES)[number]
+  readonly syntax: NonNullable<ParsedStatement['syntax']>
+  readonly #target: Target
+  readonly #alias: string
+  readonly #prefix: string
+  /** A WITH clause for the source alone need not be deterministic. */
+  readonly #usesPrefix: boolean
+  readonly #source: Tokens
+  /** What follows the table, and the source of a MERGE. */
+  readonly #clauses: Cursor
 
-  /** @param prefix The WITH clause before it, if any. */
-  constructor(cursor: Cursor, prefix: Tokens) {
-    this.#cursor = cursor
-    this.#prefix = prefix
+  /** @param prefix The WITH clause before it, if any. @throws SQL_INVALID, SQL_REFUSED */
+  constructor(command: RowChangeStatement['command'], cursor: Cursor, prefix: Tokens) {
+    this.command = command
+    cursor.skip()
+    if (command === 'TRUNCATE') cursor.accept('table')
+    else if (command !== 'UPDATE') cursor.expect(command === 'MERGE' ? 'into' : 'from')
+    this.#target = new Target(cursor)
+    if (command === 'TRUNCATE') cursor.end()
+    const hasAlias =
+      cursor.accept('as') || (cursor.next && !isWord(cursor.next, 'set', 'using', 'where', 'returning'))
+    this.#alias = identifier(hasAlias ? cursor.name('an alias') : defaultAlias(this.#target.name))
+    this.#source = command === 'MERGE' ? parseSource(cursor) : []
+    this.#clauses = cursor
+    refuseUnsupported(cursor)
+    this.#prefix = prefix.length === 0 ? '' : textOf(cursor, prefix)
+    this.#usesPrefix = mentions(cursor.rest, prefix)
+    const source = command === 'MERGE' ? ` UNION ALL FROM ${textOf(cursor, this.#source)}` : ''
+    this.syntax = generated(
+      checkQuery({ ...this.#parse(undefined), prefix: this.#prefix }) + source,
+      cursor.start,
+    )
   }
 
-  async refusal(session: Session): Promise<ShoalError> {
-    const { script, position, next } = this.#cursor
-    const word = next!.value
-    const instead = await this.#replacement(word, session).catch((error: unknown) => {
-      if (!hasCode(error, 'SQL_INVALID')) throw error
-      return 'CREATE OR REPLACE TABLE name AS SELECT … FROM name …'
-    })
-    const condition =
-      word === 'merge' ? ', if at most one row of the source matches each row of the table' : ''
-    const reason = `${word.toUpperCase()} is not supported. This statement rewrites the table to the same effect${condition}:`
-    return script.refused(position, `${reason}\n  ${withShownPaths(instead)}`)
+  async run(session: Session): Promise<Outcome> {
+    const [target, cursor] = [this.#target, this.#clauses]
+    const snapshot = await target.snapshot(session)
+    using transaction = new Transaction(session, snapshot.path, snapshot)
+    const run = new ChangeRun(session, transaction, cursor.start)
+    const source = this.command === 'MERGE' ? await this.#pinSource(session, run, transaction) : []
+    const change = this.#parse({ target: snapshot.fields.map(({ name }) => name), source })
+    for (const { column } of change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action)))
+      if (!fieldNamed(snapshot.fields, column))
+        throw target.invalid(`${target.name} has no column "${column}"`)
+    checkWritable(
+      snapshot,
+      change.clauses.some(({ side }) => side !== 'source'),
+    )
+    // Any row may affect a subquery, a source that reads the table, or a clause for the rows without a match.
+    const readsAll =
+      hasQuery(cursor.rest) ||
+      transaction.reads.length > 0 ||
+      (change.join !== undefined &&
+        (this.command !== 'MERGE' || change.clauses.some(({ side }) => side === 'target')))
+    const { removes, counts } = await run.stage(change, snapshot)
+    const rowCount = counts.updated + counts.deleted + counts.inserted
+    const version =
+      rowCount === 0
+        ? snapshot.version
+        : (await transaction.commit({
+            operation: this.command,
+            metrics: metricsOf(this.command, counts),
+            removes,
+            dependsOn: changed => readsAll || run.selectsAny(change, changed),
+          }))!
+    const message = `${summaryOf(this.command, counts)} ${target.name} (version ${version})`
+    return { ...target.fields, version, rowCount, rowCounts: counts, message }
   }
 
-  async #replacement(word: string, session: Session): Promise<string> {
-    const whole = this.#cursor.rest
-    const cursor = this.#cursor.over(whole.slice(1, indexOfWord(whole, 'returning')))
-    if (isWord(cursor.next, 'from', 'into', 'table')) cursor.skip()
-    const written = cursor.rest.slice(0, 1)
-    const { path } = new Target(cursor)
-    const snapshot = await loadSnapshot(session.files, path, { signal: session.signal })
-    const table = new ChangedTable(cursor, written, snapshot)
-    const query = await QUERIES.get(word)!(cursor, table, session)
-    const { fields = [], metadata: { partitionColumns = [] } = {} } = snapshot ?? {}
-    const columns = fields.map(({ name, nullable }) => identifier(name) + (nullable ? '' : ' NOT NULL'))
-    return [
-      `CREATE OR REPLACE TABLE ${table.name}`,
-      ...(fields.every(({ nullable }) => nullable) ? [] : [`(${columns.join(', ')})`]),
-      ...(partitionColumns.length === 0
-        ? []
-        : [`PARTITIONED BY (${partitionColumns.map(identifier).join(', ')})`]),
-      'AS',
-      ...(this.#prefix.length === 0 ? [] : [table.text(this.#prefix)]),
-      query,
-    ].join(' ')
+  #parse(columns: ColumnNames): RowChange {
+    const [cursor, alias] = [this.#clauses.over(this.#clauses.rest), this.#alias]
+    const named = { alias, prefix: this.#usesPrefix ? this.#prefix : '' }
+    if (this.command === 'MERGE') return { ...named, ...parseMerge(cursor, alias, this.#source, columns) }
+    return {
+      ...named,
+      ...(this.command === 'UPDATE' ? parseUpdate(cursor, alias) : parseRows(cursor, 'using', 'delete')),
+    }
+  }
+
+  /** The source is computed once, so all queries see the same rows. @returns the names of its columns */
+  #pinSource(session: Session, { pins }: ChangeRun, transaction: Transaction): Promise<string[]> {
+    const text = generated(
+      `${this.#prefix} FROM ${textOf(this.#clauses, this.#source)}`,
+      this.#source[0]!.start,
+    )
+    const pin = async (query: ScriptQuery): Promise<string[]> => {
+      const { source, reads } = await query.prepare()
+      pins.tables.set(SOURCE, async () => source)
+      transaction.addReads(reads)
+      return (await query.columns()).map(({ name }) => name)
+    }
+    return session.withQuery(text, pin, { pins })
   }
 }
 
-/** `SET … [FROM …] [WHERE …]` */
-function updatedRows(cursor: Cursor, table: ChangedTable): string {
-  cursor.expect('set')
-  const assignments = table.assignments(cursor.skip(indexOfWord(cursor.rest, 'from', 'where')))
-  const from = cursor.accept('from') ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where'))) : undefined
-  const condition = conditionOf(cursor, table)
-  const items = assignments.map(({ column, value }) => {
-    if (from === undefined && condition === undefined) return `${value} AS ${column}`
-    const matches = `FROM ${from} WHERE ${condition ?? 'true'}`
-    const branch =
-      from === undefined
-        ? `${condition} THEN ${value}`
-        : `EXISTS (${matches}) THEN (SELECT ${value} ${matches})`
-    return `CASE WHEN ${branch} ELSE ${column} END AS ${column}`
-  })
-  return `SELECT * REPLACE (${items.join(', ')}) FROM ${table.from}`
+/** @throws SQL_REFUSED */
+export function refuseUnsupported({ script, rest: tokens }: Cursor): void {
+  const returning = tokens[indexOfWord(tokens, 'returning')]
+  if (returning !== undefined) throw script.refused(returning.start, 'RETURNING is not supported')
+  // It would expand differently in a condition and in its negation.
+  const columns = tokens.find((token, index) => isWord(token, 'columns') && isSign(tokens[index + 1], '('))
+  if (columns !== undefined)
+    throw script.refused(columns.start, 'COLUMNS() cannot select rows to change: name the columns')
 }
 
-/** `[USING …] [WHERE …]` */
-function remainingRows(cursor: Cursor, table: ChangedTable): string {
-  const using = cursor.accept('using')
-    ? table.text(cursor.skip(indexOfWord(cursor.rest, 'where')))
-    : undefined
-  const condition = conditionOf(cursor, table)
-  const all = `SELECT * FROM ${table.from} WHERE`
-  if (using !== undefined) return `${all} NOT EXISTS (FROM ${using} WHERE ${condition ?? 'true'})`
-  return condition === undefined ? `${all} false` : `${all} (${condition}) IS NOT TRUE`
+/** Whether the tokens may read a table of the WITH clause. */
+function mentions(tokens: Tokens, prefix: Tokens): boolean {
+  const tables = itemsOf(prefix.slice(isWord(prefix[1], 'recursive') ? 2 : 1))
+  const names = new Set(tables.map(([name]) => folded(name?.value ?? '')))
+  return tokens.some(({ value }, index) => names.has(folded(value)) && !isSign(tokens[index + 1], '.'))
 }
 
-function conditionOf(cursor: Cursor, table: ChangedTable): string | undefined {
-  if (cursor.accept('where')) return table.text(cursor.query())
-  cursor.end()
-  return undefined
+/** With Delta's names. */
+function metricsOf(
+  command: string,
+  { updated, deleted, inserted }: StagedChange['counts'],
+): Record<string, number> {
+  if (command !== 'MERGE')
+    return command === 'UPDATE' ? { numUpdatedRows: updated } : { numDeletedRows: deleted }
+  return { numTargetRowsUpdated: updated, numTargetRowsDeleted: deleted, numTargetRowsInserted: inserted }
+}
+
+function summaryOf(command: string, { updated, deleted, inserted }: StagedChange['counts']): string {
+  const [updates, deletes] = [`updated ${counted(updated, 'row')}`, `deleted ${counted(deleted, 'row')}`]
+  if (command === 'MERGE') return `${updates}, ${deletes} and inserted ${counted(inserted, 'row')} in`
+  return command === 'UPDATE' ? `${updates} in` : `${deletes} from`
 }

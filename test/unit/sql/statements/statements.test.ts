@@ -52,7 +52,7 @@ test('a script is checked in full before its first statement runs', async () => 
     ['create table u (a int int)', 'SQL_INVALID', /syntax error/],
     ['select $a', 'SQL_INVALID', /\$a has no value/],
     ['/* drop table t', 'SQL_INVALID', /unterminated/],
-    ['delete from t', 'SQL_REFUSED', /CREATE OR REPLACE/],
+    ['delete from t returning *', 'SQL_REFUSED', /RETURNING/],
     [`from read_text('/pets.csv')`, 'SQL_REFUSED', /read_text/],
   ] as const)
     await expect(mesh.execute(`create table t (a int);\n${last}`), last).rejects.toMatchObject(

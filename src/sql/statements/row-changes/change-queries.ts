@@ -1,0 +1,129 @@
+import type { Updates } from '../../delta/write/table-layout.ts'
+import type { Assignment } from './assignments.ts'
+
+/** The queries that carry out a row change. They read the table, or some of its files, under pinned names. */
+
+export const TARGET = '__target'
+export const TOUCHED = '__touched'
+export const SOURCE = '__source'
+/** The column of both with each row's file. */
+export const FILE = '__file'
+
+/** A WHEN clause of MERGE. */
+export interface Clause {
+  /** It is for pairs of rows that match, or for the rows of one side that have no match. */
+  side: 'matched' | 'source' | 'target'
+  /** True for the rows that it applies to, and that no earlier clause takes. */
+  guard: string
+  action: 'delete' | Assignment[]
+}
+
+/** UPDATE, DELETE or MERGE. All texts are SQL. */
+export interface RowChange {
+  /** A WITH clause, or empty. */
+  prefix: string
+  alias: string
+  /** Without it, there is exactly one clause. */
+  join?: { from: string; on: string }
+  clauses: Clause[]
+}
+
+/** Only for binding. A WHERE clause finds ambiguous names, and rejects aggregates and windows. */
+export function checkQuery(change: RowChange): string {
+  const selects = change.clauses.map(clause => {
+    const values = clause.action === 'delete' ? [] : clause.action.map(({ value }) => `(${value}) IS NULL`)
+    return [`SELECT 1 ${rowsFor(change, clause, TARGET)}`, ...values].join(' AND ')
+  })
+  return `${change.prefix} ${['SELECT 1', ...selects].join(' UNION ALL ')}`
+}
+
+/** Each file with rows to update or delete: their number, the deleted ones, and the most matches of one row. */
+export function touchedQuery(change: RowChange): string {
+  const { prefix, alias, join } = change
+  const all = change.clauses.filter(({ side }) => side !== 'source')
+  const deletes = all.filter(({ action }) => action === 'delete')
+  const isDeleted = deletes.length === all.length ? 'true' : appliesTo(change, deletes)
+  // It does not matter which of several matches deletes a row.
+  const mayClash = join && all.some(({ side, action }) => side === 'matched' && action !== 'delete')
+  const matches = mayClash ? `(SELECT count(*) ${matchesOf(change, all)})` : '0'
+  const items = `${alias}.${FILE}, ${isDeleted} AS __deleted, ${matches} AS __matches`
+  const rows = `SELECT ${items} FROM ${TARGET} AS ${alias} WHERE ${appliesTo(change, all)}`
+  const counts =
+    'count(*) AS changed, count(CASE WHEN __deleted THEN 1 END) AS deleted, max(__matches) AS matches'
+  return `${prefix} SELECT ${FILE} AS file, ${counts} FROM (${rows}) GROUP BY ${FILE}`
+}
+
+/** The rows that remain of the touched files. New values are columns of their own, so that no UNION converts them. */
+export function rewriteQuery(change: RowChange): Updates & { sql: string } {
+  const { prefix, alias, join } = change
+  const all = change.clauses.filter(({ side }) => side !== 'source')
+  const updates = all.flatMap(({ action }, clause) =>
+    action === 'delete' ? [] : action.map(each => ({ ...each, clause })),
+  )
+  const old = `SELECT ${alias}.* EXCLUDE (${FILE})`
+  const from = `FROM ${TOUCHED} AS ${alias}`
+  if (join === undefined && updates.length > 0) {
+    const items = ['0', ...updates.map(({ value }) => value)].map(
+      (value, at) => `CASE WHEN ${all[0]!.guard} THEN (${value}) END AS __value${at}`,
+    )
+    return { updates, sql: `${prefix} ${old}, ${items.join(', ')} ${from}` }
+  }
+  const isKept = conditionsOf(change, all).map(each =>
+    each.startsWith('EXISTS') ? `NOT ${each}` : `${each} IS NOT TRUE`,
+  )
+  const selects = [`${old}, NULL::INTEGER AS __clause ${from} WHERE ${isKept.join(' AND ') || 'true'}`]
+  for (const [index, clause] of all.entries()) {
+    const items = updates.flatMap((each, at) =>
+      each.clause === index ? `(${each.value}) AS __value${at}` : [],
+    )
+    if (items.length > 0)
+      selects.push(`${old}, ${index} AS __clause, ${items.join(', ')} ${rowsFor(change, clause, TOUCHED)}`)
+  }
+  return { updates, sql: `${prefix} ${selects.join(' UNION ALL BY NAME ')}` }
+}
+
+export function insertQuery(change: RowChange, clause: Clause, values: readonly Assignment[]): string {
+  const items = values.map(({ value }, at) => `(${value}) AS __value${at}`)
+  return `${change.prefix} SELECT ${items.join(', ')} ${rowsFor(change, clause, TARGET)}`
+}
+
+/** Gives a row if the table has one that the condition selects, or that matches the source. */
+export function readQuery({ prefix, alias, join, clauses }: RowChange): string {
+  const rows = join === undefined ? `WHERE ${clauses[0]!.guard}` : `, ${join.from} WHERE ${join.on}`
+  return `${prefix} SELECT 1 FROM ${TARGET} AS ${alias} ${rows} LIMIT 1`
+}
+
+/** The FROM and WHERE clauses for the rows that a clause applies to. */
+function rowsFor(change: RowChange, clause: Clause, table: string): string {
+  const { alias, join } = change
+  const target = `${table} AS ${alias}`
+  if (join === undefined || clause.side === 'target')
+    return `FROM ${target} WHERE ${appliesTo(change, [clause])}`
+  if (clause.side === 'matched') return `FROM ${target}, ${join.from} WHERE ${join.on} AND ${clause.guard}`
+  return `FROM ${join.from} WHERE NOT EXISTS (FROM ${target} WHERE ${join.on}) AND ${clause.guard}`
+}
+
+/** True for a row of the table that one of the clauses applies to. */
+function appliesTo(change: RowChange, clauses: readonly Clause[]): string {
+  return conditionsOf(change, clauses).join(' OR ') || 'false'
+}
+
+/** One condition for the matched rows of the table, and one for the others, if these have clauses. */
+function conditionsOf(change: RowChange, clauses: readonly Clause[]): string[] {
+  const { join } = change
+  const isUnmatched = join === undefined ? '' : `NOT EXISTS (FROM ${join.from} WHERE ${join.on}) AND `
+  const [matched, unmatched] = [guardsOf(clauses, 'matched'), guardsOf(clauses, 'target')]
+  return [
+    ...(matched === '' ? [] : [`EXISTS (${matchesOf(change, clauses)})`]),
+    ...(unmatched === '' ? [] : [`(${isUnmatched}(${unmatched}))`]),
+  ]
+}
+
+/** The source rows that change a row of the table. */
+function matchesOf({ join }: RowChange, clauses: readonly Clause[]): string {
+  return `FROM ${join!.from} WHERE ${join!.on} AND (${guardsOf(clauses, 'matched')})`
+}
+
+function guardsOf(clauses: readonly Clause[], wanted: Clause['side']): string {
+  return clauses.flatMap(({ side, guard }) => (side === wanted ? `(${guard})` : [])).join(' OR ')
+}

@@ -1,0 +1,124 @@
+import { posix } from 'node:path'
+import { z } from 'zod'
+import type { Add } from '../../delta/log/actions.ts'
+import type { Snapshot } from '../../delta/log/snapshot.ts'
+import { rowCountOf } from '../../delta/read/statistics.ts'
+import { schemaOf } from '../../delta/write/table-layout.ts'
+import type { Transaction } from '../../delta/write/transaction.ts'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
+import { generated } from '../script.ts'
+import { Pins } from '../select/pins.ts'
+import type { ScriptQuery, Session } from '../session.ts'
+import {
+  checkQuery,
+  FILE,
+  insertQuery,
+  readQuery,
+  rewriteQuery,
+  TARGET,
+  TOUCHED,
+  touchedQuery,
+  type RowChange,
+} from './change-queries.ts'
+
+/** How often one attempt searches the files of concurrent writes, which may commit faster than that. */
+const CONFLICT_CHECKS_MAX = 20
+
+const count = z.coerce.number()
+const touchedRow = z.object({ file: z.string(), changed: count, deleted: count, matches: count })
+
+export interface StagedChange {
+  removes: Add[]
+  counts: Record<'updated' | 'deleted' | 'inserted', number>
+}
+
+interface TouchedFile {
+  add: Add
+  path: string
+  changed: number
+  deleted: number
+}
+
+/** One attempt of a row change. It finds the files with rows to change, and rewrites only those (copy-on-write). */
+export class ChangeRun {
+  readonly pins = new Pins()
+  readonly #session: Session
+  readonly #transaction: Transaction
+  readonly #position: number
+  #conflictChecks = 0
+
+  /** @param position Of the statement, for errors. */
+  constructor(session: Session, transaction: Transaction, position: number) {
+    this.#session = session
+    this.#transaction = transaction
+    this.#position = position
+  }
+
+  /** Writes the new files to the transaction. */
+  async stage(change: RowChange, snapshot: Snapshot): Promise<StagedChange> {
+    const [transaction, schema] = [this.#transaction, schemaOf(snapshot)]
+    this.pins.bind(TARGET, snapshot, FILE)
+    await this.#query(checkQuery(change), query => query.columns())
+    const touched = await this.#touchedFiles(change, snapshot)
+    const counts = { updated: 0, deleted: 0, inserted: 0 }
+    for (const { changed, deleted } of touched) {
+      counts.updated += changed - deleted
+      counts.deleted += deleted
+    }
+    const rewritten = touched.filter(({ add, deleted }) => deleted !== rowCountOf(add))
+    if (rewritten.length > 0) {
+      const { sql, updates } = rewriteQuery(change)
+      const files = new Map(rewritten.map(({ path, add }) => [path, add]))
+      this.pins.bind(TOUCHED, { ...snapshot, files }, FILE)
+      await this.#query(sql, query => query.stage(transaction, schema, { updates }))
+    }
+    for (const clause of change.clauses) {
+      if (clause.side !== 'source' || clause.action === 'delete') continue
+      const names = clause.action.map(({ column }) => column)
+      const sql = insertQuery(change, clause, clause.action)
+      counts.inserted += await this.#query(sql, query => query.stage(transaction, schema, names))
+    }
+    return { removes: touched.map(({ add }) => add), counts }
+  }
+
+  /** Whether some files have a row that the change selects or joins. */
+  async selectsAny(change: RowChange, files: Snapshot): Promise<boolean> {
+    if (++this.#conflictChecks > CONFLICT_CHECKS_MAX) return true
+    this.pins.bind(TARGET, files, FILE)
+    return (await this.#query(readQuery(change), query => query.rows())).length > 0
+  }
+
+  async #touchedFiles(change: RowChange, snapshot: Snapshot): Promise<TouchedFile[]> {
+    const { join, clauses } = change
+    if (clauses.every(({ side }) => side === 'source')) return []
+    const all = Array.from(snapshot.files, ([path, add]) => {
+      const rows = rowCountOf(add) ?? NaN
+      return { path, add, changed: rows, deleted: rows }
+    })
+    const isTruncation = join === undefined && clauses[0]!.guard === 'true' && clauses[0]!.action === 'delete'
+    if (isTruncation && all.every(({ deleted }) => deleted >= 0)) return all
+    const rows = await this.#query(touchedQuery(change), async query => {
+      const { isDeterministic, reads } = await query.prepare()
+      if (!isDeterministic)
+        throw sqlRefused(
+          'the condition is evaluated twice, and may select other rows each time, as with random(), LIMIT or row_number(): ' +
+            'select the keys of the rows in the source of a MERGE, which is computed once',
+        )
+      this.#transaction.addReads(reads)
+      return await query.rows()
+    })
+    const byPath = new Map(all.map(file => [posix.join(snapshot.path, file.path), file]))
+    return rows.map(row => {
+      const { file, changed, deleted, matches } = touchedRow.parse(row)
+      if (matches > 1)
+        throw sqlInvalid(
+          `a row of ${snapshot.path} matches ${matches} rows of the source, so its new values are ambiguous: keep one source row for each key`,
+        )
+      return { ...byPath.get(file)!, changed, deleted }
+    })
+  }
+
+  #query<T>(sql: string, use: (query: ScriptQuery) => Promise<T>): Promise<T> {
+    return this.#session.withQuery(generated(sql, this.#position), use, { pins: this.pins })
+  }
+}

@@ -1,0 +1,85 @@
+import { afterEach, expect, test } from 'vitest'
+import { isFull } from '../../../support/test-mode.ts'
+import type { SavedTable, TableSaveOptions } from '../../../../src/rdd/dataset/table-sink.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+const warnings: string[] = []
+const mesh = createLocal({ onWarning: warning => warnings.push(warning) })
+
+afterEach(() => {
+  mesh.files.clear()
+  expect(warnings.splice(0)).toEqual([])
+})
+
+/** Saves rows such as `(1, 'a')` with the columns id and p. */
+function save(values: string, options: TableSaveOptions = {}): Promise<SavedTable> {
+  return mesh.sql(`from (values ${values}) v(id, p)`).saveAsTable('t', options)
+}
+
+async function ids(): Promise<unknown[]> {
+  return (await mesh.sql('from t order by id').collect()).map(({ id }) => id)
+}
+
+test('replaceWhere replaces only the rows that satisfy it', async () => {
+  const options = { mode: 'overwrite', replaceWhere: `p = 'a'` } as const
+  await save(`(1, 'a'), (2, 'b'), (3, null)`)
+  expect(await save(`(4, 'a')`, options)).toEqual({ version: 1, rowCount: 1, skipped: false })
+  await expect(save(`(5, 'a'), (6, null)`, options)).rejects.toThrow('does not satisfy replaceWhere')
+  expect(await ids()).toEqual([2, 3, 4])
+  expect(mesh.files.list('/.sessions')).toEqual([])
+})
+
+test.runIf(isFull)('replaceWhere creates a table, and clears its range without rows', async () => {
+  const options = { mode: 'overwrite', replaceWhere: 'id < 3', partitionBy: 'p' } as const
+  await expect(save(`(3, 'a')`, options)).rejects.toThrow('does not satisfy replaceWhere')
+  await save(`(1, 'a'), (2, 'b')`, options)
+  await save(`(3, 'a'), (0, 'a')`, { mode: 'append' })
+  await mesh.parallelize<object>([]).saveAsTable('t', options)
+  expect(await ids()).toEqual([3])
+  await save(`(4, 'a')`, { ...options, mode: 'append' })
+  expect(warnings.splice(0)).toEqual([expect.stringContaining('replaceWhere has no effect')])
+})
+
+test('a dynamic overwrite keeps the other partitions', async () => {
+  await save(`(1, 'a'), (2, 'b')`, { partitionBy: 'p' })
+  await save(`(3, 'a')`, { mode: 'overwrite', partitionOverwriteMode: 'dynamic' })
+  expect(await ids()).toEqual([2, 3])
+})
+
+test.runIf(isFull)('mergeSchema adds columns, also in concurrent saves', async () => {
+  await mesh.execute('create table t (id int not null, p text)')
+  const add = (row: object, options: TableSaveOptions = {}): Promise<SavedTable> =>
+    mesh.parallelize([row]).saveAsTable('t', { mode: 'append', mergeSchema: true, ...options })
+  await expect(add({ id: 1, x: true }, { mergeSchema: false })).rejects.toThrow('has no column "x"')
+  await Promise.all([add({ ID: 1, x: true }), add({ id: 2, at: new Date(5) })])
+  await add({ id: 3, y: 'y' }, { mode: 'overwrite', replaceWhere: `y = 'y'` })
+  const empty = { p: null, x: null, at: null, y: null }
+  expect(await mesh.sql('from t order by id').collect()).toEqual([
+    { ...empty, id: 1, x: true },
+    { ...empty, id: 2, at: new Date(5) },
+    { ...empty, id: 3, y: 'y' },
+  ])
+  await add({ id: 4 }, { mode: 'overwrite' })
+  expect(await mesh.table('t').collect()).toEqual([{ ...empty, id: 4 }])
+  await expect(add({ z: 1 })).rejects.toThrow('NOT NULL')
+})
+
+test('a version of an application is saved once', async () => {
+  const batch = (id: number, txnVersion: number, txnAppId = 'nightly'): Promise<SavedTable> =>
+    save(`(${id}, 'a')`, { mode: 'append', txnAppId, txnVersion })
+  await batch(1, 0)
+  const results = await Promise.all([batch(2, 5), batch(2, 5)])
+  expect(results.map(({ rowCount }) => rowCount).sort((a, b) => a - b)).toEqual([0, 1])
+  expect(await batch(3, 4)).toEqual({ version: 1, rowCount: 0, skipped: true })
+  await batch(4, 0, 'other')
+  expect(await ids()).toEqual([1, 2, 4])
+})
+
+test.each<TableSaveOptions>([
+  { txnAppId: 'a' },
+  { txnAppId: 'a', txnVersion: 1.5 },
+  { mode: 'overwrite', replaceWhere: ' ' },
+  { mode: 'overwrite', replaceWhere: 'true', partitionOverwriteMode: 'dynamic' },
+])('%j is invalid', async options => {
+  await expect(save(`(1, 'a')`, options)).rejects.toMatchObject({ code: 'PLAN_INVALID' })
+})
