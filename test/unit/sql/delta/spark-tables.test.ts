@@ -133,6 +133,10 @@ test.for([
   const before = mesh.files.list('/tables')
   for (const statement of [
     `insert into ${table} from ${table}`,
+    `update ${table} set id = 0`,
+    `delete from ${table} where id = 2`,
+    `truncate ${table}`,
+    `merge into ${table} t using (select 2 as id) s on t.id = s.id when matched then delete`,
     `optimize ${table}`,
     `alter table ${table} add column more int`,
     `restore table ${table} to version as of 2`,
