@@ -392,3 +392,13 @@ test.each([
     new Set([folder, ...expected.split(' ')]),
   )
 })
+
+test('only sql/parser builds expression nodes, and knows how they hold arguments, constants and types', () => {
+  const outside = [...IMPORTS].filter(
+    ([from, to]) => !from.startsWith('src/sql/parser/') && to.has('src/sql/parser/tree.ts'),
+  )
+  expect(outside.length).toBeGreaterThan(0)
+  const shape = /\bclass: '|\.children\b|\bchildren[:,]| children =|\b(?:cast_type|type_info|is_null)\b/
+  const paths = outside.map(([path]) => path)
+  expect(paths.filter(path => shape.test(readFileSync(join(ROOT, path), 'utf8')))).toEqual([])
+})

@@ -174,13 +174,7 @@ export async function expandStars(query: Select, planning: PlannerContext): Prom
     throw new NotDistributable('it has COLUMNS or #1')
 }
 
-interface Star extends Expression {
-  replace_list?: { key: string; value: Expression }[]
-  qualified_exclude_list?: { table: string; column: string }[]
-  rename_list?: unknown[]
-}
-
-function expansionOf(item: Star, from: From, columns: FromColumns): Expression[] {
+function expansionOf(item: Expression, from: From, columns: FromColumns): Expression[] {
   const { relation_name: alias = '', exclude_list: excluded = [], replace_list: replaced = [] } = item
   const source = alias === '' ? from : leavesOf(from).find(leaf => folded(leaf.alias) === folded(alias))
   if (source === undefined || item.columns === true || item.alias !== '' || item.rename_list?.length)

@@ -4,7 +4,7 @@ import { QueryAnalysis } from '../planner/query-analysis.ts'
 import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
 import { isLargeInput, partsOfTables, type PlannerContext } from '../planner/planner-context.ts'
 import type { Step } from '../planner/steps/step.ts'
-import { table } from '../parser/nodes.ts'
+import { argumentsOf, table, withArguments } from '../parser/nodes.ts'
 import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
 import { NotDistributable, withFallback } from '../parser/not-distributable.ts'
 import { OPTIMIZER_RULES } from './rules.ts'
@@ -66,8 +66,9 @@ async function applied(rule: OptimizerRule, query: Query, context: RuleContext):
 async function normalized(query: Query, { catalog }: PlannerContext): Promise<Query> {
   const tree = copied(query)
   for (const node of nodesIn(tree, isExpression).toReversed()) {
-    if (node.class === 'CONJUNCTION')
-      node.children = node.children!.flatMap(child => (child.type === node.type ? child.children! : [child]))
+    if (node.class !== 'CONJUNCTION') continue
+    const operands = argumentsOf(node).flatMap(each => (each.type === node.type ? argumentsOf(each) : [each]))
+    Object.assign(node, withArguments(node, operands))
   }
   const seen = new Set<string>()
   for (const each of tablesIn(tree)) {

@@ -257,7 +257,7 @@ class ExposedColumns {
   }
 }
 
-function parametersOf(expression: Expression & { lhs?: Expression }): string[] {
+function parametersOf(expression: Expression): string[] {
   return ownExpressions(expression.lhs).flatMap(each =>
     bareName(each) === undefined ? [] : [folded(bareName(each)!)],
   )

@@ -1,6 +1,6 @@
 import { fence } from '../planner/inner-queries.ts'
 import type { Binder } from '../parser/binder.ts'
-import { bareName, column, derivedTable } from '../parser/nodes.ts'
+import { argumentsOf, bareName, column, derivedTable, operation } from '../parser/nodes.ts'
 import {
   copied,
   isExpression,
@@ -32,8 +32,8 @@ export function withCte<Outer extends Query>(query: Outer, name: string, shared:
 
 export function conjunction(conditions: readonly Expression[]): Expression | null {
   if (conditions.length < 2) return conditions[0] ?? null
-  const children = conditions.flatMap(each => (each.type === 'CONJUNCTION_AND' ? each.children! : [each]))
-  return { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', alias: '', children }
+  const operands = conditions.flatMap(each => (each.type === 'CONJUNCTION_AND' ? argumentsOf(each) : [each]))
+  return operation('CONJUNCTION_AND', operands)
 }
 
 export function unionAll(left: Query, right: Query): Query {

@@ -27,6 +27,37 @@ export function trueLiteral(): Expression {
   return typed('t', 'BOOLEAN')
 }
 
+export function nullLiteral(): Expression {
+  const value = { type: { id: 'NULL', type_info: null }, is_null: true }
+  return { class: 'CONSTANT', type: 'VALUE_CONSTANT', alias: '', value }
+}
+
+export function isNullLiteral({ value }: Expression): boolean {
+  return value?.is_null === true
+}
+
+export function caseWhen(condition: Expression, result: Expression, otherwise: Expression): Expression {
+  const checks = [{ when_expr: condition, then_expr: result }]
+  return { class: 'CASE', type: 'CASE_EXPR', alias: '', case_checks: checks, else_expr: otherwise }
+}
+
+export function equality(left: Expression, right: Expression): Expression {
+  return { class: 'COMPARISON', type: 'COMPARE_EQUAL', alias: '', left, right }
+}
+
+export function operation(type: string, children: Expression[]): Expression {
+  return { class: type.startsWith('CONJUNCTION') ? 'CONJUNCTION' : 'OPERATOR', type, alias: '', children }
+}
+
+/** The arguments of a call, or the operands of an operator, AND or OR. */
+export function argumentsOf(expression: Expression | undefined): Expression[] {
+  return expression?.children ?? []
+}
+
+export function withArguments(expression: Expression, children: Expression[]): Expression {
+  return { ...expression, children }
+}
+
 export function star(): Expression {
   return { class: 'STAR', type: 'STAR', alias: '', relation_name: '', columns: false, exclude_list: [] }
 }
@@ -70,14 +101,13 @@ export function limit(rows: number): Modifier {
 
 export function conjuncts(condition: Expression | null): Expression[] {
   if (condition === null) return []
-  return condition.type === 'CONJUNCTION_AND' ? (condition.children ?? []).flatMap(conjuncts) : [condition]
+  return condition.type === 'CONJUNCTION_AND' ? argumentsOf(condition).flatMap(conjuncts) : [condition]
 }
 
 /** The fields of a row constructor `(a, b)`, or else the expression itself. */
 export function fieldsOf(expression: Expression): Expression[] {
-  return expression.class === 'FUNCTION' && expression.function_name === 'row'
-    ? expression.children!
-    : [expression]
+  const isRow = expression.class === 'FUNCTION' && expression.function_name === 'row'
+  return isRow ? argumentsOf(expression) : [expression]
 }
 
 /** The name of an unqualified column reference. */

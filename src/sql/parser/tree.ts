@@ -53,7 +53,12 @@ export interface Expression {
   relation_name?: string
   columns?: boolean
   exclude_list?: string[]
+  qualified_exclude_list?: { table: string; column: string }[]
+  replace_list?: { key: string; value: Expression }[]
+  rename_list?: unknown[]
   expr?: Expression | null
+  /** The parameters of a LAMBDA. */
+  lhs?: Expression
 }
 
 export interface Order {

@@ -1,5 +1,5 @@
 import type { Binder } from '../parser/binder.ts'
-import { column, select, star, table } from '../parser/nodes.ts'
+import { column, isNullLiteral, select, star, table } from '../parser/nodes.ts'
 import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
 import type { PlannerContext } from './planner-context.ts'
 
@@ -31,7 +31,7 @@ export async function standInFor(
 
 export function hasBareNull(query: Query): boolean {
   return nodesIn(query, isQuery).some(
-    each => each.type === 'SELECT_NODE' && each.select_list.some(({ value }) => value?.is_null === true),
+    each => each.type === 'SELECT_NODE' && each.select_list.some(isNullLiteral),
   )
 }
 

@@ -2,7 +2,7 @@ import { folded } from '../duckdb/sql-text.ts'
 import type { Column } from '../../rdd/plan/fragment.ts'
 import type { Relation } from './steps/relation.ts'
 import type { View } from './steps/step.ts'
-import { column } from '../parser/nodes.ts'
+import { argumentsOf, column, withArguments } from '../parser/nodes.ts'
 import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
 
 /** One reference to a table in a query. */
@@ -125,8 +125,8 @@ function withoutMethodCalls(tree: Expression): Expression {
     const names = [call.catalog ?? '', call.schema ?? ''].filter(Boolean)
     if (call.class !== 'FUNCTION' || !isMethodCall(call) || names.some(name => NAMESPACES.has(folded(name))))
       return undefined
-    const children = [{ ...column(''), column_names: names }, ...call.children!.map(withoutMethodCalls)]
-    return { ...call, catalog: '', schema: '', children }
+    const all = [{ ...column(''), column_names: names }, ...argumentsOf(call).map(withoutMethodCalls)]
+    return { ...withArguments(call, all), catalog: '', schema: '' }
   })
 }
 

@@ -1,6 +1,6 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { PlannerContext } from '../../planner/planner-context.ts'
-import { select } from '../../parser/nodes.ts'
+import { argumentsOf, select, withArguments } from '../../parser/nodes.ts'
 import {
   copied,
   ownExpressions,
@@ -55,11 +55,11 @@ function starIn(tree: unknown): Expression | undefined {
 async function unpacked(item: Expression, from: From, planning: PlannerContext): Promise<Expression> {
   const isUnpack = ({ type }: Expression): boolean => type === 'OPERATOR_UNPACK'
   const copy = copied(item)
-  for (const call of ownExpressions(copy).filter(each => each.children?.some(isUnpack))) {
-    const children: Expression[] = []
-    for (const child of call.children!)
-      children.push(...(isUnpack(child) ? await expansionOf(child.children![0]!, from, planning) : [child]))
-    call.children = children
+  for (const call of ownExpressions(copy).filter(each => argumentsOf(each).some(isUnpack))) {
+    const expanded: Expression[] = []
+    for (const each of argumentsOf(call))
+      expanded.push(...(isUnpack(each) ? await expansionOf(argumentsOf(each)[0]!, from, planning) : [each]))
+    Object.assign(call, withArguments(call, expanded))
   }
   return copy
 }

@@ -3,7 +3,7 @@ import { isConstant } from '../../planner/aggregates/grouping.ts'
 import { isMethodCall } from '../../planner/scope.ts'
 import { checkExchangeable } from '../../planner/steps/step-runner.ts'
 import type { Binder } from '../../parser/binder.ts'
-import { select } from '../../parser/nodes.ts'
+import { argumentsOf, select } from '../../parser/nodes.ts'
 import type { Expression, From } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { expressionOf } from '../trees.ts'
@@ -48,12 +48,13 @@ export function isQuantile(aggregate: Expression): boolean {
 
 /** @throws NotDistributable */
 export async function quantileOf(call: Expression, from: From, binder: Binder): Promise<Quantile> {
-  const { children = [], filter, function_name: name } = call
+  const { filter, function_name: name } = call
+  const given = argumentsOf(call)
   const kind = KINDS.get(name)!
   // WITHIN GROUP (ORDER BY x) is parsed as `quantile_cont(fraction ORDER BY x)`.
   const orders = call.order_bys?.orders ?? []
-  const isWithinGroup = kind !== 'median' && children.length === 1 && orders.length === 1
-  const [argument, fraction, more] = isWithinGroup ? [orders[0]!.expression, ...children] : children
+  const isWithinGroup = kind !== 'median' && given.length === 1 && orders.length === 1
+  const [argument, fraction, more] = isWithinGroup ? [orders[0]!.expression, ...given] : given
   const isOdd =
     call.distinct === true ||
     call.export_state === true ||

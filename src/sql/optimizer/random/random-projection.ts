@@ -5,7 +5,7 @@ import { partitionInPlace, type PlannerContext } from '../../planner/planner-con
 import { isMethodCall } from '../../planner/scope.ts'
 import type { Step } from '../../planner/steps/step.ts'
 import { isRandomCall, isUnnest } from '../../parser/functions.ts'
-import { column, conjuncts, constant, positionOf, select, table } from '../../parser/nodes.ts'
+import { argumentsOf, column, conjuncts, constant, positionOf, select, table } from '../../parser/nodes.ts'
 import {
   replaceNode,
   copied,
@@ -127,8 +127,7 @@ function isValue(part: Expression, whole: Expression, { functions }: PlannerCont
   )
     return true
   // Lambda parameters look like columns, and the receiver of a method call does not.
-  if (!isMethodCall(part) && ![part, ...(part.children ?? [])].some(each => each.class === 'LAMBDA'))
-    return false
+  if (!isMethodCall(part) && ![part, ...argumentsOf(part)].some(each => each.class === 'LAMBDA')) return false
   if (ownExpressions(whole).some(each => GUARDS.test(each.function_name ?? each.type)))
     throw new NotDistributable('a condition guards a lambda or a method beside a random value')
   return true

@@ -1,5 +1,5 @@
 import { isConstant } from '../../planner/aggregates/grouping.ts'
-import { conjuncts } from '../../parser/nodes.ts'
+import { argumentsOf, conjuncts } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Select } from '../../parser/tree.ts'
 import { joinsOf } from '../from-columns.ts'
 
@@ -9,12 +9,8 @@ import { joinsOf } from '../from-columns.ts'
 export const BRANCHES_MAX = 8
 
 /** Empty unless the condition is an OR. */
-export function disjuncts({ type, children = [] }: Expression): Expression[] {
-  return type === 'CONJUNCTION_OR' ? children : []
-}
-
-export function disjunction(conditions: Expression[]): Expression {
-  return { class: 'CONJUNCTION', type: 'CONJUNCTION_OR', alias: '', children: conditions }
+export function disjuncts(condition: Expression): Expression[] {
+  return condition.type === 'CONJUNCTION_OR' ? argumentsOf(condition) : []
 }
 
 /** An equality that may join two tables. */

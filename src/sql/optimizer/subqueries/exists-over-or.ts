@@ -5,12 +5,12 @@
  *
  *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail) OR EXISTS (FROM users u WHERE u.phone = l.phone)
  */
-import { conjuncts, constant, select } from '../../parser/nodes.ts'
+import { conjuncts, constant, operation, select } from '../../parser/nodes.ts'
 import { replaceNode, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
 import { withFallback } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
 import { conjunction, named } from '../trees.ts'
-import { BRANCHES_MAX, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
+import { BRANCHES_MAX, disjuncts, isJoinEquality } from './disjunctions.ts'
 
 export const existsOverOr: OptimizerRule = {
   name: 'exists-over-or',
@@ -21,10 +21,8 @@ export const existsOverOr: OptimizerRule = {
       if (inner?.type !== 'SELECT_NODE' || !context.functions.isLinear(inner)) continue
       const branches = await branchesOf(inner, context)
       if (branches === undefined) continue
-      replaceNode(
-        test,
-        named(disjunction(branches.map(node => ({ ...test, alias: '', subquery: { node } }))), test.alias),
-      )
+      const tests = branches.map(node => ({ ...test, alias: '', subquery: { node } }))
+      replaceNode(test, named(operation('CONJUNCTION_OR', tests), test.alias))
       return query
     }
     return undefined

@@ -12,7 +12,7 @@
  */
 import { sidesOf } from '../../planner/query-analysis.ts'
 import { overOneTable } from '../../planner/scope.ts'
-import { conjuncts, trueLiteral, typed } from '../../parser/nodes.ts'
+import { caseWhen, conjuncts, trueLiteral, typed } from '../../parser/nodes.ts'
 import {
   copied,
   ownExpressions,
@@ -95,11 +95,5 @@ function isJoinedByName(from: From, pair: readonly BaseTable[]): boolean {
 
 /** In CASE, unlike IS NOT TRUE, the left operand of an AND still guards a cast in the right one. */
 function isNotTrue(condition: Expression): Expression {
-  return {
-    class: 'CASE',
-    type: 'CASE_EXPR',
-    alias: '',
-    case_checks: [{ when_expr: condition, then_expr: typed('f', 'BOOLEAN') }],
-    else_expr: trueLiteral(),
-  }
+  return caseWhen(condition, typed('f', 'BOOLEAN'), trueLiteral())
 }

@@ -7,11 +7,11 @@
  *
  * The distributive law also holds in three-valued logic. DuckDB does the same, but only within a task.
  */
-import { conjuncts, signature } from '../../parser/nodes.ts'
+import { conjuncts, operation, signature } from '../../parser/nodes.ts'
 import { replaceNode, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
 import type { OptimizerRule } from '../optimizer-rule.ts'
 import { conjunction } from '../trees.ts'
-import { conjunctsOf, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
+import { conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
 
 export const keyOutOfOr: OptimizerRule = {
   name: 'key-out-of-or',
@@ -43,7 +43,7 @@ function factored(condition: Expression): Expression | undefined {
     branch => conjunction(branch.filter(each => !keys.some(key => isSameEquality(each, key)))) ?? [],
   )
   // Absorption: a branch that consists only of the keys makes the others redundant.
-  return conjunction(rests.length < branches.length ? keys : [...keys, disjunction(rests)])!
+  return conjunction(rests.length < branches.length ? keys : [...keys, operation('CONJUNCTION_OR', rests)])!
 }
 
 function isSameEquality(condition: Expression, key: Expression): boolean {

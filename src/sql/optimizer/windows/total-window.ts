@@ -13,7 +13,7 @@ import { kindOf } from '../../planner/windows/window-frames.ts'
 import { commonKeysOf } from '../../planner/windows/window-keys.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { windowsOf } from '../../parser/functions.ts'
-import { select, signature } from '../../parser/nodes.ts'
+import { argumentsOf, select, signature, withArguments } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import type { OptimizerRule, SelectRuleContext } from '../optimizer-rule.ts'
@@ -82,13 +82,12 @@ async function leadOf(
 }
 
 async function aggregateOf(window: Expression, binder: Binder): Promise<Expression> {
-  const { function_name: name = '', children = [], distinct = false, arg_orders: orders = [] } = window
+  const { function_name: name = '', distinct = false, arg_orders: orders = [] } = window
   const plain = await binder.expression('count(*)')
   return {
-    ...plain,
-    ...(!(name === 'count' && children.length === 0) && { function_name: name }),
+    ...withArguments(plain, argumentsOf(window)),
+    ...(!(name === 'count' && argumentsOf(window).length === 0) && { function_name: name }),
     schema: window.schema ?? '',
-    children,
     distinct,
     filter: window.filter_expr ?? null,
     order_bys: { ...plain.order_bys, orders },

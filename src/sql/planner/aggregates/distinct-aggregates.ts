@@ -1,4 +1,4 @@
-import { constant } from '../../parser/nodes.ts'
+import { argumentsOf, caseWhen, constant, equality, nullLiteral, withArguments } from '../../parser/nodes.ts'
 import type { Expression } from '../../parser/tree.ts'
 import { groupingOf } from './grouping-sets.ts'
 
@@ -14,37 +14,21 @@ import { groupingOf } from './grouping-sets.ts'
  */
 
 /** The argument of such an aggregate, which is NULL where its FILTER fails. */
-export function distinctValue({ children = [], filter }: Expression): Expression {
-  return filter ? onlyIf(filter, children[0]!) : children[0]!
+export function distinctValue(aggregate: Expression): Expression {
+  const value = argumentsOf(aggregate)[0]!
+  return aggregate.filter ? caseWhen(aggregate.filter, value, nullLiteral()) : value
 }
 
 /** Every grouping set sees all rows, so non-distinct aggregates are restricted to one set. */
 export function inSetOf(argument: string, partial: Expression): Expression {
-  const isInSet = {
-    class: 'COMPARISON',
-    type: 'COMPARE_EQUAL',
-    alias: '',
-    left: groupingOf([argument]),
-    right: constant(0),
-  }
-  return { ...onlyIf(isInSet, { ...partial, alias: '' }), alias: partial.alias }
+  const isInSet = equality(groupingOf([argument]), constant(0))
+  return { ...caseWhen(isInSet, { ...partial, alias: '' }, nullLiteral()), alias: partial.alias }
 }
 
 /** Names the fields in `count(DISTINCT (a, b))`, because an unnamed struct cannot be shuffled. */
 export function withFieldNames(aggregate: Expression): Expression {
-  const [value] = aggregate.children ?? []
+  const [value] = argumentsOf(aggregate)
   if (aggregate.function_name !== 'count' || value?.function_name !== 'row') return aggregate
-  const fields = value.children!.map((field, at) => ({ ...field, alias: `v${at}` }))
-  return { ...aggregate, children: [{ ...value, function_name: 'struct_pack', children: fields }] }
-}
-
-function onlyIf(condition: Expression, value: Expression): Expression {
-  const nothing = { type: { id: 'NULL', type_info: null }, is_null: true }
-  return {
-    class: 'CASE',
-    type: 'CASE_EXPR',
-    alias: '',
-    case_checks: [{ when_expr: condition, then_expr: value }],
-    else_expr: { class: 'CONSTANT', type: 'VALUE_CONSTANT', alias: '', value: nothing },
-  }
+  const fields = argumentsOf(value).map((field, at) => ({ ...field, alias: `v${at}` }))
+  return withArguments(aggregate, [withArguments({ ...value, function_name: 'struct_pack' }, fields)])
 }

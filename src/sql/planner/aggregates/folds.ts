@@ -1,3 +1,4 @@
+import { argumentsOf, withArguments } from '../../parser/nodes.ts'
 import { rewritten, type Expression } from '../../parser/tree.ts'
 
 /** A fold merges partial states that no DuckDB aggregate can merge. Its result is a state, and can be folded again. */
@@ -20,9 +21,10 @@ function listOf(state: string): string {
 }
 
 /** Only for a SELECT that merges partial results: there each `list` without DISTINCT comes from a formula. */
-export function isFold({ function_name: name, children: [first] = [] }: Expression): boolean {
-  const isUnion = name === 'list_distinct' && first?.function_name === 'flatten'
-  return isUnion ? isList(first.children![0]) : name === 'list_reduce' && isList(first)
+export function isFold(call: Expression): boolean {
+  const [first] = argumentsOf(call)
+  const isUnion = call.function_name === 'list_distinct' && first?.function_name === 'flatten'
+  return isUnion ? isList(argumentsOf(first)[0]) : call.function_name === 'list_reduce' && isList(first)
 }
 
 function isList(call: Expression | undefined): boolean {
@@ -31,7 +33,6 @@ function isList(call: Expression | undefined): boolean {
 
 /** The same fold over other states. */
 export function foldOver(same: Expression, state: Expression): Expression {
-  return rewritten(same, each =>
-    isList(each) ? { ...each, children: [state], filter: { ...each.filter!, children: [state] } } : undefined,
-  )
+  const over = (call: Expression): Expression => withArguments(call, [state])
+  return rewritten(same, each => (isList(each) ? { ...over(each), filter: over(each.filter!) } : undefined))
 }

@@ -1,4 +1,4 @@
-import { column } from '../../parser/nodes.ts'
+import { column, operation } from '../../parser/nodes.ts'
 import type { Expression, Select } from '../../parser/tree.ts'
 
 /**
@@ -13,7 +13,7 @@ import type { Expression, Select } from '../../parser/tree.ts'
 
 /** The grouping id, which distinguishes a NULL key from a key that is not in the set. */
 export function groupingOf(names: readonly string[]): Expression {
-  return { class: 'OPERATOR', type: 'GROUPING_FUNCTION', alias: '', children: names.map(column) }
+  return operation('GROUPING_FUNCTION', names.map(column))
 }
 
 /** Numbers the keys as the parser does: by the first set that has them. */

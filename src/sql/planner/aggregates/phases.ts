@@ -1,7 +1,15 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
 import { resultsOf } from '../../parser/functions.ts'
-import { bareName, column, constant, derivedTable, select } from '../../parser/nodes.ts'
+import {
+  argumentsOf,
+  bareName,
+  column,
+  constant,
+  derivedTable,
+  select,
+  withArguments,
+} from '../../parser/nodes.ts'
 import { ownExpressions, rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { distinctValue, inSetOf, withFieldNames } from './distinct-aggregates.ts'
@@ -102,24 +110,25 @@ export async function phasesOf(
     )
 
   const merged = (aggregate: Expression): Expression => {
-    const { function_name: name, children = [], filter = null, distinct = false } = aggregate
+    const { function_name: name, filter = null, distinct = false } = aggregate
+    const given = argumentsOf(aggregate)
     if (isMethodCall(aggregate) || aggregate.export_state === true)
       throw new NotDistributable(`of the way it calls ${name}()`)
     if (mode === 'rows') return over(values, aggregate)
     if (distinct && hasSetForEachValue)
-      return { ...aggregate, children: [column(values.add(distinctValue(aggregate)))], filter: null }
-    if (distinct && passesValues && !children.every(isConstant)) return over(values, aggregate)
+      return { ...withArguments(aggregate, [column(values.add(distinctValue(aggregate)))]), filter: null }
+    if (distinct && passesValues && !given.every(isConstant)) return over(values, aggregate)
     const formula = formulas.get(formulaOf(aggregate))
     if (formula === undefined || (distinct && passesValues))
       throw new NotDistributable(`${name}() needs all its rows`)
     const overArguments = (inner: Expression): Expression => ({
-      ...rewritten(inner, part => children[['x', 'y'].indexOf(bareName(part) ?? '')]),
+      ...rewritten(inner, part => given[['x', 'y'].indexOf(bareName(part) ?? '')]),
       filter,
       distinct: distinct || inner.distinct === true,
     })
     const passed = (part: Expression): Expression =>
       part.type === 'OPERATOR_IS_NOT_NULL'
-        ? { ...part, children: part.children!.map(passed) }
+        ? withArguments(part, argumentsOf(part).map(passed))
         : column(partials.add(withAggregates(part, overArguments)))
     return withAggregates(formula, outer =>
       rewritten(outer, part => (part === outer ? undefined : passed(part))),
@@ -135,7 +144,7 @@ export async function phasesOf(
       if ((mode === 'sets' || mode === 'distinct groups') && isFold(each))
         return foldOver(each, column(partials.add(each)))
       if (mode === 'sets' && each.type === 'GROUPING_FUNCTION')
-        return column(setKeys.add({ ...each, children: overGroups(each.children!, false) }))
+        return column(setKeys.add(withArguments(each, overGroups(argumentsOf(each), false))))
       const key = isConstant(each) ? undefined : keys.find(each)
       if (key !== undefined) return column(key)
       if (each.class === 'LAMBDA' && functions.aggregatesIn(each).length > 0)

@@ -3,6 +3,7 @@ import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
 import { checkExchangeable } from '../steps/step-runner.ts'
 import type { View } from '../steps/step.ts'
 import { windowsOf } from '../../parser/functions.ts'
+import { argumentsOf } from '../../parser/nodes.ts'
 import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 import { directionOf } from '../result-modifiers.ts'
@@ -90,9 +91,9 @@ export async function runningTotals(
   const over = await overText(keys, planning)
   const formulas = new Map<Expression, Expression>()
   for (const window of windowsOf(body)) {
-    const { children: [argument] = [], filter_expr: filter } = window
+    const [argument] = argumentsOf(window)
     const x = argument === undefined ? '*' : await binder.printExpression(argument)
-    const only = filter ? ` FILTER (${await binder.printExpression(filter)})` : ''
+    const only = window.filter_expr ? ` FILTER (${await binder.printExpression(window.filter_expr)})` : ''
     const formula = await formulaOf(window, {
       own: await binder.printExpression(window),
       pieces: countedBy(window),
@@ -170,7 +171,7 @@ async function formulaOf(window: Expression, parts: Parts): Promise<string> {
       return `${ranked('count(*)', 'before or peers')}::DOUBLE / ${size()}`
     case 'WINDOW_NTILE': {
       // The first `size % tiles` tiles have one row more.
-      const tiles = wholeNumberOf(window.children?.[0])!
+      const tiles = wholeNumberOf(argumentsOf(window)[0])!
       const [before, small, large] = [
         `(${ranked('row_number()', '<')} - 1)`,
         `(${size()} // ${tiles})`,

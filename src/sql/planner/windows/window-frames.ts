@@ -1,4 +1,4 @@
-import { positionOf, signature } from '../../parser/nodes.ts'
+import { argumentsOf, positionOf, signature } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression, type Order } from '../../parser/tree.ts'
 
 /**
@@ -66,16 +66,17 @@ export function isOverAll(window: Expression): boolean {
 
 /** The other pieces whose totals a running window needs. Undefined for other windows. */
 export function piecesOf(window: Expression): Pieces | undefined {
-  const { type, function_name: name = '', children = [], orders = [] } = window
+  const { type, function_name: name = '', orders = [] } = window
   if (window.arg_orders?.length || window.distinct === true) return undefined
-  if (type === 'WINDOW_NTILE') return (wholeNumberOf(children[0]) ?? 0) > 0 ? '<' : undefined
+  if (type === 'WINDOW_NTILE') return (wholeNumberOf(argumentsOf(window)[0]) ?? 0) > 0 ? '<' : undefined
   if (RANKINGS.has(type)) return '<'
   if (type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') {
     const isFill = window.ignore_nulls === true && orders.length > 0 && !window.offset_expr
     return isFill ? (type === 'WINDOW_LAG' ? '<' : '>') : undefined
   }
   const pieces = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
-  if (type === 'WINDOW_AGGREGATE') return TOTALLED.has(name) && children.length <= 1 ? pieces : undefined
+  if (type === 'WINDOW_AGGREGATE')
+    return TOTALLED.has(name) && argumentsOf(window).length <= 1 ? pieces : undefined
   if (orders.length === 0 || (type !== 'WINDOW_FIRST_VALUE' && type !== 'WINDOW_LAST_VALUE')) return undefined
   const [towards, away] = type === 'WINDOW_FIRST_VALUE' ? (['<', '>'] as const) : (['>', '<'] as const)
   // Forward and backward fill.

@@ -5,7 +5,7 @@ import { statisticsOf, textKey, type ColumnStatistics, type Key } from '../../de
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList } from '../../duckdb/sql-text.ts'
 import type { Binder } from '../../parser/binder.ts'
-import { bareName, select } from '../../parser/nodes.ts'
+import { argumentsOf, bareName, select } from '../../parser/nodes.ts'
 import { ownExpressions, type Expression } from '../../parser/tree.ts'
 import { NotDistributable } from '../../parser/not-distributable.ts'
 
@@ -101,11 +101,11 @@ class PredicateBuilder {
   }
 
   async #byStatistics(condition: Expression): Promise<FilePredicate> {
-    const { type, left, right, input, lower, upper, children = [] } = condition
-    const [first, second] = children
+    const { type, left, right, input, lower, upper } = condition
+    const [first, second] = argumentsOf(condition)
     if (type === 'CONJUNCTION_AND' || type === 'CONJUNCTION_OR') {
       const tests: FilePredicate[] = []
-      for (const child of children) tests.push(await this.of(child))
+      for (const child of argumentsOf(condition)) tests.push(await this.of(child))
       return type === 'CONJUNCTION_AND'
         ? file => tests.every(test => test(file))
         : file => tests.some(test => test(file))
@@ -123,7 +123,7 @@ class PredicateBuilder {
         : await this.#compared(left, [right], [forward])
     if (type === 'COMPARE_BETWEEN' && lower && upper)
       return await this.#compared(input, [lower, upper], ['>=', '<='])
-    if (type === 'COMPARE_IN') return await this.#compared(first, children.slice(1), 'among')
+    if (type === 'COMPARE_IN') return await this.#compared(first, argumentsOf(condition).slice(1), 'among')
     // `x IN $list` and `x IN [1, 2]`
     if (condition.function_name === 'contains' && first)
       return await this.#compared(second, [first], 'in list')
