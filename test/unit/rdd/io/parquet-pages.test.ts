@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { checkedSnappy } from '../../../../src/rdd/io/formats/parquet/parquet-checks.ts'
 import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
@@ -109,3 +109,51 @@ test('rows do not share the objects of a dictionary', async () => {
     .map(({ d, b, j }) => [d.setTime(d.getTime() + 1), ++b[0]!, j.push(0)].join())
   expect(await changed.distinct().collect()).toEqual(['1,98,1'])
 })
+
+describe('the length of a run', () => {
+  /** A column of 1,000 rows whose last page has runs of 600 and 400, and the offset of the first run's header. */
+  async function fileOf(value: string): Promise<{ bytes: Buffer; at: number }> {
+    const path = duck.newPath('.parquet')
+    await duck.query(
+      `copy (select ${value} as a from range(1000) t(i)) to '${path}' (compression uncompressed)`,
+    )
+    const bytes = readFileSync(path)
+    const at = bytes.indexOf(Uint8Array.of(0xb0, 0x09))
+    expect(bytes.subarray(at + 3, at + 5)).toEqual(Buffer.of(0xa0, 0x06))
+    return { bytes, at }
+  }
+
+  test.each([
+    ['levels', 'case when i < 600 then i end'],
+    ['dictionary indexes', `case when i < 600 then 'x' else 'y' end`],
+  ])('of %s is refused if it is far beyond the page', async (_, value) => {
+    const { bytes, at } = await fileOf(value)
+    // The header of a run of 2^26 values.
+    bytes.set([0x80, 0x80, 0x80, 0x40], at)
+    await using mesh = createLocal({ files: { '/f': bytes } })
+    await expect(mesh.parquet('/f').collect()).rejects.toThrow('a run of values is longer than its page')
+  })
+
+  test('may be padded', async () => {
+    const { bytes, at } = await fileOf(`case when i < 600 then 'x' else 'y' end`)
+    bytes[at + 4]!++
+    await using mesh = createLocal({ files: { '/f': bytes } })
+    const rows = await mesh.parquet<{ a: string }>('/f').collect()
+    expect(rows.map(({ a }) => a).join('')).toBe('x'.repeat(600) + 'y'.repeat(400))
+  })
+})
+
+test.each([`(1, 'a')`, '(1, (2, 3))', `[{nested: (1, 'a')}]`])(
+  'a struct without field names, %s, is named as the cause, and not skipped as corrupt',
+  async value => {
+    await using mesh = createLocal()
+    await mesh.sql(`select 7 as id, ${value} as pair`).saveAsParquet('/out')
+    await expect(mesh.parquet('/out', { ignoreCorruptFiles: true }).collect()).rejects.toMatchObject({
+      code: 'BAD_CONTENT',
+      message: expect.stringContaining(
+        'column "pair" has a struct with unnamed fields or duplicate field names',
+      ),
+    })
+    expect(await mesh.parquet('/out', { columns: ['id'] }).collect()).toEqual([{ id: 7 }])
+  },
+)

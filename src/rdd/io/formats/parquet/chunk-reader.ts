@@ -6,7 +6,7 @@ import { readRleBitPackedHybrid } from 'hyparquet/src/encoding.js'
 import { getMaxDefinitionLevel, getMaxRepetitionLevel } from 'hyparquet/src/schema.js'
 import { flatten } from 'hyparquet/src/utils.js'
 import { textDecoderOf } from '../stored-values.ts'
-import { pageDamage } from './parquet-checks.ts'
+import { checkRuns, pageDamage } from './parquet-checks.ts'
 
 type Decoder = Parameters<typeof readDataPage>[2] & {
   num_values: bigint
@@ -60,8 +60,10 @@ export function chunkReader(chunk: ArrayBuffer, decoder: Decoder, rows: number):
     const bytes = v2 === undefined ? unpack(0) : stored
     const levels = { view: viewOf(bytes), offset: 0 }
     const readLevels = (all: Uint8Array, max: number, size: number | undefined): void => {
+      const [bitWidth, own] = [32 - Math.clz32(max), all.subarray(at, at + length)]
+      checkRuns(levels.view, levels.offset + (size === undefined ? 4 : 0), bitWidth, own.length)
       if (max === 0) levels.offset += size ?? 0
-      else readRleBitPackedHybrid(levels, 32 - Math.clz32(max), all.subarray(at, at + length), size)
+      else readRleBitPackedHybrid(levels, bitWidth, own, size)
     }
     readLevels(repetitions, repeatedLevel, v2?.repetition_levels_byte_length)
     readLevels(definitions, definedLevel, v2?.definition_levels_byte_length)
@@ -100,9 +102,17 @@ function pageOf(bytes: Uint8Array, length: number, encoding: Encoding, decoder: 
   if (encoding !== 'PLAIN' || type !== 'BYTE_ARRAY' || element.converted_type !== 'UTF8') {
     const levels = { definition_level_encoding: 'RLE', repetition_level_encoding: 'RLE' } as const
     const header = { ...levels, encoding, num_values: length }
+    // Runs of booleans follow their length in 4 bytes, and other runs their bit width in 1.
+    const [offset, bitWidth] = type === 'BOOLEAN' ? [4, 1] : [1, bytes[0] ?? 0]
+    if (/^RLE|DICTIONARY/.test(encoding)) checkRuns(viewOf(bytes), offset, bitWidth, length)
     const data = readDataPage(bytes, header, { ...decoder, schemaPath: [] }).dataPage
     const page: Page = count =>
-      convertWithDictionary(data.slice(next, (next += count)), dictionary, encoding, decoder)
+      convertWithDictionary(
+        data.slice(next, (next = Math.min(next + count, length))),
+        dictionary,
+        encoding,
+        decoder,
+      )
     const isShared = Array.isArray(dictionary) && dictionary.some(value => typeof value === 'object')
     return isShared ? count => Array.from(page(count), copyOf) : page
   }

@@ -5,7 +5,7 @@ import { getSchemaPath, getTreePath, isListLike, isMapLike } from 'hyparquet/src
 import { decodeVariantColumn } from 'hyparquet/src/variant.js'
 import { objectBuilder } from '../../../../rows/codec/row-builder.ts'
 import { chunkReader, type Leaf } from './chunk-reader.ts'
-import { converterOf, storedElement, type ParquetValueOptions } from './parquet-values.ts'
+import { converterOf, ParquetValueError, storedElement, type ParquetValueOptions } from './parquet-values.ts'
 
 /** The parent of a field in one batch of rows, and the levels at which it is present. */
 interface Scope {
@@ -28,6 +28,7 @@ export async function groupColumns(
   const { chunks, groupRows } = plan.groups[0]!
   const file = prefetchAsyncBuffer(reading.file, plan)
   const root = getSchemaPath(plan.metadata.schema, [])[0]!
+  root.children.filter(({ path }) => reading.columns?.includes(path[0]!) ?? true).forEach(checkFieldNames)
   const readers = new Map<SchemaTree, (rows: number) => Leaf>()
   const columns = new Map<SchemaTree, ParquetParsers>()
   for (const { columnMetadata: meta, range } of chunks) {
@@ -48,6 +49,15 @@ export async function groupColumns(
       return [name, valuesOf(tree, { leaves, options, parsers, name, definition: 0, repetition: 0 })]
     })
   }
+}
+
+/** Chunks name their field by its path, so fields with one name cannot be told apart. */
+function checkFieldNames({ path, children }: SchemaTree): void {
+  if (new Set(children.map(({ element }) => element.name)).size < children.length)
+    throw new ParquetValueError(
+      `column "${path[0]}" has a struct with unnamed fields or duplicate field names: name each field, as in {a: 1, b: 'x'}, or omit the column with { columns }`,
+    )
+  children.forEach(checkFieldNames)
 }
 
 /** Has an entry for each occurrence of the field's parent: a value, null, or the array of a repeated field. */

@@ -49,6 +49,22 @@ function countsOf(header: PageHeader): unknown[] {
   return [...sizes, ...levels, v2?.num_values, v2?.num_nulls, v2?.num_rows]
 }
 
+/** A writer may pad the last run of a page. */
+const RUN_PADDING_MAX = 2 ** 16
+
+/** Checks the runs of `count` RLE or bit-packed values. The library would repeat a value up to 2^31 times. */
+export function checkRuns(view: DataView, offset: number, bitWidth: number, count: number): void {
+  const reader = { view, offset }
+  for (let left = bitWidth === 0 ? 0 : count; left > 0;) {
+    const header = readVarInt(reader)
+    const [length, isPacked] = [header >>> 1, (header & 1) === 1]
+    left -= isPacked ? 8 * length : length
+    if (left < -RUN_PADDING_MAX) throw new Error('a run of values is longer than its page')
+    // The library reads one byte even of an empty run.
+    reader.offset += Math.max(1, isPacked ? length * bitWidth : Math.ceil(bitWidth / 8))
+  }
+}
+
 /** WebAssembly's memory never shrinks, so larger pages are decompressed in JavaScript. */
 const WASM_PAGE_BYTES_MAX = 2 ** 24
 
