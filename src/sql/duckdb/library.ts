@@ -7,6 +7,10 @@ import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
 
 export type Library = typeof DuckDB
 
+/** The tested minor version. Others have other syntax trees, which `sql/parser` would misread. */
+const TESTED_VERSION = '1.5'
+const INSTALL_ADVICE = `run \`npm install ${DUCKDB_PACKAGE}@1.5.6-r.1\` where Shoal is installed`
+
 const require = createRequire(import.meta.url)
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
@@ -23,17 +27,22 @@ export function duckdbVersion(): string | undefined {
 /**
  * Loads DuckDB. It is required rather than imported, because an import would scan each of its files for names first.
  * @param wanted The version that a query was planned with. @default any
- * @throws PACKAGE_MISSING
+ * @throws PACKAGE_MISSING, also for an untested version
  */
 export function loadLibrary(wanted?: string): Library {
   const have = duckdbVersion()
+  const details = { package: DUCKDB_PACKAGE, peer: '', ...(wanted && { wanted }), ...(have && { have }) }
   if (wanted !== undefined && have !== undefined && have !== wanted) {
     throw new ShoalError(
       'PACKAGE_MISSING',
-      { package: DUCKDB_PACKAGE, peer: '', wanted, have },
+      details,
       `the query was planned with DuckDB ${wanted}, and no peer has that version (the last one asked has ${have}): ` +
         `install the same version of ${DUCKDB_PACKAGE} for your program and the peers`,
     )
+  }
+  if (have !== undefined && !have.startsWith(`${TESTED_VERSION}.`)) {
+    const text = `SQL needs DuckDB ${TESTED_VERSION}, and is not tested with the installed ${have}: ${INSTALL_ADVICE}`
+    throw new ShoalError('PACKAGE_MISSING', details, text)
   }
   try {
     const library = require('@duckdb/node-api') as Library
@@ -41,12 +50,8 @@ export function loadLibrary(wanted?: string): Library {
     return library
   } catch (cause) {
     const where = wanted === undefined ? 'on this machine' : 'on the peers'
-    throw new ShoalError(
-      'PACKAGE_MISSING',
-      { package: DUCKDB_PACKAGE, peer: '', ...(wanted !== undefined && { wanted }) },
-      `SQL needs DuckDB, which cannot be loaded ${where}: run \`npm install ${DUCKDB_PACKAGE}\` where Shoal is installed`,
-      { cause },
-    )
+    const text = `SQL needs DuckDB, which cannot be loaded ${where}: ${INSTALL_ADVICE}`
+    throw new ShoalError('PACKAGE_MISSING', details, text, { cause })
   }
 }
 

@@ -1,0 +1,32 @@
+import { createRequire } from 'node:module'
+import { afterEach, expect, test } from 'vitest'
+import { loadLibrary } from '../../../../src/sql/duckdb/library.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
+
+const require = createRequire(import.meta.url)
+const manifest = require('@duckdb/node-api/package.json') as { version: string }
+const installed = manifest.version
+afterEach(() => void (manifest.version = installed))
+
+test.each(['2.0.0', '1.6.0', '1.50.0', '1.4.4'])(
+  'DuckDB %s is refused by name, with the version to install',
+  async version => {
+    manifest.version = `${version}-r.1`
+    await using mesh = createLocal()
+    await expect(mesh.execute('select 1')).rejects.toMatchObject({
+      code: 'PACKAGE_MISSING',
+      details: { have: version },
+      message: expect.stringContaining(
+        `installed ${version}: run \`npm install @duckdb/node-api@${installed}\``,
+      ),
+    })
+    expect(() => loadLibrary(version)).toThrow('SQL needs DuckDB 1.5')
+    expect(await mesh.range(0, 3).count()).toBe(3)
+  },
+)
+
+test('another patch release of DuckDB is accepted', async () => {
+  manifest.version = '1.5.99-r.2'
+  await using mesh = createLocal()
+  expect(await mesh.sql('select 1 as a').collect()).toEqual([{ a: 1 }])
+})
