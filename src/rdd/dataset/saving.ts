@@ -84,7 +84,7 @@ export async function checkOutput(
     return true
   }
   // Named files are staged elsewhere, so no task would notice an invalid path.
-  if (mode === 'overwrite' && !isNamed) return true
+  if (mode === 'overwrite' && (!isNamed || isRemotePath(path))) return true
   try {
     await files.checkOutput(path, { signal })
     return true

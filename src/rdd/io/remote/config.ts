@@ -44,9 +44,9 @@ export const REMOTE = {
   abortAfterMs: 1_000,
   /** The timeout for aborting those uploads. */
   abortTimeoutMs: 30_000,
-  /** The interval at which a commit checks whether another save still claims its directory. */
+  /** The interval at which a save checks whether another still claims its directory. */
   claimPollMs: 250,
-  /** The number of those checks, after which the directory counts as existing. */
+  /** The number of those checks, after which a save gives up. */
   claimPollsMax: 60,
   /** How long a failed credentials lookup is cached. A lookup may take seconds. */
   anonymousMs: 60_000,

@@ -1,5 +1,7 @@
+import { SUCCESS_NAME } from '../../../base/output-layout.ts'
 import { sleep, withDeadline, type AbortOptions } from '../../../base/time/deadline.ts'
 import { REMOTE } from './config.ts'
+import { remoteFailure } from './requests.ts'
 import type { Bucket } from './s3-bucket.ts'
 
 /**
@@ -16,12 +18,31 @@ export async function claim(bucket: Bucket, prefix: string, id: string, how: Abo
   const own = prefix + CLAIM + id
   await bucket.putEmpty(own, id)
   for (let polls = 1; ; polls++) {
-    const { objects } = await bucket.list(prefix + CLAIM)
+    const keys = await claimsOn(bucket, prefix)
     // An empty listing proves nothing: MinIO lists nothing below an object that is named like the directory.
-    if (objects.length === 1 && objects[0]!.key === own) return true
-    if (polls === REMOTE.claimPollsMax || objects.some(({ key }) => key < own)) return false
+    if (keys.length === 1 && keys[0] === own) return true
+    if (polls === REMOTE.claimPollsMax || keys.some(key => key < own)) return false
     await sleep(REMOTE.claimPollMs, how)
   }
+}
+
+/** Waits for the outcome of the saves that claim a directory. Until then, its objects prove nothing. @throws REMOTE_FILE */
+export async function awaitClaims(bucket: Bucket, prefix: string, how: AbortOptions): Promise<void> {
+  for (let polls = 1; ; polls++) {
+    const [key] = await claimsOn(bucket, prefix)
+    if (key === undefined || (await bucket.head(prefix + SUCCESS_NAME)) !== undefined) return
+    if (polls === REMOTE.claimPollsMax)
+      throw remoteFailure(
+        bucket.pathOf(key),
+        "the save that claims this directory has not finished: if it no longer runs, remove the directory, or save with mode: 'overwrite'",
+      )
+    await sleep(REMOTE.claimPollMs, how)
+  }
+}
+
+/** The keys of a directory's claims. */
+export async function claimsOn(bucket: Bucket, prefix: string): Promise<string[]> {
+  return (await bucket.list(prefix + CLAIM)).objects.map(({ key }) => key)
 }
 
 /** Best effort, and also when the bucket's signal has aborted. */

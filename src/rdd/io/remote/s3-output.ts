@@ -8,9 +8,9 @@ import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import type { CheckOptions } from '../../plan/job-runner.ts'
 import { isS3Path, shownPath, type S3Access } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
-import { mapRequests } from './requests.ts'
+import { mapRequests, remoteFailure } from './requests.ts'
 import { bucketOf, type Bucket, type S3Object, type Upload } from './s3-bucket.ts'
-import { claim, CLAIM, release } from './s3-claims.ts'
+import { awaitClaims, claim, CLAIM, claimsOn, release } from './s3-claims.ts'
 import { S3Client } from './s3-client.ts'
 import { isFolderMarker } from './s3-matches.ts'
 import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
@@ -31,8 +31,6 @@ export interface S3Output {
   /** What follows `part-00000` in the names of its files. Absent where the user names them. */
   ending?: string
 }
-
-const CLAIMING_MODES: readonly SaveMode[] = ['errorIfExists', 'ignore']
 
 /** A directory in a bucket. */
 interface Place {
@@ -70,10 +68,12 @@ export async function withCredentials(output: S3Output, options: AbortOptions): 
   return { ...output, access: await S3Client.of(output.access).access(options) }
 }
 
-/** As `FileResolver.checkOutput`. */
+/** As `FileResolver.checkOutput`. @throws REMOTE_FILE if an unfinished save claims a path that must be new */
 export async function checkS3Output(path: string, { append, signal }: CheckOptions): Promise<void> {
   const place = placeOf(await clientFor(path), path, { signal })
-  const objects = await objectsAt(place, REMOTE.listedPerPage)
+  if (append === undefined) await awaitClaims(place.bucket, place.prefix, { signal })
+  const listed = await objectsAt(place, REMOTE.listedPerPage)
+  const objects = listed.filter(({ key }) => !key.startsWith(place.prefix + CLAIM))
   if (objects.length === 0) return
   if (append === undefined) throw exists(path)
   if (!objects[0]!.key.startsWith(place.prefix))
@@ -118,49 +118,55 @@ export async function commitOutput(
   const marker = prefix + SUCCESS_NAME
   if (await isOurs(marker)) return await sweep(output, staged)
   const keys = new Set(staged.map(({ key }) => key))
-  const isClaiming = CLAIMING_MODES.includes(mode)
+  const isClaiming = mode === 'errorIfExists' || mode === 'ignore'
   const isRefused = isClaiming && !(await claim(bucket, prefix, id, options))
+  if (isRefused) {
+    await release(bucket, prefix, id)
+    await awaitClaims(bucket, prefix, options)
+  }
   // The names of appended part files are unique.
   const listed = mode === 'append' && output.ending !== undefined ? [] : await objectsAt(place)
   const found = listed.filter(({ key }) => !isClaiming || !key.startsWith(prefix + CLAIM))
   const inTheWay = mode === 'overwrite' ? [] : found.filter(({ key }) => mode !== 'append' || keys.has(key))
   try {
-    if (isRefused) throw exists(path)
     await mapRequests(inTheWay, async ({ key }) => {
       if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
     })
   } catch (error) {
-    if (mode !== 'ignore' || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    if (!isClaiming || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    await release(bucket, prefix, id)
+    if (mode !== 'ignore') throw error
     await discardStaged(output, staged)
     return true
   }
+  if (isRefused)
+    throw remoteFailure(path, 'nothing was saved: a competing save has failed, or an object has this name')
   await bucket.delete(marker)
   await mapRequests(staged, object => bucket.completeUpload(object, object.tags, object.writer))
   const replaced = mode === 'append' ? [] : found.filter(({ key }) => !keys.has(key))
   await mapRequests(replaced, ({ key }) => bucket.delete(key))
   const isSwept = await sweep(output, staged)
-  if (isClaiming) await release(bucket, prefix, id)
   await bucket.putEmpty(marker, id)
+  if (isClaiming) await release(bucket, prefix, id)
   return isSwept
 }
 
 /** After a refused commit. It leaves other uploads alone, because they may be those of the save that came first. */
-export async function discardStaged(output: S3Output, staged: readonly Upload[]): Promise<void> {
-  const { bucket, prefix } = placeOf(S3Client.of(output.access), output.path, {})
-  await abortUploads(bucket, staged)
-  if (CLAIMING_MODES.includes(output.mode)) await release(bucket, prefix, output.id)
+export async function discardStaged({ path, access }: S3Output, staged: readonly Upload[]): Promise<void> {
+  await abortUploads(placeOf(S3Client.of(access), path, {}).bucket, staged)
 }
 
 /** After a failed job. It never rejects. @returns false when uploads may remain */
 export async function abandonOutput(output: S3Output, staged: readonly Upload[] = []): Promise<boolean> {
   await sleep(REMOTE.abortAfterMs)
-  const isSwept = await sweep(output, staged)
+  const isSwept = await sweep(output, staged, { hasFailed: true })
   await discardStaged(output, staged).catch(() => undefined)
   return isSwept
 }
 
 /**
- * Deletes the objects that a failed commit has completed, so that a repeated save does not add their rows twice. It never rejects.
+ * Deletes the objects that a failed commit has completed, so that a repeated save does not add their rows twice, and only then
+ * its claim. It never rejects.
  * @returns false when some may remain. Those of an overwrite always do, because they have replaced others.
  */
 export async function revertCommit(
@@ -176,14 +182,20 @@ export async function revertCommit(
     }
     await remove({ key: prefix + SUCCESS_NAME })
     await mapRequests(staged, remove)
+    await release(bucket, prefix, id)
     return true
   } catch {
     return false
   }
 }
 
-/** Aborts the unfinished uploads that have the names of this save. */
-async function sweep({ path, access, mode, ending }: S3Output, staged: readonly Upload[]): Promise<boolean> {
+/** Aborts the unfinished uploads that have the names of this save. @returns false when some may remain */
+async function sweep(
+  output: S3Output,
+  staged: readonly Upload[],
+  { hasFailed = false } = {},
+): Promise<boolean> {
+  const { path, access, id, mode, ending } = output
   const keys = new Set(staged.map(({ key }) => key))
   // Other appends may be under way, and S3 does not list who began an upload.
   const isOurs = ({ key }: Upload): boolean =>
@@ -193,6 +205,9 @@ async function sweep({ path, access, mode, ending }: S3Output, staged: readonly 
   try {
     using signal = withDeadline('aborting uploads', REMOTE.abortTimeoutMs)
     const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    // A save that claims the path is about to complete uploads with the same names.
+    if (hasFailed && mode !== 'append' && (await claimsOn(bucket, prefix)).some(key => !key.endsWith(id)))
+      return false
     await mapRequests((await bucket.uploads(prefix)).filter(isOurs), upload => bucket.abortUpload(upload))
     return true
   } catch {

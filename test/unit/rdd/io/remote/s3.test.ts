@@ -3,6 +3,7 @@ import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import type { SaveMode } from '../../../../../src/base/output-layout.ts'
 import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
 import {
   abandonOutput,
@@ -476,8 +477,12 @@ describe.runIf(hasS3)('S3', () => {
       }
 
       /** Stages one file that is named like the save, and returns the commit. */
-      async function stage(path: string, id: string): Promise<() => Promise<boolean>> {
-        const output = { ...(await newOutput({ path, mode: 'errorIfExists', isNamed: true }, {})), id }
+      async function stage(
+        path: string,
+        id: string,
+        mode: SaveMode = 'errorIfExists',
+      ): Promise<() => Promise<boolean>> {
+        const output = { ...(await newOutput({ path, mode, isNamed: true }, {})), id }
         const staged = await stagePartition(output, 0, Readable.from([[{ file: id }]]), {})
         return () => commitOutput(output, staged, {})
       }
@@ -523,25 +528,75 @@ describe.runIf(hasS3)('S3', () => {
           return undefined
         }
         await commitEarly()
-        expect(refusal).toContain('/out exists already')
-        expect((await s3.keys(bucket)).filter(key => !key.includes('/_'))).toEqual([`out/${early}`])
+        expect(refusal).toContain(`/out/_shoal-claim-${early}: the save that claims this directory has not`)
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', `out/${early}`])
       })
 
       test('a path whose objects the server does not list is refused', async () => {
         using _limits = withLimits({ claimPollMs: 0, claimPollsMax: 2 })
         const bucket = await s3.bucket({ 'out/part-00000': 'first', out: '' })
         await using mesh = createLocal()
-        await expect(mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`)).rejects.toThrow('exists already')
+        await expect(mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`)).rejects.toThrow(
+          'nothing was saved',
+        )
         expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('first')
       })
 
-      test('the claim of a killed program holds the path until an overwrite', async () => {
-        const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '' })
+      test.each([{}, { 'out/part-00001': 'some rows' }])(
+        'the claim of a killed program is reported until an overwrite, beside %j',
+        async objects => {
+          using _limits = withLimits({ claimPollMs: 0, claimPollsMax: 2 })
+          const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '', ...objects })
+          await using mesh = createLocal()
+          const files = mesh.parallelize<[string, Uint8Array]>([['a', Buffer.from('a')]], 1)
+          for (const mode of ['errorIfExists', 'ignore'] as const)
+            await expect(files.saveAsBinaryFiles(`${bucket}/out`, { mode })).rejects.toMatchObject({
+              code: 'REMOTE_FILE',
+              message: expect.stringMatching(/_shoal-claim-killed: .* has not finished: .* 'overwrite'/),
+            })
+          expect(s3.seen.filter(({ method }) => method === 'POST')).toEqual([])
+          await files.saveAsBinaryFiles(`${bucket}/out`, { mode: 'overwrite' })
+          expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/a'])
+        },
+      )
+
+      test('a claim beside _SUCCESS is that of a finished save', async () => {
+        const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '', 'out/_SUCCESS': '', 'out/a': 'a' })
         await using mesh = createLocal()
-        const rows = mesh.range(0, 1, 1, 1)
-        await expect(rows.saveAsTextFile(`${bucket}/out`)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
-        await rows.saveAsTextFile(`${bucket}/out`, { mode: 'overwrite' })
-        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/part-00000'])
+        await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode: 'ignore' })
+        expect(await mesh.textFile(`${bucket}/out`).collect()).toEqual(['a'])
+      })
+
+      test('a save in mode ignore fails if the save that it gave way to fails', async () => {
+        const bucket = await s3.bucket({ 'out/_shoal-claim-a': '' })
+        const commit = await stage(`${bucket}/out`, 'b', 'ignore')
+        s3.fault = async ({ method }) => {
+          if (method === 'DELETE')
+            await s3.direct.deleteObject({ Bucket: bucket.slice(5), Key: 'out/_shoal-claim-a' })
+          return undefined
+        }
+        await expect(commit()).rejects.toThrow('nothing was saved')
+        expect(await s3.keys(bucket)).toEqual([])
+      })
+
+      test('a failed save keeps its claim for as long as its objects remain', async () => {
+        using _limits = withLimits({ abortAfterMs: 0 })
+        const bucket = await s3.bucket()
+        await using mesh = createLocal({ onWarning() {} })
+        s3.fault = ({ method, url }) =>
+          /^(?:PUT .*_SUCCESS|DELETE .*part-)/.test(`${method} ${url}`) ? 'deny' : undefined
+        await expect(mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`)).rejects.toThrow('403')
+        expect(await s3.keys(bucket)).toEqual([expect.stringContaining('_shoal-claim-'), 'out/part-00000'])
+      })
+
+      test('a failed save leaves the uploads of one that has claimed the path', async () => {
+        using _limits = withLimits({ abortAfterMs: 0 })
+        const bucket = await s3.bucket({ 'out/_shoal-claim-a': '' })
+        const commit = await stage(`${bucket}/out`, 'a')
+        const failed = await newOutput({ path: `${bucket}/out`, mode: 'errorIfExists', isNamed: true }, {})
+        expect(await abandonOutput(failed)).toBe(false)
+        await commit()
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/a'])
       })
     })
 
