@@ -41,6 +41,7 @@ test.each([
 test('only the first word of a statement makes it a write', () => {
   expect(mayWrite("select 'a; drop', copy from t -- ; insert")).toBe(false)
   expect(mayWrite('from t; /* then */ INSERT into t values (1)')).toBe(true)
+  expect(mayWrite('with old as (from u) delete from t using old where t.id = old.id')).toBe(true)
 })
 
 test('an error marks its token, or the last one', () => {

@@ -33,12 +33,12 @@ export function lastStatement(script: string): string {
   return script.slice(tokens.findLast(token => isSign(token, ';') && token.end <= end)?.end ?? 0, end).trim()
 }
 
-/** Whether a script has a statement that changes tables or files. */
+const WRITES = 'alter copy create delete drop insert merge optimize restore truncate update vacuum'.split(' ')
+
+/** Whether a script has a statement that changes tables or files. One may also follow a WITH clause. */
 export function mayWrite(script: string): boolean {
   return tokensOf(script).some(
-    (token, at, all) =>
-      (at === 0 || isSign(all[at - 1], ';')) &&
-      isWord(token, 'create', 'insert', 'copy', 'drop', 'vacuum', 'alter', 'optimize', 'restore'),
+    (token, at, all) => (at === 0 || isSign(all[at - 1], ';', ')')) && isWord(token, ...WRITES),
   )
 }
 

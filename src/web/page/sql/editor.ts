@@ -17,7 +17,7 @@ import { faultRange, RESERVED, suggestions } from '../model/sql-text.ts'
 import { EDITOR_THEME } from './editor-theme.ts'
 
 const DIALECT = SQLDialect.define({
-  keywords: `${RESERVED.join(' ')} alter between copy drop exclude exists explain filter if insert interval optimize over partition partitioned recursive replace restore tables vacuum values view`,
+  keywords: `${RESERVED.join(' ')} alter between copy delete drop exclude exists explain filter if insert interval matched merge optimize over partition partitioned recursive replace restore set tables truncate update vacuum values view`,
   types:
     'bigint blob boolean date decimal double float hugeint int integer json smallint struct text time timestamp timestamptz tinyint uuid varchar',
   doubleDollarQuotedStrings: true,
