@@ -1,7 +1,12 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { MeshStore } from '../../../src/node/client/mesh-store.ts'
 import { commitName } from '../../../src/sql/delta/log/log-files.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
+import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
+import { compareRandomChanges } from '../../support/sql/random-changes.ts'
+import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/test-mode.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
@@ -122,4 +127,31 @@ describe.runIf(isFull)('writes to tables on a mesh', () => {
     await mesh.execute('restore table busy to version as of 0')
     expect(await mesh.table('busy').collect()).toEqual([{ id: 0 }])
   })
+
+  test.each([101, 102])(
+    'random statements of seed %i leave the same table as in one DuckDB, and deltalake reads each version',
+    async seed => {
+      await mesh.execute('drop table if exists t')
+      const versions = await compareRandomChanges(mesh, seed, 30)
+      if (!hasDeltalake) return
+      await using folder = await tempFolder('delta')
+      for await (const { type, path } of mesh.fs.walk('/tables/t')) {
+        if (type !== 'file') continue
+        const copy = join(folder.path, path)
+        await mkdir(dirname(copy), { recursive: true })
+        await writeFile(copy, (await new MeshStore(mesh.fs).read(path))!)
+      }
+      const script = `
+import json, sys, pyarrow as pa
+from deltalake import DeltaTable, QueryBuilder
+def rows(version):
+    table = DeltaTable(sys.argv[1], version=int(version))
+    order = ', '.join(field.name for field in table.schema().fields)
+    return pa.table(QueryBuilder().register('t', table).execute(f'select * from t order by {order}').read_all()).to_pylist()
+print(json.dumps([rows(version) for version in sys.argv[2:]]))`
+      const read = await python(script, join(folder.path, 'tables/t'), ...versions.keys().map(String))
+      expect(JSON.parse(read)).toEqual([...versions.values()])
+    },
+    240_000,
+  )
 })
