@@ -10,7 +10,9 @@ import type { MeshReport } from '../../../src/node/control.ts'
 import { VERSION } from '../../../src/node/version.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
+import { bytesOf } from '../../support/file-bytes.ts'
 import { releasedBuild } from '../../support/releases/released-build.ts'
+import { sparkFiles } from '../../support/sql/spark-tables.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -106,10 +108,11 @@ async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<v
   }
 }
 
-/** Inferred types work on every mesh. @param outdated How the refusals name the peers of 0.3.0. */
+/** Inferred types and changes of tables work on every mesh. @param outdated How the refusals name the peers of 0.3.0. */
 async function expectTypedRows(mesh: CliMesh, round: string, outdated?: string): Promise<void> {
   const printed = await run(PROGRAM, mesh, 'run', ROWS_PROGRAM, `/${round}/rows`)
-  const refused = outdated === undefined ? [] : ['detached', 'types']
+  const vectors = ['deletion vectors in SQL', 'deletion vectors in parquet..']
+  const refused = outdated === undefined ? [] : [...vectors, 'detached', 'types']
   const refusals = refused.map(job => expect.stringMatching(`^${job}: TOO_OLD: .* upgrade ${outdated}`))
   expect(printed.trimEnd().split('\n')).toEqual([...refusals, 'done'])
 }
@@ -159,6 +162,8 @@ test(
     const spanning = client.detachedJob<[number, number][]>(jobId)
     await waitFor('its other parts', async () => (await spanning.status()).parts.done === 3)
     await expectFilesAndStatus(mesh, 'first', [])
+    for (const [path, content] of Object.entries(sparkFiles()))
+      if (path.startsWith('/tables/vectors/')) await client.fs.put(path, bytesOf(content), { parents: true })
     await expectTypedRows(mesh, 'first', 'the older ones')
     await using load = startLoad(client)
 
