@@ -40,8 +40,8 @@ export class SqlContext extends DatasetContext {
   constructor(options: SqlContextOptions) {
     super(options, { context: () => this, tableSink: deltaTableSink })
     this.#tables = new TableRegistry(this.#environment, options.workers)
-    queryHosts.set(this.#environment, (text, action) =>
-      queryHost(this.#environment, this.#tables.scope(text, {}), action),
+    queryHosts.set(this.#environment, (text, timeZone, action) =>
+      queryHost(this.#environment, this.#tables.scope(text, { timeZone }), action),
     )
   }
 

@@ -29,8 +29,10 @@ export const deltaTableSink: TableSink = {
 
 export type JobOptions = ActionOptions & { replication?: number }
 
+type HostOf = (text: string, timeZone: string, options: JobOptions) => QueryHost
+
 /** Runs the queries for a `replaceWhere` condition in the context that an environment belongs to. */
-export const queryHosts = new WeakMap<DatasetEnvironment, (text: string, options: JobOptions) => QueryHost>()
+export const queryHosts = new WeakMap<DatasetEnvironment, HostOf>()
 
 /** Rows with known columns. */
 interface OpenRows extends GivenRows, Disposable {
@@ -90,12 +92,13 @@ function datasetRows(dataset: Dataset, schema: SchemaOptions = {}): RowsOpener {
   }
 }
 
-/** @throws PLAN_INVALID for invalid options, and the errors of `writeRows` */
+/** @param timeZone For `replaceWhere`. @throws PLAN_INVALID for invalid options, and the errors of `writeRows` */
 export async function saveAsTable(
   environment: DatasetEnvironment,
   name: string,
   open: RowsOpener,
   given: TableSaveOptions = {},
+  timeZone = 'UTC',
 ): Promise<SavedTable> {
   const { overwrite: _overwrite, partitionBy, replaceWhere, ...rest } = given
   const options = { name: 'saveAsTable', ...rest }
@@ -110,8 +113,9 @@ export async function saveAsTable(
   const labels = environment.runner.labels(options)
   const { rowReplacer, writablePath } = await import('./query-engine.ts')
   const write: TableWrite = { mode, partitionBy: names, txn }
+  const hostOf = queryHosts.get(environment)!
   if (replaceWhere !== undefined && mode === 'overwrite')
-    write.replaceWhere = rowReplacer(replaceWhere, queryHosts.get(environment)!(replaceWhere, options))
+    write.replaceWhere = rowReplacer(replaceWhere, hostOf(replaceWhere, timeZone, options))
   else if (replaceWhere !== undefined)
     environment.onWarning(`saveAsTable(): replaceWhere has no effect without mode: 'overwrite'`)
   const path = await writablePath(environment.files, name, { signal: options.signal })

@@ -171,7 +171,8 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
-    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options)
+    const { timeZone } = await this.#query.get({ signal: options?.signal })
+    return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, timeZone)
   }
 
   /** Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. */

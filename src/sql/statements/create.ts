@@ -28,6 +28,8 @@ const COLUMN_CLAUSES = [
   'as',
   'collate',
   'comment',
+  'first',
+  'after',
 ]
 
 /** CREATE TABLE and CREATE VIEW. */

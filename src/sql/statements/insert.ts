@@ -8,7 +8,7 @@ import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type
 import { counted, type ParsedStatement } from './session.ts'
 import { Target } from './target.ts'
 
-const TO_REPLACE = 'MERGE updates or inserts rows by key, and CREATE OR REPLACE TABLE replaces all rows'
+const TO_REPLACE = `MERGE replaces rows by key, saveAsTable()'s replaceWhere by a condition, and CREATE OR REPLACE TABLE all`
 
 /** @param prefix The WITH clause before INSERT, if any. */
 export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
@@ -21,6 +21,7 @@ export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
   const target = new Target(cursor)
   const isByName = cursor.accept('by', 'name')
   if (!isByName) cursor.accept('by', 'position')
+  if (cursor.peek('replace')) throw cursor.refused(`INSERT only appends rows: ${TO_REPLACE}`)
   const { position } = cursor
   const inner = cursor.over(cursor.rest).parenthesized()
   const names = inner && itemsOf(inner).every(({ length }) => length <= 1) ? cursor.columnNames() : undefined

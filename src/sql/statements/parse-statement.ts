@@ -13,6 +13,7 @@ import { parseDrop, parseVacuum } from './removals.ts'
 import { ROW_CHANGES, RowChangeStatement } from './row-changes/row-change.ts'
 import { generated, outermost, wrapping, type Tokens } from './script.ts'
 import type { ParsedStatement, Session } from './session.ts'
+import { refuseSparkSyntax } from './spark-syntax.ts'
 import { parseHistory, parseRestore } from './versions.ts'
 
 const PARSERS = new Map([
@@ -42,6 +43,7 @@ const REFUSALS = [
 
 /** Anything unknown counts as a query, so that it gets DuckDB's syntax error. @throws SQL_INVALID, SQL_REFUSED */
 export function parseStatement(cursor: Cursor): ParsedStatement {
+  refuseSparkSyntax(cursor.rest)
   const prefix = cursor.skip(prefixLength(cursor.rest))
   const word = cursor.next?.kind === 'word' ? cursor.next.value : ''
   if (word === 'insert') return parseInsert(cursor, prefix)

@@ -11,6 +11,8 @@ import type { Lineage } from '../../../rdd/lineage/lineage.ts'
 import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
 import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
 import type { Binding } from './pins.ts'
+import { tokensOf } from '../../parser/tokens.ts'
+import { refuseSparkSyntax } from '../spark-syntax.ts'
 import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
 import { resultOf } from '../../planner/inner-queries.ts'
@@ -73,6 +75,7 @@ export class SqlQuery implements ComputedSource {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
     checkOptions(options)
+    refuseSparkSyntax(tokensOf(text))
     const parameters = parametersOf(options)
     const { timeZone = 'UTC', meshOnly = false } = options
     const tuning = { ...TUNING, ...options.tuning, ...(parts !== undefined && { parts }) }
@@ -100,6 +103,10 @@ export class SqlQuery implements ComputedSource {
 
   get isStored(): boolean {
     return this.#isStored || this.#storedRows !== undefined
+  }
+
+  get timeZone(): string {
+    return this.#spec.settings.timeZone
   }
 
   get isZoned(): boolean {

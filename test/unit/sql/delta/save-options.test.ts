@@ -40,6 +40,14 @@ test.runIf(isFull)('replaceWhere creates a table, and clears its range without r
   expect(warnings.splice(0)).toEqual([expect.stringContaining('replaceWhere has no effect')])
 })
 
+test('replaceWhere is evaluated in the time zone of the query', async () => {
+  await save(`(1, timestamptz '2025-05-31 22:30:00Z'), (2, timestamptz '2025-06-01 22:30:00Z')`)
+  await mesh
+    .sql(`select 3 id, timestamptz '2025-06-01 12:00' p`, { timeZone: 'Europe/Berlin' })
+    .saveAsTable('t', { mode: 'overwrite', replaceWhere: `p::date = '2025-06-01'` })
+  expect(await ids()).toEqual([2, 3])
+})
+
 test('a dynamic overwrite keeps the other partitions', async () => {
   await save(`(1, 'a'), (2, 'b')`, { partitionBy: 'p' })
   await save(`(3, 'a')`, { mode: 'overwrite', partitionOverwriteMode: 'dynamic' })

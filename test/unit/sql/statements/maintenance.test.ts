@@ -197,10 +197,21 @@ test.each([
   ['alter table t add b', 'SQL_INVALID', /needs a type/],
   ['alter table t add column', 'SQL_INVALID', /empty/],
   ['alter table t add (b int, B int)', 'SQL_INVALID', /twice/],
-  ['optimize t zorder by (a)', 'SQL_INVALID', /end of the statement/],
+  ['alter table t add columns (b int after a, c int)', 'SQL_REFUSED', /AFTER is not supported/],
+  ['optimize t zorder by (a)', 'SQL_REFUSED', /omit WHERE and ZORDER/],
+  ['optimize t where a = 1', 'SQL_REFUSED', /omit WHERE and ZORDER/],
+  ['insert into t replace where a = 1 select 1', 'SQL_REFUSED', /replaceWhere/],
+  ['insert overwrite t select 1', 'SQL_REFUSED', /replaceWhere/],
+  ['truncate table t partition (a = 1)', 'SQL_REFUSED', /DELETE FROM/],
+  ['merge with schema evolution into t', 'SQL_REFUSED', /ADD COLUMN/],
+  [`from t; from t timestamp as of '2025-01-01'`, 'SQL_REFUSED', /AT \(TIMESTAMP/],
   ['optimize t', 'SQL_INVALID', /no table t/],
   ['restore t to version as of -1', 'SQL_INVALID', /number of a version/],
-  [`restore t to timestamp as of '2025-01-01'`, 'SQL_INVALID', /VERSION AS OF/],
+  [`restore t to timestamp as of '2025-01-01'`, 'SQL_REFUSED', /DESCRIBE HISTORY/],
 ])('%s fails', async (text, code, message) => {
   await expect(mesh.execute(text)).rejects.toMatchObject({ code, message: expect.stringMatching(message) })
+})
+
+test(`a query with Spark's time travel is told of AT`, async () => {
+  await expect(mesh.sql('select * from t version as of 1').count()).rejects.toThrow('AT (VERSION => 3)')
 })
