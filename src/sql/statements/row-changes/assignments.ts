@@ -32,7 +32,7 @@ export function parseAssignments(list: Cursor, alias: string): Assignment[] {
     if (isSign(item[1], '.') && folded(identifier(item[0]!.value)) === folded(alias)) cursor.skip(2)
     const several = cursor.columnNames()
     const names = several ?? [cursor.name('a column')]
-    if (!isSign(cursor.next, '=')) throw cursor.expected('=')
+    if (!isSign(cursor.next, '=')) throw cursor.expected('= after the name of a whole column')
     cursor.skip()
     return paired(cursor, names, several ? parseValues(cursor) : [valueOf(cursor, cursor.rest)])
   })

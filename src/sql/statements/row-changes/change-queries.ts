@@ -7,7 +7,7 @@ export const TARGET = '__target'
 export const TOUCHED = '__touched'
 export const SOURCE = '__source'
 /** The column of both with each row's file. */
-export const FILE = '__file'
+export const FILE = '__shoal_file'
 
 /** A WHEN clause of MERGE. */
 export interface Clause {
@@ -30,11 +30,14 @@ export interface RowChange {
 
 /** Only for binding. A WHERE clause finds ambiguous names, and rejects aggregates and windows. */
 export function checkQuery(change: RowChange): string {
-  const selects = change.clauses.map(clause => {
+  const { prefix, alias, join, clauses } = change
+  const selects = clauses.map(clause => {
     const values = clause.action === 'delete' ? [] : clause.action.map(({ value }) => `(${value}) IS NULL`)
     return [`SELECT 1 ${rowsFor(change, clause, TARGET)}`, ...values].join(' AND ')
   })
-  return `${change.prefix} ${['SELECT 1', ...selects].join(' UNION ALL ')}`
+  // In a subquery, an ambiguous name of the join's condition would silently mean the inner table.
+  const pairs = join === undefined ? '' : `FROM ${TARGET} AS ${alias}, ${join.from} WHERE ${join.on}`
+  return `${prefix} ${[`SELECT 1 ${pairs}`, ...selects].join(' UNION ALL ')}`
 }
 
 /** Each file with rows to update or delete: their number, the deleted ones, and the most matches of one row. */

@@ -101,8 +101,8 @@ export class ChangeRun {
       const { isDeterministic, reads } = await query.prepare()
       if (!isDeterministic)
         throw sqlRefused(
-          'the condition is evaluated twice, and may select other rows each time, as with random(), LIMIT or row_number(): ' +
-            'select the keys of the rows in the source of a MERGE, which is computed once',
+          'the condition is evaluated twice, and may select other rows each time, as with random(), LIMIT, row_number() or a sum of ' +
+            'DOUBLE values: move that query into the source of a MERGE, which is computed once',
         )
       this.#transaction.addReads(reads)
       return await query.rows()

@@ -91,7 +91,7 @@ function parseAction(
   return paired(cursor, names ?? values, values)
 }
 
-/** `*` matches by name, as in Spark, if the source has all columns, and otherwise by position, as in DuckDB. */
+/** `*` matches by name, as in Spark, or else by position, as in DuckDB, unless the names contradict the positions. */
 function allColumns(
   cursor: Cursor,
   alias: string,
@@ -100,6 +100,12 @@ function allColumns(
 ): Assignment[] {
   const shared = source.filter(name => target.some(own => folded(own) === folded(name)))
   const isByName = by === 'name' || (by === undefined && shared.length === target.length)
+  const isMisplaced = (name: string): boolean => folded(target[source.indexOf(name)] ?? '') !== folded(name)
+  if (!isByName && by === undefined && (source.length !== target.length || shared.some(isMisplaced))) {
+    const missing = target.filter(own => !shared.some(name => folded(name) === folded(own))).map(identifier)
+    const reason = `the source lacks ${missing.join(', ')}: list the columns, or write BY NAME or BY POSITION`
+    throw cursor.script.invalid(cursor.position, reason)
+  }
   const values = (isByName ? shared : source).map(name => `${alias}.${identifier(name)}`)
   return paired(cursor, isByName ? shared : target, values)
 }

@@ -57,7 +57,9 @@ export class RowChangeStatement implements ParsedStatement {
     using transaction = new Transaction(session, snapshot.path, snapshot)
     const run = new ChangeRun(session, transaction, cursor.start)
     const source = this.command === 'MERGE' ? await this.#pinSource(session, run, transaction) : []
-    const change = this.#parse({ target: snapshot.fields.map(({ name }) => name), source })
+    const names = snapshot.fields.map(({ name }) => name)
+    refuseWholeRow(cursor, this.#alias, [...names, ...source])
+    const change = this.#parse({ target: names, source })
     for (const { column } of change.clauses.flatMap(({ action }) => (action === 'delete' ? [] : action)))
       if (!fieldNamed(snapshot.fields, column))
         throw target.invalid(`${target.name} has no column "${column}"`)
@@ -120,6 +122,18 @@ export function refuseUnsupported({ script, rest: tokens }: Cursor): void {
   const columns = tokens.find((token, index) => isWord(token, 'columns') && isSign(tokens[index + 1], '('))
   if (columns !== undefined)
     throw script.refused(columns.start, 'COLUMNS() cannot select rows to change: name the columns')
+}
+
+/** As in `hash(t)` or `t::TEXT`. The row would include the column with its file. @throws SQL_REFUSED */
+function refuseWholeRow({ script, rest }: Cursor, alias: string, columns: readonly string[]): void {
+  const isAlias = (name: string): boolean => folded(identifier(name)) === folded(alias)
+  const row = rest.find(({ kind, value }, index) => {
+    const [before, after] = [rest[index - 1], rest[index + 1]]
+    const isValue = (isSign(before, '(') && isSign(after, ')', ',')) || isSign(after, ':')
+    return kind !== 'text' && isAlias(value) && isValue && !isSign(before, '.')
+  })
+  if (row !== undefined && !columns.some(isAlias))
+    throw script.refused(row.start, `the row ${alias} cannot be used as one value: name its columns`)
 }
 
 /** Whether the tokens may read a table of the WITH clause. */

@@ -88,6 +88,21 @@ test('only the files with changed rows are rewritten', async () => {
   expect(files.list('/.sessions')).toEqual([])
 })
 
+test('names that could mean the wrong column are errors', async () => {
+  await mesh.execute('create table t (id int, a int, b int)')
+  const inserting = (source: string): string => `merge into t using ${source} when not matched then insert *`
+  for (const [statement, message] of [
+    [inserting('t s on id = s.id'), /Ambiguous reference to column/],
+    [inserting(`'/tables/t' using (id)`), /Ambiguous reference to table/],
+    ['merge into t using t s on t.id = id when not matched by source then delete', /Ambiguous/],
+    [inserting('(select 1 id, 2 b, 3 typo) s using (id)'), 'the source lacks "a"'],
+    [inserting('(select 1 id) s using (id)'), 'the source lacks "a", "b"'],
+    ['update t set a = hash(t) % 10', 'cannot be used as one value'],
+    ['delete from t x where x::text = 1', 'cannot be used as one value'],
+  ] as const)
+    await expect(mesh.execute(statement), statement).rejects.toThrow(message)
+})
+
 describe.runIf(isFull)('row changes', () => {
   const UPSERT =
     'merge into t using s using (id) when matched then update set * when not matched then insert *'
@@ -100,6 +115,13 @@ describe.runIf(isFull)('row changes', () => {
     expect(message).toBe('updated 1 row, deleted 0 rows and inserted 2 rows in t (version 2)')
     expect(await contents()).toBe('1:10 2:-2 3:30 4:40 5:-5 6:-6')
     expect(calls.value).toBe(3)
+  })
+
+  test('* matches by position, and a column may be named like its table or __file', async () => {
+    await mesh.execute(`create table t as select 1 id, 2 t, 3 __file;
+      merge into t using (select 1 id, 5, 6) s using (id) when matched then update set *;
+      update t set id = abs(t)`)
+    expect(await mesh.table('t').collect()).toEqual([{ id: 5, t: 5, __file: 6 }])
   })
 
   test('a volatile source is computed once', async () => {
@@ -147,6 +169,7 @@ describe.runIf(isFull)('row changes', () => {
     ['update t set n = m where false', 'SQL_INVALID', '"m" not found'],
     ['update t set n = 1, N = 2', 'SQL_INVALID', 'named twice'],
     ['update t set n = row_number() over ()', 'SQL_INVALID', /window/i],
+    ['update t set n.x = 1', 'SQL_INVALID', 'a whole column'],
     ['update t n', 'SQL_INVALID', 'expected SET'],
     ['truncate t where id = 1', 'SQL_INVALID', 'expected the end'],
     ['delete from t where', 'SQL_INVALID', 'expected an expression'],
