@@ -157,3 +157,11 @@ test.each([`(1, 'a')`, '(1, (2, 3))', `[{nested: (1, 'a')}]`])(
     expect(await mesh.parquet('/out', { columns: ['id'] }).collect()).toEqual([{ id: 7 }])
   },
 )
+
+test.each(['{a: 1}', '[{a: 1}]', 'map {1: 2}'])('a map with the key %s is refused', async key => {
+  const path = duck.newPath('.parquet')
+  await duck.query(`copy (select map([${key}], [1]) as m, map([[1, 2]], [3]) as lists) to '${path}'`)
+  const mesh = createLocal({ files: { '/maps.parquet': readFileSync(path) } })
+  await expect(mesh.parquet('/maps.parquet').collect()).rejects.toThrow('column "m" has a map whose keys')
+  expect(await mesh.parquet('/maps.parquet', { columns: ['lists'] }).first()).toEqual({ lists: { '1,2': 3 } })
+})

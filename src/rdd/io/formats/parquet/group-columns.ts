@@ -115,7 +115,16 @@ function listItems(repeated: SchemaTree, scope: Scope): DecodedArray {
   return item === undefined ? presentValues(repeated, scope) : valuesOf(item, scope)
 }
 
-function mapEntries({ children }: SchemaTree, scope: Scope): DecodedArray {
+function hasStruct(tree: SchemaTree): boolean {
+  return isListLike(tree) ? tree.children[0]!.children.some(hasStruct) : tree.children.length > 0
+}
+
+function mapEntries({ path, children }: SchemaTree, scope: Scope): DecodedArray {
+  // All such keys would become the same property name.
+  if (hasStruct(children[0]!))
+    throw new ParquetValueError(
+      `column "${path[0]}" has a map whose keys hold structs or maps: read it with SQL, or omit the column with { columns }`,
+    )
   const values = valuesOf(children[1]!, scope)
   const keys = valuesOf(children[0]!, { ...scope, options: { decimals: 'string' } })
   const { converted_type: converted, logical_type: logical } = children[0]!.element
