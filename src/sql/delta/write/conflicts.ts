@@ -9,8 +9,10 @@ import type { Snapshot } from '../log/snapshot.ts'
 const RERUNS = {
   /** Attempts of a statement that conflicts with other writes. */
   attemptsMax: 10,
-  /** The longest random pause before the second attempt. It grows by as much with each further one. */
-  pauseMs: 100,
+  /** The random pause after the nth attempt is up to n times its duration, which counts as at least this. */
+  durationMinMs: 100,
+  /** A longer attempt counts as this. */
+  durationMaxMs: 5_000,
 } as const
 
 /** The table state that a write depends on. Every write depends on the metadata and the protocol. */
@@ -59,11 +61,17 @@ export function filesOnlyIn(some: Snapshot, other: Snapshot): Map<string, Add> {
 /** Repeats a write that fails with WRITE_CONFLICT. Each attempt must start from the latest version. */
 export async function withReruns<T>(attempt: () => Promise<T>, options: AbortOptions): Promise<T> {
   for (let attempts = 1; ; attempts++) {
+    const startMs = performance.now()
     try {
       return await attempt()
     } catch (error) {
       if (attempts === RERUNS.attemptsMax || !hasCode(error, 'WRITE_CONFLICT')) throw error
-      await sleep(Math.random() * RERUNS.pauseMs * attempts, options)
+      // After a pause that is short for their attempts, two writers would only overlap again.
+      const durationMs = Math.min(
+        Math.max(performance.now() - startMs, RERUNS.durationMinMs),
+        RERUNS.durationMaxMs,
+      )
+      await sleep(Math.random() * durationMs * attempts, options)
     }
   }
 }
