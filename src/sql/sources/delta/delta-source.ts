@@ -42,6 +42,8 @@ const footers = new LRUCache<string, ParquetFooter>({
 interface DeltaTable {
   snapshot: Snapshot
   isLatest: boolean
+  /** A statement has chosen these files, and checks them for conflicts itself: they count as no read of the latest version. */
+  isPinned?: boolean
   columns: Column[]
   /** The column with each row's file. */
   filename: string | undefined
@@ -50,7 +52,7 @@ interface DeltaTable {
 
 /** One version of a Delta table. Files are resolved at planning time, after data skipping. */
 export async function deltaSource(
-  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'resolver'>,
+  given: Pick<DeltaTable, 'snapshot' | 'isLatest' | 'isPinned' | 'resolver'>,
   options: ReadonlyMap<string, string>,
   { database, isZoned = false }: { database: Database; isZoned?: boolean },
 ): Promise<TableSource> {
@@ -152,7 +154,7 @@ async function relationOf(
       format: 'parquet',
       encoding: 'utf-8',
       paths: [path],
-      table: { path, id: snapshot.metadata.id, version, isLatest },
+      table: { path, id: snapshot.metadata.id, version, isLatest: isLatest && !table.isPinned },
       ...(mapping && { mapping }),
       files,
       readings: [{ names: [], options: [], headOptions: [] }],

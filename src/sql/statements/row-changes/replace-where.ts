@@ -2,7 +2,6 @@ import type { Snapshot } from '../../delta/log/snapshot.ts'
 import type { Replaced, ReplacedTables } from '../../delta/write/table-write.ts'
 import type { Transaction } from '../../delta/write/transaction.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
-import { hasQuery } from '../../parser/tokens.ts'
 import { Cursor } from '../cursor.ts'
 import type { Script } from '../script.ts'
 import type { Session } from '../session.ts'
@@ -31,14 +30,14 @@ export async function replaceWhere(
     alias: 'target',
     clauses: [{ side: 'target', guard, action: 'delete' }],
   })
-  // The new rows may be computed from any rows of the table.
-  const readsAll = hasQuery(tokens!) || transaction.reads.length > 0
   const run = new ChangeRun(session, transaction, 0)
   if (await run.selectsAny(deletion(`(${condition}) IS NOT TRUE`), written))
     throw sqlInvalid(`nothing was written, because a new row does not satisfy replaceWhere: ${condition}`)
   if (base === undefined) return {}
   const change = deletion(`(${condition})`)
   const { removes } = await run.stage(change, { ...base, fields: written.fields })
+  // The new rows, or a subquery of the condition, may depend on any rows of the table.
+  const readsAll = transaction.reads.length > 0
   const dependsOn = async (changed: Snapshot): Promise<boolean> =>
     readsAll || (await run.selectsAny(change, { ...changed, fields: written.fields }))
   return { removes, dependsOn }

@@ -3,7 +3,7 @@ import { Transaction } from '../../delta/write/transaction.ts'
 import { checkWritable } from '../../delta/write/writer-features.ts'
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { defaultAlias } from '../../parser/table-names.ts'
-import { hasQuery, isSign, isWord } from '../../parser/tokens.ts'
+import { isSign, isWord } from '../../parser/tokens.ts'
 import type { Cursor } from '../cursor.ts'
 import { generated, indexOfWord, itemsOf, type Tokens } from '../script.ts'
 import { counted, type Outcome, type ParsedStatement, type ScriptQuery, type Session } from '../session.ts'
@@ -67,13 +67,11 @@ export class RowChangeStatement implements ParsedStatement {
       snapshot,
       change.clauses.some(({ side }) => side !== 'source'),
     )
-    // Any row may affect a subquery, a source that reads the table, or a clause for the rows without a match.
-    const readsAll =
-      hasQuery(cursor.rest) ||
-      transaction.reads.length > 0 ||
-      (change.join !== undefined &&
-        (this.command !== 'MERGE' || change.clauses.some(({ side }) => side === 'target')))
     const { removes, counts } = await run.stage(change, snapshot)
+    // Any row may affect a subquery or source that reads the table, or a clause for the rows without a match.
+    const readsAll =
+      transaction.reads.length > 0 ||
+      (change.join !== undefined && change.clauses.some(({ side }) => side === 'target'))
     const rowCount = counts.updated + counts.deleted + counts.inserted
     const version =
       rowCount === 0

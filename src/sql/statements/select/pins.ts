@@ -25,7 +25,7 @@ export class Pins {
   bind(name: string, snapshot: Snapshot, filename?: string): void {
     const options = new Map(filename === undefined ? [] : [['filename', literal(filename)]])
     this.tables.set(name, lookup =>
-      deltaSource({ snapshot, isLatest: true, resolver: lookup.resolver }, options, lookup),
+      deltaSource({ snapshot, isLatest: true, isPinned: true, resolver: lookup.resolver }, options, lookup),
     )
   }
 }

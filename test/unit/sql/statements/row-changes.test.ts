@@ -217,6 +217,29 @@ describe.runIf(isFull)('row changes', () => {
       '1:10 2:20 3:30 4:40',
     ],
     ['truncate t', 'insert into t values (5, 50)', 2, ''],
+    ...['where id in (from range(2, 7, 4))', 'using range(2, 7, 4) r(i) where id = i'].flatMap(rows => [
+      [`delete from t ${rows}`, 'insert into t values (5, 50)', 1, '1:10 3:30 4:40 5:50'],
+      [`delete from t ${rows}`, 'insert into t values (6, 60)', 2, '1:10 3:30 4:40'],
+    ]),
+    // No file of the table has a row for the first subquery, and the log alone could answer the second.
+    ...['not exists (from t where id = 5)', '(select count(*) from t) = 4'].map(isAlone => [
+      `delete from t where id = 1 and ${isAlone}`,
+      'insert into t values (5, 50)',
+      1,
+      '1:10 2:20 3:30 4:40 5:50',
+    ]),
+    [
+      'update t set n = (select max(n) from t) where id = 1',
+      'insert into t values (5, 50)',
+      2,
+      '1:50 2:20 3:30 4:40 5:50',
+    ],
+    [
+      'update t set n = u.n from t u where t.id = 1 and u.id in (4, 5) and u.n = 10 * u.id',
+      'update t set id = 5, n = 50 where id = 4',
+      2,
+      '1:50 2:20 3:30 5:50',
+    ],
   ])('%s, beside %s', async (statement, other, attempts, expected) => {
     await createTable()
     expect(await attemptsOf(statement, other)).toBe(attempts)
