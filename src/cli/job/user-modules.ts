@@ -15,6 +15,9 @@ export function hookUserModules(library: URL): void {
     resolve: (specifier, context, next) =>
       specifier === 'shoal' ? { url: library.href, shortCircuit: true } : next(specifier, context),
     load(url, context, next) {
+      // In a checkout, tsx would compile the modules that Shoal loads later.
+      if (url.startsWith(OWN_SOURCES) && url.endsWith('.ts'))
+        return { format: 'module-typescript', source: readFileSync(new URL(url)), shortCircuit: true }
       const extension = AMBIGUOUS_FILE.exec(url)?.[1]
       const isKnown = context.format?.startsWith('module') === true || url.startsWith(OWN_SOURCES)
       if (extension === undefined || isKnown || isCommonJs(url, extension)) return next(url, context)

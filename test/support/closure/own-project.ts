@@ -27,8 +27,7 @@ export class OwnProject extends PackageFolder {
     this.write('package.json', '{ "type": "module" }')
     mkdirSync(join(this.directory, 'node_modules'))
     symlinkSync(ROOT, join(this.directory, 'node_modules/shoal'))
-    for (const name of PACKAGES.split(' '))
-      symlinkSync(join(ROOT, 'node_modules', name), join(this.directory, 'node_modules', name))
+    for (const name of PACKAGES.split(' ')) this.linkPackage(name)
     cpSync(join(ROOT, 'test/fixtures/idioms'), join(this.directory, 'idioms'), { recursive: true })
     // As for an installed Shoal: vitest leaves it to Node.
     const external = JSON.stringify(`^${ROOT}(src|bin)/`)
@@ -36,6 +35,11 @@ export class OwnProject extends PackageFolder {
       'vitest.config.js',
       `export default { test: { server: { deps: { external: [new RegExp(${external})] } } } }`,
     )
+  }
+
+  /** Installs one of this repository's dependencies. */
+  linkPackage(name: string): void {
+    symlinkSync(join(ROOT, 'node_modules', name), join(this.directory, 'node_modules', name))
   }
 
   link(path: string, target: string): void {
