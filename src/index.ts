@@ -16,7 +16,9 @@ export type {
   Placement,
 } from './node/index.ts'
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
-export { createLocal, Table } from './sql/index.ts'
+export { createLocal } from './node/local/create-local.ts'
+export type { ShoalContext } from './node/shoal-context.ts'
+export { Table } from './sql/index.ts'
 export type {
   ActionOptions,
   BadRecords,

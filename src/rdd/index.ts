@@ -19,6 +19,8 @@ export {
   type VariableUse,
 } from '../closure/index.ts'
 export { JobTracer } from './events/job-tracer.machine.ts'
+export { LocalFiles } from './local/local-files.ts'
+export type { LocalStore } from './local/local-store.ts'
 export { decodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
 export { LocationCache, packLocations, type PackedLocations } from './plan/packed-locations.ts'
 export * from './plan/inputs/partition-inputs.ts'

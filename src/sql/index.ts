@@ -6,5 +6,5 @@
  */
 export * from './client.ts'
 export * from './worker.ts'
-export { createLocal, type LocalOptions } from './api/local-datasets.ts'
+export { createLocal, type LocalDatasets, type LocalOptions } from './api/local-datasets.ts'
 export { expireCopies } from './duckdb/parquet/parquet-copy.ts'

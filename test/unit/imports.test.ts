@@ -15,7 +15,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { web: 'access-token hadoop-token http-address http-server' },
     {
       chaos: 'index',
-      node: 'child-processes config control disk/recover garbage-collection index invitations shorten-error files/*',
+      node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local shoal-context shorten-error files/*',
     },
     { sql: 'client duckdb/sql-text index parser/tokens worker' },
     {
@@ -92,11 +92,11 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/net/libp2p': [{ tls: 'handshake-queue secured-stream threaded-tls' }],
   'src/net/rpc': [{ bodies: '*' }],
   'src/node': [
-    { peer: 'create-peer peer peer-meter' },
+    { peer: 'create-peer peer peer-meter', local: 'create-local' },
     { leader: 'drain-monitor leader-role placement-admin session-sweeper' },
     {
       client:
-        'accept-invitation attach client-access connect file-search find-mesh invite leader-retry mesh mesh-control rotate-key',
+        'accept-invitation attach client-access connect file-search find-mesh invite leader-retry mesh mesh-control option-names rotate-key',
     },
     { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {
@@ -125,7 +125,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { requester: 'job-client program-environment' },
   ],
   'src/rdd': [
-    { local: 'local-files local-runner' },
+    { local: 'local-files local-runner local-store' },
     {
       dataset:
         'actions/element-actions context dataset environment inferred-columns lazy option-names rdd row-types run saved-columns saving table-sink',

@@ -14,7 +14,7 @@ import {
 } from './tree/nodes.ts'
 import { namesOf } from './tree/quotas.ts'
 import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
-import { isADirectory, notADirectory } from './tree/namespace-tree.ts'
+import { isADirectory, notADirectory } from '../../base/path-errors.ts'
 import type {
   BlockStatus,
   LeaseStatus,

@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs'
-import { isAbsolute } from 'node:path'
 import { hasCode, ShoalError, type AbortOptions, type FileId, inParallel } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
 import { spanOf, type FileClient } from '../../dht/client.ts'
@@ -21,7 +19,7 @@ import {
 } from '../../rdd/client.ts'
 import { PEER } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
-import { isLocalPath, localNames } from '../files/local-paths.ts'
+import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import { withFailover } from '../access/failover.ts'
@@ -101,8 +99,7 @@ export class MeshFiles implements FileResolver {
   }
 
   async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
-    if (isLocalPath(directory))
-      return (await localNames(directory)).filter(name => name > (options.startAfter ?? '')).slice(0, limit)
+    if (isLocalPath(directory)) return await localNames(directory, limit, options.startAfter)
     try {
       return (await this.#files.ls(directory, { ...options, limit })).map(({ name }) => name)
     } catch (error) {
@@ -163,13 +160,10 @@ export class MeshFiles implements FileResolver {
     const found: MeshFile[][] = []
     const inMesh = [...paths.entries()].filter(([, path]) => !isLocalPath(path))
     await inParallel(inMesh, FIND_CONCURRENCY, signal, async ([index, path]) => {
-      found[index] = await this.#finder
-        .find({ path, undividedBlocks, isSampled }, { signal })
-        .catch((error: unknown) => {
-          throw hasCode(error, 'NOT_FOUND') && existsSync(unescapeGlob(path))
-            ? existsOnlyLocally(path, error)
-            : error
-        })
+      found[index] = await withLocalAdvice(
+        path,
+        this.#finder.find({ path, undividedBlocks, isSampled }, { signal }),
+      )
     })
     for (const [index, path] of paths.entries())
       found[index] ??= await this.#findLocal(path, cut, undividedBlocks, { signal })
@@ -282,17 +276,6 @@ export class MeshFiles implements FileResolver {
     const head = { path, winner: this.#newCommitId(), suffix, overwrite, parts: written }
     await withFailover(() => this.#access.callAttached(commitOutput, head, options), options)
   }
-}
-
-/** The error for a path that is on this machine, but not in the mesh. Spark in local mode would read it. */
-function existsOnlyLocally(path: string, cause: ShoalError): ShoalError {
-  const local = isAbsolute(path) ? `file://${path}` : `file:${path}`
-  return new ShoalError(
-    'NOT_FOUND',
-    { path },
-    `there is no ${path} in the mesh; there is one on this machine: read it as '${local}', or put it into the mesh (shoal fs put)`,
-    { cause },
-  )
 }
 
 function lineTooLong(path: string, index: number): ShoalError {

@@ -18,6 +18,7 @@ import { ProgramEnvironment } from '../jobs/requester/program-environment.ts'
 import { BundleUploader } from '../packages/bundle-uploader.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClosableAccess } from '../access/closable-access.ts'
+import type { ShoalContext } from '../shoal-context.ts'
 import { collectProfiles, type ProfileListener } from './collect-profiles.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
@@ -53,7 +54,7 @@ export interface MeshOptions extends ControlOptions {
  * The entry point to files (`fs`) and datasets (`parallelize`, `textFile`, …). `connect()` returns one, and it is the
  * `mesh` of the REPL and of an embedded peer.
  */
-export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable {
+export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly fs: FileSystem
   readonly #control: MeshControl
   readonly #client: JobClient

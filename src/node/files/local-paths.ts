@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs'
 import { glob, readdir, stat } from 'node:fs/promises'
-import { join, resolve, sep } from 'node:path'
-import { ShoalError } from '../../base/index.ts'
+import { isAbsolute, join, resolve, sep } from 'node:path'
+import { hasCode, ShoalError } from '../../base/index.ts'
 import { hiddenFrom, isHidden, isPattern, unescapeGlob } from '../../base/glob.ts'
 import { localFailure } from './local-file.ts'
 
@@ -31,13 +32,26 @@ export async function localFiles(path: string): Promise<LocalVersion[]> {
   return [...new Map(files.flat().map(file => [file.path, file])).values()]
 }
 
-/** The names in the directory of a `file:` path, sorted. None if it cannot be listed. */
-export async function localNames(path: string): Promise<string[]> {
+/** The first names in the directory of a `file:` path, sorted. None if it cannot be listed. */
+export async function localNames(path: string, limit: number, startAfter = ''): Promise<string[]> {
   try {
-    return (await readdir(onThisMachine(path))).sort()
+    return (await readdir(onThisMachine(path)))
+      .filter(name => name > startAfter)
+      .sort()
+      .slice(0, limit)
   } catch {
     return []
   }
+}
+
+/** Adds advice to the NOT_FOUND of a path that is on this machine, but not in the mesh. Spark in local mode would read it. */
+export async function withLocalAdvice<T>(path: string, search: Promise<T>): Promise<T> {
+  return await search.catch((cause: unknown) => {
+    if (!hasCode(cause, 'NOT_FOUND') || !existsSync(unescapeGlob(path))) throw cause
+    const local = isAbsolute(path) ? `file://${path}` : `file:${path}`
+    const message = `there is no ${path} in the mesh; there is one on this machine: read it as '${local}', or put it into the mesh (shoal fs put)`
+    throw new ShoalError('NOT_FOUND', { path }, message, { cause })
+  })
 }
 
 /** Returns the current version. @throws LOCAL_FILE if the path is no longer a file */

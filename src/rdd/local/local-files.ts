@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
-import { matchesGlob } from 'node:path'
-import { ShoalError } from '../../base/errors.ts'
+import { matchesGlob, posix } from 'node:path'
+import { unescapeGlob } from '../../base/glob.ts'
+import { alreadyExists, notADirectory, notFound } from '../../base/path-errors.ts'
 import {
   checkAppend,
   FileNames,
@@ -9,6 +10,7 @@ import {
   type OutputMerge,
 } from '../../base/output-layout.ts'
 import { isUnsplittable } from '../../base/content/text-bytes.ts'
+import type { AbortOptions } from '../../base/time/deadline.ts'
 import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
 import { decodePieces } from '../plan/inputs/file-pieces.ts'
 import type {
@@ -20,15 +22,15 @@ import type {
   StagedOutput,
 } from '../plan/job-runner.ts'
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
-import { LocalStore, TimedContents } from './local-store.ts'
+import { directoriesOf, isFile, LocalStore, VersionedContents } from './local-store.ts'
 
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
 const SPLIT_SLOP = 1.1
 
-/** Text files in memory, for jobs that run in this process. A directory is a common prefix of paths. */
+/** Files in memory, for jobs that run in this process. */
 export class LocalFiles implements FileResolver {
   readonly cacheScope: object = this
-  readonly #contents = new TimedContents()
+  readonly #contents = new VersionedContents()
   readonly store = new LocalStore(this.#contents)
   readonly #blocks = new Map<string, Uint8Array>()
   #nextId = 0
@@ -65,34 +67,35 @@ export class LocalFiles implements FileResolver {
   async resolveText(
     paths: readonly string[],
     minPartitions: number,
-    { isWhole = false }: { isWhole?: boolean } = {},
+    { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
-    const files = await this.resolveFiles(paths)
+    const files = await this.resolveFiles(paths, options)
     const total = files.reduce((sum, { blocks }) => sum + sizeOf(blocks), 0)
     const goal = Math.max(1, total / minPartitions)
     return files.flatMap(file => split({ ...file, packed: file.packed || isWhole }, goal))
   }
 
-  /** Each file is one block; its id is that of its path and content: an RDD goes on reading the version it began with. */
-  async resolveFiles(paths: readonly string[]): Promise<FoundFile[]> {
+  async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
+    signal?.throwIfAborted()
     return paths.flatMap(path => {
       const found = this.#visible(path)
-      if (found.length === 0 && this.list(unescaped(path)).length === 0) throw notFound(path)
-      return found.map((file): FoundFile => {
-        const content = this.read(file)
-        const fileId = fileIdOf(file, content)
-        const blockId = blockIdOf(fileId)
-        this.#blocks.set(blockId, content)
-        const blocks = [{ blockId, bytes: content.byteLength }]
-        return { path: file, fileId, blocks, cut: 'lines', packed: isUnsplittable(content) }
-      })
+      if (found.length === 0 && this.list(unescapeGlob(path)).length === 0) throw notFound(path)
+      return found.map(file => this.found(file, this.read(file)))
     })
   }
 
+  /** Each file is one block; its id is that of its path and content: an RDD goes on reading the version it began with. */
+  protected found(path: string, content: Uint8Array): FoundFile {
+    const fileId = fileIdOf(path, content)
+    const blockId = blockIdOf(fileId)
+    this.#blocks.set(blockId, content)
+    const blocks = [{ blockId, bytes: content.byteLength }]
+    return { path, fileId, blocks, cut: 'lines', packed: isUnsplittable(content) }
+  }
+
   async namesIn(directory: string, limit: number, { startAfter = '' }: ListOptions = {}): Promise<string[]> {
-    const prefix = directory.replace(/\/?$/, '/')
-    const names = this.list(prefix).map(path => path.slice(prefix.length).split('/', 1)[0]!)
-    return [...new Set(names)].filter(name => name > startAfter).slice(0, limit)
+    const names = (await this.store.list(directory)).map(({ name }) => name)
+    return names.filter(name => name > startAfter).slice(0, limit)
   }
 
   async *readStored({ blocks }: StoredFile, start: number, end: number): AsyncGenerator<Uint8Array, void> {
@@ -119,12 +122,12 @@ export class LocalFiles implements FileResolver {
   }
 
   #visible(path: string): string[] {
-    const plain = unescaped(path)
-    if (this.#contents.has(plain)) return [plain]
-    const matching = [...this.#contents.keys()].filter(file =>
-      directoriesOf(file).some(each => matchesGlob(each, path)),
+    const plain = unescapeGlob(path)
+    if (isFile(plain) && this.#contents.has(plain)) return [plain]
+    const matching = [...this.#contents.keys()].filter(
+      file => isFile(file) && directoriesOf(file).some(each => matchesGlob(each, path)),
     )
-    const files = matching.length > 0 ? matching.sort() : this.list(plain)
+    const files = matching.length > 0 ? matching.sort() : this.list(plain).filter(isFile)
     const names = path.split('/')
     const pattern = names.findIndex(name => /[*?[{]/.test(name))
     const named = pattern < 0 ? names.length : pattern
@@ -144,10 +147,12 @@ export class LocalFiles implements FileResolver {
   #checkOutput(path: string, { append }: CheckOptions): void {
     const files = this.list(path)
     if (files.length === 0) return
-    if (append === undefined) throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`)
-    if (this.#contents.has(path))
-      throw new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is a file, not a directory`)
-    const first = files.map(file => file.slice(path.length + 1)).find(name => !/(?:^|\/)[._]/.test(name))
+    if (append === undefined) throw alreadyExists(path)
+    if (this.#contents.has(path)) throw notADirectory(path)
+    const first = files
+      .filter(isFile)
+      .map(file => file.slice(path.length + 1))
+      .find(name => !/(?:^|\/)[._]/.test(name))
     if (first !== undefined) checkAppend(path, first, append)
   }
 
@@ -157,10 +162,10 @@ export class LocalFiles implements FileResolver {
     for (const old of this.list(path)) this.#contents.delete(old)
     for (const { file } of parts) {
       const staged = `${path}/${file}`
-      this.#contents.set(staged + suffix, this.#uncommitted.get(staged) ?? new Uint8Array())
+      this.#contents.set(posix.normalize(staged + suffix), this.#uncommitted.get(staged) ?? new Uint8Array())
       this.#uncommitted.delete(staged)
     }
-    this.#contents.set(`${path}/${SUCCESS_NAME}`, new Uint8Array())
+    this.#contents.set(posix.join(path, SUCCESS_NAME), new Uint8Array())
   }
 
   async stageOutput(): Promise<StagedOutput> {
@@ -232,19 +237,4 @@ function split({ path, fileId, blocks, packed }: FoundFile, goalBytes: number): 
   const count = Math.max(1, Math.ceil(blockBytes / goalBytes / SPLIT_SLOP))
   const cut = (i: number): number => Math.floor((i * blockBytes) / count)
   return Array.from({ length: count }, (_, i) => ({ ...common, start: cut(i), end: cut(i + 1) }))
-}
-
-/** The file and its ancestor directories. A pattern may match any of them. */
-function directoriesOf(file: string): string[] {
-  const names = file.split('/')
-  return names.map((_, at) => names.slice(0, at + 1).join('/')).slice(1)
-}
-
-/** The literal path, without glob escapes. */
-function unescaped(path: string): string {
-  return path.replaceAll(/\\(.)/g, '$1')
-}
-
-function notFound(path: string): ShoalError<'NOT_FOUND'> {
-  return new ShoalError('NOT_FOUND', { path }, `${path} does not exist`)
 }

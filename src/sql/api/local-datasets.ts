@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/time/deadline.ts'
-import { directCaller } from '../../rdd/call-site.ts'
+import { callSite } from '../../rdd/call-site.ts'
 import type { DatasetOptions } from '../../rdd/dataset/context.ts'
 import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
 import { LocalFiles } from '../../rdd/local/local-files.ts'
@@ -13,9 +13,8 @@ export class LocalDatasets extends SqlContext implements AsyncDisposable {
   readonly files: LocalFiles
   readonly runner: LocalRunner
 
-  constructor(options: LocalOptions = {}) {
-    const { files: contents, memoryLimitBytes, workers: given, ...rest } = options
-    const files = new LocalFiles(contents)
+  constructor(options: LocalOptions = {}, files = new LocalFiles(options.files)) {
+    const { memoryLimitBytes, workers: given, ...rest } = options
     const runner = new LocalRunner({ ...options, files }, fragmentSource)
     const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
     super({
@@ -63,9 +62,9 @@ const LOCAL_OPTIONS = {
   workers: true,
 } satisfies OptionNames<LocalOptions>
 
-/** Datasets without a mesh: `const mesh = createLocal({ files: { '/a.txt': 'one\ntwo' } })`. */
-export function createLocal(options: LocalOptions = {}): LocalDatasets {
+/** Datasets and SQL without a mesh. The library's `createLocal`, in `node/local`, adds `fs` and `file:` paths. */
+export function createLocal(options: LocalOptions = {}, files?: LocalFiles): LocalDatasets {
   const given = { ...options }
-  checkOptions('createLocal', directCaller(createLocal), options, LOCAL_OPTIONS, given.onWarning)
-  return new LocalDatasets(given)
+  checkOptions('createLocal', callSite(), options, LOCAL_OPTIONS, given.onWarning)
+  return new LocalDatasets(given, files)
 }

@@ -5,7 +5,7 @@ import { leasedWrite, leaseMsOf, checkLeaseLimit, checkToken } from './leases.ts
 import type { FileNode } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
-import { isADirectory, notFound } from '../tree/namespace-tree.ts'
+import { isADirectory, notFound } from '../../../base/path-errors.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import type { BlockReport } from '../../namespace-types.ts'
 import { joinNames, TRASH_NAME } from '../../paths.ts'

@@ -27,7 +27,7 @@ import {
   type TreeNode,
 } from '../tree/nodes.ts'
 import { checkQuota } from '../tree/quotas.ts'
-import { alreadyExists, isADirectory, notADirectory, notFound } from '../tree/namespace-tree.ts'
+import { alreadyExists, isADirectory, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { joinNames } from '../../paths.ts'
 
 const MODE_MAX = 0o7777

@@ -2,7 +2,7 @@ import { checkAppend, savedTwice, SUCCESS_NAME } from '../../../base/output-layo
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
 import { badCommand, creatablePath, checkEntryLimit, type CommandContext } from './command-context.ts'
 import type { MergeOutput, NamespaceAnswers } from '../namespace-commands.ts'
-import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
+import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { sumsOf, ancestors, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { addSuccessMarker } from './outputs.ts'
 import { checkQuota, type Growth } from '../tree/quotas.ts'

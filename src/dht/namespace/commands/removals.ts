@@ -4,7 +4,7 @@ import { mutablePath, creatablePath, type CommandContext } from './command-conte
 import { checkMoveLimits } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'
 import { sumsOf } from '../tree/nodes.ts'
-import { alreadyExists, notFound } from '../tree/namespace-tree.ts'
+import { alreadyExists, notFound } from '../../../base/path-errors.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes, TRASH_NAME } from '../../paths.ts'
 import { trashNames } from '../tree/trash.ts'
 

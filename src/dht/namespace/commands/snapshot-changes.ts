@@ -7,7 +7,7 @@ import type {
 } from '../namespace-commands.ts'
 import { mutablePath, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
-import { alreadyExists, notADirectory, notFound } from '../tree/namespace-tree.ts'
+import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { SNAPSHOT_NAME } from '../tree/snapshots.ts'

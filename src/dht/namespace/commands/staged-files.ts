@@ -18,7 +18,7 @@ import {
   type StageFiles,
 } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
-import { notADirectory } from '../tree/namespace-tree.ts'
+import { notADirectory } from '../../../base/path-errors.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { checkQuota } from '../tree/quotas.ts'
 import { checkNoSnapshots } from './snapshot-changes.ts'

@@ -1,4 +1,5 @@
-import { invariant, ShoalError } from '../../../base/index.ts'
+import { invariant } from '../../../base/index.ts'
+import { notADirectory, notFound } from '../../../base/path-errors.ts'
 import { addSums, newDirectory, sumsOf, ancestors, type DirectoryNode, type TreeNode } from './nodes.ts'
 import { SortedNameCache } from './sorted-name-cache.ts'
 import { invalidPath, joinNames, pathNames, utf8Bytes } from '../../paths.ts'
@@ -214,20 +215,4 @@ function countIn(above: DirectoryNode, node: TreeNode): void {
   addSums(above.sums, sumsOf(node))
   const below = node.kind === 'directory' ? node.reachBytes : 0
   above.reachBytes = Math.max(above.reachBytes, below + utf8Bytes(node.name) + 1)
-}
-
-export function notFound(path: string): ShoalError<'NOT_FOUND'> {
-  return new ShoalError('NOT_FOUND', { path }, `${path} does not exist`)
-}
-
-export function alreadyExists(path: string): ShoalError<'ALREADY_EXISTS'> {
-  return new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`)
-}
-
-export function notADirectory(path: string): ShoalError<'NOT_A_DIRECTORY'> {
-  return new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is a file, not a directory`)
-}
-
-export function isADirectory(path: string): ShoalError<'IS_A_DIRECTORY'> {
-  return new ShoalError('IS_A_DIRECTORY', { path }, `${path} is a directory, not a file`)
 }

@@ -1,0 +1,35 @@
+import { readFile } from 'node:fs/promises'
+import { pathToFileURL } from 'node:url'
+import type { AbortOptions } from '../../base/index.ts'
+import { LocalFiles, type FoundFile, type ListOptions } from '../../rdd/index.ts'
+import { localFailure } from '../files/local-file.ts'
+import { isLocalPath, localFiles, localNames, withLocalAdvice } from '../files/local-paths.ts'
+
+/** Adds `file:` paths to the files in memory. They are read whole when they are resolved, where a mesh uploads them. */
+export class MachineFiles extends LocalFiles {
+  override async resolveFiles(paths: readonly string[], { signal }: AbortOptions = {}): Promise<FoundFile[]> {
+    const found: FoundFile[][] = []
+    for (const path of paths) {
+      if (isLocalPath(path)) found.push(await this.#load(path, signal))
+      else found.push(await withLocalAdvice(path, super.resolveFiles([path])))
+    }
+    return found.flat()
+  }
+
+  override async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
+    if (isLocalPath(directory)) return await localNames(directory, limit, options.startAfter)
+    return await super.namesIn(directory, limit, options)
+  }
+
+  async #load(pattern: string, signal: AbortSignal | undefined): Promise<FoundFile[]> {
+    const found: FoundFile[] = []
+    for (const { path } of await localFiles(pattern)) {
+      signal?.throwIfAborted()
+      const content = await readFile(path).catch((error: unknown) => {
+        throw localFailure(path, 'read', error)
+      })
+      found.push(this.found(pathToFileURL(path).href, content))
+    }
+    return found
+  }
+}

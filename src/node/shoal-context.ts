@@ -1,0 +1,13 @@
+import type { SqlContext } from '../sql/client.ts'
+import type { FileSystem } from './files/file-system.ts'
+
+type Reading = 'get' | 'text' | 'head' | 'tail' | 'ls' | 'stat' | 'glob' | 'walk'
+type Changing = 'put' | 'append' | 'mkdir' | 'mv' | 'rename' | 'rm'
+type Copying = 'cp' | 'cpTree' | 'upload' | 'uploadTree' | 'download' | 'downloadTree'
+
+/** What `connect()` and `createLocal()` have in common. A job that takes this type runs on a mesh and in a unit test. */
+export interface ShoalContext extends SqlContext, AsyncDisposable {
+  /** The methods of `mesh.fs` that do not depend on replicas, snapshots or the trash. */
+  readonly fs: Pick<FileSystem, Reading | Changing | Copying>
+  close(): Promise<void>
+}
