@@ -16,6 +16,7 @@ export const {
   connect,
   createLocal,
   createPeer,
+  currentRun,
   everywhere,
   formatTaskOutput,
   Mesh,

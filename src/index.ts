@@ -1,6 +1,6 @@
 /** The library: attach to a mesh (`connect`), embed a peer of it (`createPeer`), or run jobs in this process (`createLocal`). */
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'
-export { connect, createPeer, Mesh, viewJob } from './node/index.ts'
+export { connect, createPeer, currentRun, Mesh, viewJob } from './node/index.ts'
 export type {
   CachedDataset,
   ConnectOptions,
@@ -14,6 +14,10 @@ export type {
   Peer,
   PeerOptions,
   Placement,
+  Run,
+  RunOutput,
+  RunOutputOptions,
+  Schedule,
 } from './node/index.ts'
 export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
 export { createLocal } from './node/local/create-local.ts'

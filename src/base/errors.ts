@@ -105,6 +105,8 @@ export interface ErrorDetails {
   RESULT_GONE: { job: string }
   /** `path`: the input that has changed. */
   RESUME_REFUSED: { job: string; reason: string; path?: string }
+  /** The attempt of a submitted program is over, and another may have begun. */
+  RUN_FENCED: { run: string; attempt: number }
   ALREADY_COMMITTED: { path: string; winner: string }
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
   COMMAND_FAILED: { command: string; reason: string }

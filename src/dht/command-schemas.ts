@@ -2,7 +2,17 @@ import { z } from 'zod'
 import { SAVED_NAME_BYTES_MAX } from '../base/output-layout.ts'
 import { outputMerge } from '../base/output-merge-schema.ts'
 import { BATCH_FILES_MAX, NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
-import { blockId, count, fileId, format, path, peerId, seam, sessionSeq } from './messages/message-fields.ts'
+import {
+  blockId,
+  count,
+  fileId,
+  format,
+  path,
+  peerId,
+  seam,
+  sessionSeq,
+  writer,
+} from './messages/message-fields.ts'
 
 /**
  * The file system's log commands. The leader validates their shape before it appends them, so that no command makes a
@@ -121,6 +131,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     /** The first partition that an append wrote: either a new one, or the last one, rewritten and extended. */
     from: count.exactOptional(),
     lease,
+    writer,
     session,
   }),
   /**
@@ -137,6 +148,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     blocks: z.array(block).max(blocksPerCommandMax),
     /** At the start of block `from`. */
     seam: seam.exactOptional(),
+    writer,
     session,
   }),
   /** Moves the blocks of the sources to the end of a file in the same directory, and removes the sources. */
@@ -164,9 +176,9 @@ const namespaceCommand = z.discriminatedUnion('type', [
    * Makes a file of at most one block visible, without a lease. Its block was written before, under an `unleasedBlockId`. Refused with
    * LEASE_LOST when `fence-puts` has passed that block: it may be deleted by now.
    */
-  smallFile.extend({ type: z.literal('put-file'), session }),
+  smallFile.extend({ type: z.literal('put-file'), writer, session }),
   /** A `put-file` for each of these, in order. One that is refused does not stop the others. */
-  z.object({ type: z.literal('put-files'), files: z.array(smallFile).max(BATCH_FILES_MAX), session }),
+  z.object({ type: z.literal('put-files'), files: z.array(smallFile).max(BATCH_FILES_MAX), writer, session }),
   /** Refuses from now on every `put-file` whose block names this log index or an earlier one. Proposed before such a block is deleted. */
   z.object({ type: z.literal('fence-puts'), index: count, session }),
   z.object({ type: z.literal('abandon-file'), fileId, lease, session }),
@@ -291,6 +303,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     overwrite: z.boolean().exactOptional(),
     /** The id of the empty `_SUCCESS` file. @default none */
     marker: fileId.exactOptional(),
+    writer,
     session,
   }),
   /** Opens the writes of several small files, which `stage-files` then names. */
@@ -332,6 +345,7 @@ const namespaceCommand = z.discriminatedUnion('type', [
     merge: outputMerge,
     /** Id of the empty file `_SUCCESS`, if there is none yet. */
     marker: fileId,
+    writer,
     session,
   }),
   /** Drops the writes whose lease has expired by the entry's log time. The leader proposes it periodically. */

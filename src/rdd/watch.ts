@@ -1,7 +1,7 @@
 /** The entry point for tools that observe jobs but run none: job events, their views and related messages. */
 export { useCallerStacks } from './call-site.ts'
 export { JOB_EVENTS } from './config.ts'
-export { finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'
+export { detachedDirectory, finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'
 export {
   jobQuery,
   type QueryPlan,

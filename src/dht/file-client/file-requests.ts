@@ -25,6 +25,8 @@ export interface FileClientPort {
 export interface FileClientOptions {
   /** Identifies this client's mutations, so that retries are deduplicated. @default random */
   clientId?: string
+  /** Marks all mutations, so that the log can fence this client. It is also the prefix of the `clientId`. */
+  writer?: string | undefined
   /** @default systemRandom */
   random?: Random
   /** Timeout for a reply to begin. Longer than a leader election. @default 30_000 */
@@ -54,6 +56,7 @@ export interface Retries {
 export class FileRequests {
   readonly #port: FileClientPort
   readonly sessions: ClientSessions
+  readonly #writer: { writer?: string }
   readonly #timeoutMs: number
   readonly #putTimeoutMs: number
   readonly #retriesMax: number
@@ -61,7 +64,8 @@ export class FileRequests {
   constructor(port: FileClientPort, options: FileClientOptions) {
     const { random = systemRandom, timeoutMs = 30_000, putTimeoutMs = DAY_MS, retriesMax = 5 } = options
     this.#port = port
-    this.sessions = new ClientSessions(options.clientId ?? hexDigits(random, 4))
+    this.sessions = new ClientSessions((options.writer ?? '') + (options.clientId ?? hexDigits(random, 4)))
+    this.#writer = options.writer === undefined ? {} : { writer: options.writer }
     this.#timeoutMs = timeoutMs
     this.#putTimeoutMs = putTimeoutMs
     this.#retriesMax = retriesMax
@@ -102,7 +106,13 @@ export class FileRequests {
     body: AsyncIterable<Uint8Array>,
     signal: AbortSignal | undefined,
   ): Promise<ReplyHead> {
-    return (await this.#port.call(type, head, { body, timeoutMs: this.#putTimeoutMs, signal })).head
+    return (
+      await this.#port.call(
+        type,
+        { ...head, ...this.#writer },
+        { body, timeoutMs: this.#putTimeoutMs, signal },
+      )
+    ).head
   }
 
   /** Opens a streamed reply, without retries. The caller resumes with `retries`. */

@@ -95,7 +95,7 @@ export class FileService implements AsyncDisposable {
       const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))
       return {
         files: await this.clientWrites.run(signal, stop =>
-          putMany({ ports, defaults: all, sink }, files, { signal: stop, onProgress }),
+          putMany({ ports, defaults: all, sink }, files, { signal: stop, onProgress, writer: head.writer }),
         ),
       }
     })

@@ -16,6 +16,7 @@ import {
   sessionSeq,
   sha256,
   seam,
+  writer,
 } from './message-fields.ts'
 
 /** Partitions verified by one request: each may be read whole by all its holders. */
@@ -68,6 +69,7 @@ const putRequest = z.object({
   keep: z.boolean().optional(),
   /** The sender has buffered the whole body, which is at most 64 KiB. */
   small: z.boolean().optional(),
+  writer,
 })
 const putReply = z.object({
   fileId,
@@ -104,10 +106,11 @@ export const filePutMany = message({
     files: z
       .array(
         putRequest
-          .omit({ token: true, from: true, keep: true, small: true })
+          .omit({ token: true, from: true, keep: true, small: true, writer: true })
           .extend({ bytes: count.max(SMALL_BLOCK_BYTES) }),
       )
       .max(BATCH_FILES_MAX),
+    writer,
   }),
   reply: z.object({ files: z.array(z.union([putReply, z.enum(['exists', 'alone'])])).max(BATCH_FILES_MAX) }),
 })
@@ -128,6 +131,7 @@ export const fileAppend = message({
     path,
     /** The client can read files whose blocks begin inside records. */
     seams: z.boolean().optional(),
+    writer,
   }),
   reply: appendReply,
 })

@@ -29,6 +29,8 @@ export type Seam = z.infer<typeof seam>
 export const sessionSeq = z.object({ clientId: z.string().min(1).max(128), seq: z.int().positive() })
 export type SessionSeq = z.infer<typeof sessionSeq>
 export const session = sessionSeq.optional()
+/** Identifies a client that the log can fence, in mutations that have no session. */
+export const writer = z.string().max(128).exactOptional()
 /** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
 

@@ -52,7 +52,7 @@ export class FileWriter {
       await commitWrite(
         this.#ports,
         { type: 'commit-file', fileId, blockCount, lease },
-        { path, session: options.attempt?.session, signal },
+        { path, client: options, signal },
       )
       return this.#result(file)
     })
@@ -86,7 +86,7 @@ export class FileWriter {
           : { type: 'commit-file' as const, ...commit }
       await commitWrite(this.#ports, command, {
         path,
-        session: options.attempt?.session,
+        client: options,
         sizeBytes: bytes,
         signal,
       })

@@ -34,12 +34,11 @@ export async function putSmall(
   const { signal = new AbortController().signal } = options
   const written = await writeUnleased(parts, path, bytes, options, signal)
   if (written === undefined) return undefined
-  const session = options.attempt?.session
   try {
-    await commitWrite(parts.ports, { type: 'put-file', ...written.entry }, { path, session, signal })
+    await commitWrite(parts.ports, { type: 'put-file', ...written.entry }, { path, client: options, signal })
   } catch (error) {
     // The refusal has used up an attempt's number, so its client makes the next one.
-    if (hasCode(error, 'LEASE_LOST') && session === undefined) return undefined
+    if (hasCode(error, 'LEASE_LOST') && options.attempt === undefined) return undefined
     throw error
   }
   return written.file
@@ -49,7 +48,11 @@ export async function putSmall(
 export async function putMany(
   { ports, defaults, sink }: Parts,
   files: readonly { path: string; content: Uint8Array; options: WriteOptions }[],
-  { signal: given, onProgress }: { signal: AbortSignal; onProgress: () => void },
+  {
+    signal: given,
+    onProgress,
+    writer,
+  }: Pick<WriteOptions, 'writer'> & { signal: AbortSignal; onProgress: () => void },
 ): Promise<PutOutcome[]> {
   const signal = AbortSignal.any([given])
   setMaxListeners(0, signal)
@@ -63,7 +66,11 @@ export async function putMany(
     ),
   )
   const written = all.filter(each => each !== undefined)
-  const command = { type: 'put-files', files: written.map(({ entry }) => entry) } as const
+  const command = {
+    type: 'put-files',
+    files: written.map(({ entry }) => entry),
+    ...(writer !== undefined && { writer }),
+  } as const
   // Without an entry of its own this peer may still see a file that was removed.
   if (written.length === 0) await ports.readBarrier({ signal })
   const refused =

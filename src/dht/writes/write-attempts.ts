@@ -22,7 +22,8 @@ export function attemptFileId({ clientId, seq }: SessionSeq): FileId {
 
 interface CommitOptions {
   path: string
-  session: SessionSeq | undefined
+  /** The `attempt` and the `writer` of the request. */
+  client: { attempt?: { session: SessionSeq } | undefined; writer?: string | undefined }
   /** The size that the file has after an append. */
   sizeBytes?: number
   signal: AbortSignal
@@ -32,9 +33,13 @@ interface CommitOptions {
 export async function commitWrite(
   ports: FileServicePorts,
   command: CommitFile | CommitAppend | PutFile,
-  { path, session, sizeBytes, signal }: CommitOptions,
+  { path, client: { attempt, writer }, sizeBytes, signal }: CommitOptions,
 ): Promise<void> {
-  const numbered = { ...command, ...(session && { session }) }
+  const numbered = {
+    ...command,
+    ...(attempt && { session: attempt.session }),
+    ...(writer !== undefined && { writer }),
+  }
   const result = accepted(await ports.propose(numbered, { signal, isStoring: true }))
   if ('abandoned' in result)
     throw new ShoalError('LEASE_LOST', { path }, `the client has given up this attempt to write ${path}`)

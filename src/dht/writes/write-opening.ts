@@ -14,6 +14,8 @@ export interface AppendOptions extends AbortOptions {
   onProgress?: (() => void) | undefined
   /** Lets the client settle this write at another peer. */
   attempt?: WriteAttempt | undefined
+  /** Lets the log refuse the commit of a client that it has fenced. */
+  writer?: string | undefined
 }
 
 export interface WriteOptions extends AppendOptions {

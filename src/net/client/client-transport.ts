@@ -66,6 +66,11 @@ export class ClientTransport implements AsyncDisposable {
     return this.#identity.id
   }
 
+  /** Known from the first connection on. */
+  get meshId(): MeshId | undefined {
+    return this.#meshId
+  }
+
   /** The peers that it is connected to. */
   connections(): { peer: PeerId }[] {
     return [...this.#channels.keys()].map(peer => ({ peer }))

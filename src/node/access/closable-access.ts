@@ -22,6 +22,7 @@ export class ClosableAccess {
       }
     }
     this.access = {
+      writer: given.writer,
       requester: () => given.requester(),
       callLeader: (type, head, options) => open(() => given.callLeader(type, head, options)),
       callPeer: (peer, type, head, options) => open(() => given.callPeer(peer, type, head, options)),

@@ -6,6 +6,8 @@ import type { Requester } from '../../rdd/index.ts'
  * peer goes through that one. The clients for jobs and files work over both.
  */
 export interface MeshAccess {
+  /** Set in a submitted program: the prefix of its ids (run-identity.ts). */
+  writer?: string | undefined
   /** The address for results: this requester, and the peer that relays for it. */
   requester(): Requester
   callLeader<Request, Head>(

@@ -11,6 +11,7 @@ import {
   type Logger,
   type PeerId,
 } from '../../base/index.ts'
+import { currentWriter } from '../access/run-identity.ts'
 import { Attachment } from './attachment.ts'
 import { dialAny } from './dial-any.ts'
 import { FAILOVER } from '../config.ts'
@@ -153,6 +154,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
     }
   }
   return {
+    writer: currentWriter(transport.meshId),
     requester: () => {
       const { peer, epoch } = attachment.current()
       return { client: transport.self, relay: peer, epoch }

@@ -39,6 +39,7 @@ export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptio
     }
   }
   return {
+    writer: access.writer,
     requester: () => access.requester(),
     callLeader: (type, head, options = {}) => retry(() => access.callLeader(type, head, options), options),
     callPeer: (peer, type, head, options) => access.callPeer(peer, type, head, options),

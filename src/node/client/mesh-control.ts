@@ -41,6 +41,15 @@ import {
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
+import { isRunId, newRunId } from '../access/run-identity.ts'
+import { readRunOutput, type RunOutput, type RunOutputOptions } from '../jobs/runs/run-output.ts'
+import {
+  changeRuns,
+  listSchedules,
+  RUN_LIMITS,
+  unknownSchedule,
+  type Schedule,
+} from '../messages/run-messages.ts'
 import { connectivityOf, type Connectivity } from '../status/connectivity.ts'
 
 /** The timeout of admin requests. It exceeds the time that the peer waits for a leader. */
@@ -64,13 +73,16 @@ export class MeshControl implements AsyncDisposable {
   ) {
     this.#access = access
     this.#onClose = onClose
-    this.fs = new FileSystem({
-      call: async (type, head, callOptions = {}) => {
-        const reply = await access.callAttached(type, head, callOptions)
-        if (onStale !== undefined) reportStaleness(reply.head, onStale)
-        return reply
+    this.fs = new FileSystem(
+      {
+        call: async (type, head, callOptions = {}) => {
+          const reply = await access.callAttached(type, head, callOptions)
+          if (onStale !== undefined) reportStaleness(reply.head, onStale)
+          return reply
+        },
       },
-    })
+      { writer: access.writer },
+    )
   }
 
   /** The status of the attached peer, and of the mesh as that peer sees it. */
@@ -173,19 +185,70 @@ export class MeshControl implements AsyncDisposable {
     return await this.#ask(planIfPeerDies, { peer }, options)
   }
 
-  /** Jobs that the mesh remembers, oldest first. */
+  /** Jobs and runs of submitted programs that the mesh remembers, oldest first. */
   async jobs(options: AbortOptions = {}): Promise<JobListing[]> {
     return (await this.#ask(listJobs, {}, options)).jobs
   }
 
-  /** Cancels a running job or query of any client. @throws JOB_UNKNOWN if it is not running */
+  /** Cancels a running job, query or run of any client. @throws JOB_UNKNOWN if it is not running */
   async cancelJob(jobId: string, reason = 'asked to', options: AbortOptions = {}): Promise<void> {
+    if (isRunId(jobId)) {
+      await this.#ask(
+        changeRuns,
+        { type: 'cancel', jobId, reason: reason.slice(0, RUN_LIMITS.reasonMax) },
+        options,
+      )
+      return
+    }
     if (isQueryId(jobId)) {
       const entry = groupJobs(await this.jobs(options), Date.now()).find(each => each.jobId === jobId)
       if (entry?.status !== 'running')
         throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no query ${jobId} is running`)
     }
     await this.#access.callLeader(cancelJob, { jobId, reason }, options)
+  }
+
+  /**
+   * What the attempts of a run have printed: so far, or with `follow` until the run ends.
+   * @throws JOB_UNKNOWN
+   */
+  runOutput(runId: string, options: RunOutputOptions = {}): AsyncIterable<RunOutput> {
+    const hasEnded = async (): Promise<boolean> => {
+      const run = (await this.jobs(options)).find(job => job.jobId === runId && job.submitted !== undefined)
+      if (run !== undefined) return run.status !== 'running'
+      throw new ShoalError('JOB_UNKNOWN', { job: runId }, `the mesh does not remember a run ${runId}`)
+    }
+    return readRunOutput(runId, { files: this.fs, hasEnded }, options)
+  }
+
+  /** The schedules of submitted programs, sorted by name. Works without a leader. */
+  async schedules(options: AbortOptions = {}): Promise<Schedule[]> {
+    return (await this.#ask(listSchedules, {}, options)).schedules
+  }
+
+  /**
+   * Pauses, resumes or removes a schedule. A run that has started goes on, and due times during a pause are not made up.
+   * @throws NOT_FOUND
+   */
+  async changeSchedule(
+    name: string,
+    change: 'pause' | 'resume' | 'remove',
+    options: AbortOptions = {},
+  ): Promise<void> {
+    await this.#requireSchedule(name, options)
+    await this.#ask(changeRuns, { type: change, name }, options)
+  }
+
+  /** Starts a run of a schedule now, even if it is paused. @returns the id of the run @throws NOT_FOUND, ALREADY_EXISTS while it has a run */
+  async triggerSchedule(name: string, options: AbortOptions = {}): Promise<string> {
+    await this.#requireSchedule(name, options)
+    const jobId = newRunId()
+    await this.#ask(changeRuns, { type: 'trigger', name, jobId }, options)
+    return jobId
+  }
+
+  async #requireSchedule(name: string, options: AbortOptions): Promise<void> {
+    if (!(await this.schedules(options)).some(schedule => schedule.name === name)) throw unknownSchedule(name)
   }
 
   /** The 100 largest cached datasets of all programs, with their sizes and peers, as the leader knows them. */

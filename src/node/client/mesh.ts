@@ -134,6 +134,12 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     this.#control.planIfPeerDies(...given)
   readonly jobs: MeshOperations['jobs'] = (...given) => this.#control.jobs(...given)
   readonly cancelJob: MeshOperations['cancelJob'] = (...given) => this.#control.cancelJob(...given)
+  readonly runOutput: MeshOperations['runOutput'] = (...given) => this.#control.runOutput(...given)
+  readonly schedules: MeshOperations['schedules'] = (...given) => this.#control.schedules(...given)
+  readonly changeSchedule: MeshOperations['changeSchedule'] = (...given) =>
+    this.#control.changeSchedule(...given)
+  readonly triggerSchedule: MeshOperations['triggerSchedule'] = (...given) =>
+    this.#control.triggerSchedule(...given)
   readonly cachedDatasets: MeshOperations['cachedDatasets'] = (...given) =>
     this.#control.cachedDatasets(...given)
   readonly jobEvents: MeshOperations['jobEvents'] = (...given) => this.#control.jobEvents(...given)

@@ -37,6 +37,8 @@ import { proposeCommand } from './propose-message.ts'
 import type { PeerTransport } from '../../net/index.ts'
 import { replay } from './replay.ts'
 import { ReplicatedState, type LogCommand } from './replicated-state.machine.ts'
+import type { RunsCommand } from './runs/runs-command.ts'
+import type { RunsResult } from './runs/runs.machine.ts'
 import { packParts, unpackParts } from './state-bytes.ts'
 import { VERSION } from '../version.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
@@ -206,6 +208,10 @@ export class MeshLog implements AsyncDisposable {
 
   async proposeInvitation(command: InvitationCommand, options?: AbortOptions): Promise<InvitationResult> {
     return (await this.#propose({ part: 'invitations', command }, options)) as InvitationResult
+  }
+
+  async proposeRuns(command: RunsCommand, options?: AbortOptions): Promise<RunsResult> {
+    return (await this.#propose({ part: 'runs', command }, options)) as RunsResult
   }
 
   async #propose(command: LogCommand, options: ProposeOptions = {}): Promise<unknown> {

@@ -11,8 +11,8 @@ export const MESH_VERSION = 3
 /** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
 export const MESH_VERSION_MIN = 2
 
-/** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part and type, as in 'dht.set-quota'. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
+/** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part, or as in 'dht.set-quota'. */
+const ENTRIES_SINCE: Readonly<Record<string, number>> = { runs: 3 }
 
 export interface VersionCommand {
   type: 'raise-version'
@@ -78,7 +78,7 @@ export class MeshVersion {
 
   /** Keeps an entry out of the log that some peers do not understand yet. @throws TOO_OLD */
   requireAllowed(part: string, type: string): void {
-    const needed = ENTRIES_SINCE[`${part}.${type}`] ?? MESH_VERSION_MIN
+    const needed = ENTRIES_SINCE[`${part}.${type}`] ?? ENTRIES_SINCE[part] ?? MESH_VERSION_MIN
     const version = this.number
     if (needed <= version) return
     throw new ShoalError(

@@ -6,6 +6,7 @@ import { jobsCommand } from '../../rdd/index.ts'
 import { invitationCommand } from './invitations.machine.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
+import { runsCommand } from './runs/runs-command.ts'
 
 const versionCommand: z.ZodType<VersionCommand> = z.object({
   type: z.literal('raise-version'),
@@ -23,6 +24,7 @@ const logCommand: z.ZodType<LogCommand & z.infer<typeof proposal>> = z.discrimin
   proposal.extend({ part: z.literal('rdd'), command: jobsCommand }),
   proposal.extend({ part: z.literal('mesh'), command: versionCommand }),
   proposal.extend({ part: z.literal('invitations'), command: invitationCommand }),
+  proposal.extend({ part: z.literal('runs'), command: runsCommand }),
 ])
 
 /** Asks the leader to commit a command, and returns the result of applying it. It is idempotent if the command is. */

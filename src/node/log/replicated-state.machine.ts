@@ -4,6 +4,8 @@ import { Members, type MemberCommand, type MemberResult } from '../../gossip/ind
 import { Jobs, type JobsCommand, type JobsResult } from '../../rdd/index.ts'
 import { Invitations, type InvitationCommand, type InvitationResult } from './invitations.machine.ts'
 import { MeshVersion, type VersionCommand, type VersionResult } from './mesh-version.machine.ts'
+import type { RunsCommand } from './runs/runs-command.ts'
+import { Runs } from './runs/runs.machine.ts'
 
 /** A log entry: the command of one folder, under the folder's name. */
 export type LogCommand =
@@ -12,6 +14,7 @@ export type LogCommand =
   | { part: 'rdd'; command: JobsCommand }
   | { part: 'mesh'; command: VersionCommand }
   | { part: 'invitations'; command: InvitationCommand }
+  | { part: 'runs'; command: RunsCommand }
 
 export type LogResult =
   | MemberResult
@@ -34,6 +37,7 @@ export class ReplicatedState {
   readonly jobs = new Jobs()
   readonly version = new MeshVersion()
   readonly invitations = new Invitations()
+  readonly runs = new Runs()
   #namespace: Namespace
 
   constructor(options: { slotCount?: number } = {}) {
@@ -53,6 +57,8 @@ export class ReplicatedState {
   /** Applies a command. It never throws: all peers reject an invalid command identically, and change nothing. */
   apply(command: LogCommand, context: ApplyContext): LogResult {
     try {
+      const fenced = this.runs.fence(writerOf(command))
+      if (fenced !== undefined) return { ok: false, error: toWire(fenced) }
       switch (command.part) {
         case 'gossip':
           return this.members.apply(command.command, context)
@@ -66,6 +72,8 @@ export class ReplicatedState {
           return this.version.apply(command.command)
         case 'invitations':
           return this.invitations.apply(command.command, context)
+        case 'runs':
+          return this.runs.apply(command.command, context)
       }
     } catch (error) {
       const { code, message } = toWire(error)
@@ -82,6 +90,7 @@ export class ReplicatedState {
   snapshot(): unknown[] {
     const mesh = this.version.snapshot()
     const invitations = this.invitations.snapshot()
+    const runs = this.runs.snapshot()
     const first = {
       version: SNAPSHOT_VERSION,
       members: this.members.snapshot(),
@@ -89,6 +98,7 @@ export class ReplicatedState {
       jobs: this.jobs.snapshot(),
       ...(mesh === undefined ? {} : { mesh }),
       ...(invitations === undefined ? {} : { invitations }),
+      ...(runs === undefined ? {} : { runs }),
     }
     return [first, ...this.namespace.snapshot()]
   }
@@ -100,10 +110,8 @@ export class ReplicatedState {
   /** Restores a snapshot incrementally. The last step replaces the old state atomically. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const iterator = parts[Symbol.iterator]()
-    const { version, members, slots, jobs, mesh, invitations } = (iterator.next().value ?? {}) as Record<
-      string,
-      unknown
-    >
+    const { version, members, slots, jobs, mesh, invitations, runs } = (iterator.next().value ??
+      {}) as Record<string, unknown>
     if (version !== SNAPSHOT_VERSION)
       throw new Error(`a snapshot of version ${String(version)} cannot be read`)
     const namespace = this.#newNamespace()
@@ -113,6 +121,7 @@ export class ReplicatedState {
     this.jobs.restore(jobs)
     this.version.restore(mesh)
     this.invitations.restore(invitations)
+    this.runs.restore(runs)
     this.#namespace = namespace
   }
 
@@ -123,5 +132,13 @@ export class ReplicatedState {
     this.jobs.assertInvariants()
     this.version.assertInvariants()
     this.invitations.assertInvariants()
+    this.runs.assertInvariants()
   }
+}
+
+/** The id that tells whether a run has asked for the change. */
+function writerOf({ part, command }: LogCommand): string | undefined {
+  if (part === 'rdd') return command.type === 'detach' ? command.job.jobId : undefined
+  if (part !== 'dht' || isSlotCommand(command)) return undefined
+  return ('writer' in command ? command.writer : undefined) ?? command.session?.clientId
 }

@@ -4,6 +4,7 @@ import { resourcesSchema } from '../../base/resources-schema.ts'
 import { outputMerge } from '../../base/output-merge-schema.ts'
 import { blockHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery } from '../../rdd/watch.ts'
+import { runDetails } from './run-messages.ts'
 
 /** Atomically publishes a saved dataset's part files as one directory. */
 export const commitOutput = message({
@@ -159,6 +160,8 @@ const jobRecord = z.object({
   keptUntilMs: z.number().optional(),
   /** The last run of a resumed save that started over. */
   partsRun: z.number().optional(),
+  /** Set for a run of a submitted program, which is listed like a job. */
+  submitted: runDetails.optional(),
 })
 
 const electionView = z.object({

@@ -2,6 +2,7 @@ import { hasLabels, type Clock, type Resources, type Transport, withDeadline } f
 import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
+import { serveRuns, withRuns } from '../jobs/runs/run-service.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
 import { advertisable } from '../../net/client.ts'
@@ -33,10 +34,11 @@ export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, async () => {
     await catchUp(parts.meshLog)
-    return {
-      jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job),
-    }
+    const { jobs, runs } = parts.meshLog.state
+    const listed = jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job)
+    return { jobs: withRuns(listed, runs.list()) }
   })
+  serveRuns(parts.transport, parts.meshLog, () => catchUp(parts.meshLog))
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
 }
 

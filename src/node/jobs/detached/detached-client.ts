@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { collect, fromWire, hasCode, ShoalError, type AbortOptions, bodyOf } from '../../../base/index.ts'
 import {
   cancelJob,
@@ -35,6 +35,7 @@ import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { withFailover } from '../../access/failover.ts'
+import { newSessionId } from '../../access/run-identity.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
@@ -72,7 +73,7 @@ export class DetachedClient implements Detacher {
   ): Promise<DetachedJob<R>> {
     const { signal, name, callSite } = options
     await withFailover(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
-    const session = randomBytes(SESSION_BYTES).toString('hex')
+    const session = newSessionId(this.#access.writer)
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))
     if (runtimeEnv.bundle !== undefined)
@@ -230,7 +231,6 @@ export class DetachedClient implements Detacher {
   }
 }
 
-const SESSION_BYTES = 6
 const { triesMax } = DETACHED_CLIENT
 
 function folded(fold: DetachedFold, rows: unknown[]): unknown {

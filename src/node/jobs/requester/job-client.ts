@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import {
   fromWire,
   hasCode,
@@ -33,6 +33,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
+import { newSessionId } from '../../access/run-identity.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
@@ -50,7 +51,7 @@ import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
  */
 export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
-  readonly session = randomBytes(6).toString('hex')
+  readonly session: string
   readonly #access: MeshAccess
   readonly #shared: SharedClient
   readonly #output: OutputClient
@@ -79,6 +80,7 @@ export class JobClient implements JobRunner {
       isProfiled?: boolean
     } = {},
   ) {
+    this.session = newSessionId(access.writer)
     this.#access = access
     this.#environment = options.environment
     this.#isOneMachine = options.isOneMachine

@@ -1,0 +1,83 @@
+import { attemptOf } from '../../access/run-identity.ts'
+import { loadOf, openAttempt, openRunOf, startsAtMs } from '../../log/runs/run-state.ts'
+import type { RunsCommand } from '../../log/runs/runs-command.ts'
+import { RUN_LIMITS, type RunRecord, type ScheduleRecord } from '../../messages/run-messages.ts'
+import { dueTimes } from './due-times.ts'
+
+/** Runs and schedules, as their leader sees them. */
+export interface RunsView {
+  /** The wall clock. */
+  nowMs: number
+  runs: readonly RunRecord[]
+  schedules: readonly ScheduleRecord[]
+  /** The ids of all jobs that the log lists as running. */
+  jobs: readonly string[]
+  /** The peers that may get an attempt, the preferred ones first. */
+  candidates: readonly string[]
+  /** False once the log says that the peer is down or has left. */
+  isUp(peer: string): boolean
+  newRunId(): string
+}
+
+export type RunEffect =
+  /** `subject` is the run or schedule, which has one such proposal in flight at most. */
+  | { type: 'propose'; subject: string; command: RunsCommand }
+  /** A job must not go on beside the attempt that replaces its own. */
+  | { type: 'cancel-job'; jobId: string; reason: string }
+
+/** Computes the effects that are due for runs and schedules. Like `reconcileDetached`, it is level-triggered. */
+export function reconcileRuns(view: RunsView): RunEffect[] {
+  const open = view.runs.filter(({ status }) => status === 'running')
+  const commands = [...dueRuns(view, open), ...lostAttempts(view, open), ...nextAttempt(view, open)]
+  return [
+    ...commands.map((command): RunEffect => {
+      return { type: 'propose', subject: 'name' in command ? command.name : command.jobId, command }
+    }),
+    ...view.jobs.flatMap(jobId => cancellationOf(jobId, view.runs)),
+  ]
+}
+
+/** A schedule whose run goes on stays due, so its latest time is made up afterwards. */
+function dueRuns(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
+  if (open.length >= RUN_LIMITS.openMax) return []
+  return view.schedules.flatMap(schedule => {
+    const { name, nextMs: firstMs = Infinity } = schedule
+    if (firstMs > view.nowMs || openRunOf(name, open) !== undefined) return []
+    return { type: 'due', name, jobId: view.newRunId(), firstMs, ...dueTimes(schedule, firstMs, view.nowMs) }
+  })
+}
+
+function lostAttempts(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
+  return open.flatMap(run => {
+    const peer = openAttempt(run)?.peer
+    if (peer === undefined || view.isUp(peer)) return []
+    const end = { outcome: 'lost', reason: 'its peer went down' } as const
+    return { type: 'end', jobId: run.jobId, attempt: run.attempts.length, end }
+  })
+}
+
+/** Only the oldest waiting run is placed, so that each placement sees the load that the previous one has added. */
+function nextAttempt({ nowMs, candidates }: RunsView, open: readonly RunRecord[]): RunsCommand[] {
+  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= nowMs)
+  if (run === undefined) return []
+  const load = loadOf(open)
+  const runsOn = (peer: string): number => load.get(peer) ?? 0
+  const triesOn = (peer: string): number => run.attempts.filter(attempt => attempt.peer === peer).length
+  const [peer] = candidates
+    .filter(each => runsOn(each) < RUN_LIMITS.perPeerMax)
+    .sort((a, b) => triesOn(a) - triesOn(b) || runsOn(a) - runsOn(b))
+  return peer === undefined
+    ? []
+    : [{ type: 'assign', jobId: run.jobId, attempt: run.attempts.length + 1, peer }]
+}
+
+/** The detached jobs of a run's last attempt outlive it, as they outlive any program, unless it was cut off. */
+function cancellationOf(jobId: string, runs: readonly RunRecord[]): RunEffect[] {
+  const owner = attemptOf(jobId)
+  const run = owner && runs.find(each => each.jobId === owner.runId)
+  const outcome = owner && run?.attempts[owner.attempt - 1]?.end?.outcome
+  if (owner === undefined || run === undefined || outcome === undefined) return []
+  const isLast = run.status !== 'running' && run.attempts.length === owner.attempt
+  if (isLast && (outcome === 'done' || outcome === 'failed')) return []
+  return [{ type: 'cancel-job', jobId, reason: `attempt ${owner.attempt} of run ${run.jobId} is over` }]
+}

@@ -1,0 +1,62 @@
+import { fromWire, type Transport } from '../../../base/index.ts'
+import { byName } from '../../../base/units.ts'
+import type { MeshLog } from '../../log/mesh-log.ts'
+import { openRunOf } from '../../log/runs/run-state.ts'
+import type { RunsCommand } from '../../log/runs/runs-command.ts'
+import type { JobListing } from '../../messages/log-messages.ts'
+import {
+  changeRuns,
+  listSchedules,
+  unknownSchedule,
+  type Program,
+  type RunChange,
+  type RunRecord,
+} from '../../messages/run-messages.ts'
+import { nextDueMs } from './due-times.ts'
+
+/** Serves the requests of clients about runs and schedules. @param catchUp Waits briefly for the latest log entries. */
+export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () => Promise<void>): void {
+  const { runs } = meshLog.state
+  transport.handle(listSchedules, async () => {
+    await catchUp()
+    const all = runs.list()
+    const schedules = runs.schedules().map(schedule => {
+      const running = openRunOf(schedule.name, all)?.jobId
+      return { ...schedule, program: listed(schedule.program), ...(running !== undefined && { running }) }
+    })
+    return { schedules: schedules.sort((a, b) => byName(a.name, b.name)) }
+  })
+  transport.handle(changeRuns, async ({ head, signal }) => {
+    await meshLog.readBarrier({ signal })
+    const result = await meshLog.proposeRuns(commandFor(head), { signal })
+    if (!result.ok) throw fromWire(result.error)
+    return {}
+  })
+
+  /** Due times follow the clock of a peer, not that of the client. */
+  function commandFor(change: RunChange): RunsCommand {
+    if (change.type === 'schedule') return { ...change, nextMs: nextDueMs(change, Date.now()) }
+    if ('jobId' in change) return change
+    const { type, name } = change
+    if (type !== 'resume') return { type, name }
+    const schedule = runs.schedules().find(each => each.name === name)
+    if (schedule === undefined) throw unknownSchedule(name)
+    return { type, name, nextMs: nextDueMs(schedule, Date.now()) }
+  }
+}
+
+/** Inserts the runs into the job list, by the time of their start. */
+export function withRuns(jobs: readonly JobListing[], runs: readonly RunRecord[]): JobListing[] {
+  const all = [...jobs]
+  for (const { program, isScheduled, scheduledMs, attempts, ...job } of runs) {
+    const peer = attempts.at(-1)?.peer ?? ''
+    const run = { program: listed(program), isScheduled, scheduledMs, attempts }
+    const at = all.findLastIndex(({ startedMs }) => startedMs <= job.startedMs)
+    all.splice(at + 1, 0, { ...job, requester: peer, relay: peer, submitted: run })
+  }
+  return all
+}
+
+function listed({ variablesKey: _, ...program }: Program): Omit<Program, 'variablesKey'> {
+  return program
+}

@@ -1,0 +1,40 @@
+import { RUN_LIMITS, type AttemptEnd, type RunRecord } from '../../messages/run-messages.ts'
+
+/** What follows from the record of a run. */
+
+type Attempt = RunRecord['attempts'][number]
+
+/** The attempt that a peer runs, or is about to. Its number is `run.attempts.length`. */
+export function openAttempt({ attempts }: Pick<RunRecord, 'attempts'>): Attempt | undefined {
+  const last = attempts.at(-1)
+  return last?.end === undefined ? last : undefined
+}
+
+export function countOutcomes({ attempts }: RunRecord, outcome: AttemptEnd['outcome']): number {
+  return attempts.filter(({ end }) => end?.outcome === outcome).length
+}
+
+/** The earliest time of the next attempt; undefined unless the run waits. */
+export function startsAtMs(run: RunRecord): number | undefined {
+  if (run.status !== 'running' || openAttempt(run) !== undefined) return undefined
+  const end = run.attempts.at(-1)?.end
+  if (end?.outcome !== 'failed') return 0
+  return (
+    end.atMs + Math.min(RUN_LIMITS.retryMs * 2 ** (countOutcomes(run, 'failed') - 1), RUN_LIMITS.retryMaxMs)
+  )
+}
+
+/** The number of open attempts, by peer. */
+export function loadOf(runs: Iterable<RunRecord>): Map<string, number> {
+  const load = new Map<string, number>()
+  for (const run of runs) {
+    const peer = openAttempt(run)?.peer
+    if (peer !== undefined) load.set(peer, (load.get(peer) ?? 0) + 1)
+  }
+  return load
+}
+
+/** The run of a schedule that waits or runs. */
+export function openRunOf(name: string, runs: readonly RunRecord[]): RunRecord | undefined {
+  return runs.find(run => run.isScheduled && run.name === name && run.status === 'running')
+}
