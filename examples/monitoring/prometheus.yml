@@ -1,5 +1,5 @@
 # Scrapes a mesh on this machine. In a copy of this folder, beside the mesh:
-#   shoal token > shoal.token
+#   shoal token --scope metrics > shoal.token
 #   prometheus --config.file=prometheus.yml
 global:
   scrape_interval: 15s

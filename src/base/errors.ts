@@ -50,6 +50,7 @@ export interface ErrorDetails {
   WRITE_CONFLICT: { path: string; expiresAtMs: number }
   QUOTA_EXCEEDED: { path: string; what: 'names' | 'bytes'; limit: number; used: number }
   READ_ONLY: { path: string }
+  ACCESS_DENIED: { reason: string }
   HAS_SNAPSHOTS: { path: string; snapshots: string[] }
   DISK_FULL: { peer: string; freeBytes: number }
   DISK_FAILED: { peer: string; operation: string; reason: string }

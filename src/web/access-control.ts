@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { networkInterfaces } from 'node:os'
-import { accessToken, constantTimeEqual, TicketValidator } from './access-token.ts'
+import { accessToken, includesScope, TicketValidator, verifyToken, type Grant } from './access-token.ts'
 import { delegatedToken } from './hadoop-token.ts'
 import { hostAndPort } from './http-address.ts'
 import { text, type Reply, type Route } from './route.ts'
@@ -34,13 +34,9 @@ export class AccessControl {
     this.#cookie = `shoal-${options.meshId.slice(0, 16)}`
   }
 
-  get #token(): string {
-    return accessToken(this.#options.meshKey())
-  }
-
-  /** Whether a request carries the token or its cookie. */
-  isAuthenticated(request: IncomingMessage, url: URL): boolean {
-    return this.#hasToken(request, url) || this.#hasCookie(request)
+  /** What the request's token allows, or else its cookie. Undefined if it has neither, or they have expired. */
+  grantOf(request: IncomingMessage, url: URL): Grant | undefined {
+    return this.#verify(tokenIn(request, url)) ?? this.#verify(this.#cookieIn(request))
   }
 
   /** @returns a denial or a login redirect, or undefined if the request is allowed */
@@ -60,15 +56,23 @@ export class AccessControl {
     const { origin } = request.headers
     if (changes && origin !== undefined && URL.parse(origin)?.host !== host)
       return refuse('A page of another server may change nothing here.', 403)
-    if (this.#hasToken(request, url)) return undefined
-    if (this.#hasCookie(request)) {
-      return changes && request.headers[CSRF_HEADER] === undefined
+    // Any reader may learn that a path does not exist.
+    const needed = route === undefined ? 'read' : (route.scope ?? 'full')
+    if (!changes && this.#options.open === 'read' && includesScope('read', needed)) return undefined
+    const token = tokenIn(request, url)
+    const grant = this.grantOf(request, url)
+    if (grant !== undefined) {
+      if (!includesScope(grant.scope, needed))
+        return refuse(`A token with the scope ${grant.scope} does not allow this request.`, 403)
+      return changes && this.#verify(token) === undefined && request.headers[CSRF_HEADER] === undefined
         ? refuse(`A request that changes something needs the token, or the header ${CSRF_HEADER}.`, 403)
         : undefined
     }
-    if (!changes && this.#options.open === 'read') return undefined
+    const { expiresMs } = verifyToken(token || this.#cookieIn(request), this.#options.meshKey()) ?? {}
     const refusal = refuse(
-      'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.',
+      expiresMs === undefined
+        ? 'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.'
+        : `The token expired at ${new Date(expiresMs).toISOString()}: \`shoal token\` issues a new one.`,
       401,
     )
     // With Basic, browsers would prompt for a password and then attach it to cross-site requests.
@@ -83,11 +87,9 @@ export class AccessControl {
     const token = url.searchParams.get('token')
     const isPage = request.method === 'GET' && request.headers.accept?.includes('text/html') === true
     if (token === null || !isPage) return undefined
-    if (
-      !constantTimeEqual(token, this.#token) &&
-      !this.#tickets.redeem(token, this.#options.meshKey(), Date.now())
-    )
-      return undefined
+    const meshKey = this.#options.meshKey()
+    const grant = this.#verify(token) ?? this.#tickets.redeem(token, meshKey, Date.now())
+    if (grant === undefined || grant.scope === 'metrics') return undefined
     const clean = new URLSearchParams(url.searchParams)
     clean.delete('token')
     const query = clean.size === 0 ? '' : `?${clean.toString()}`
@@ -98,7 +100,7 @@ export class AccessControl {
         // Two leading slashes would make this an open redirect.
         location: `${url.pathname.replace(/^\/+/, '/')}${query}`,
         // A Strict cookie would not be sent after a failover from a peer on another host.
-        'set-cookie': `${this.#cookie}=${this.#token}; Path=/; HttpOnly; SameSite=Lax${secure}`,
+        'set-cookie': `${this.#cookie}=${accessToken(meshKey, grant)}; Path=/; HttpOnly; SameSite=Lax${secure}`,
       },
     }
   }
@@ -111,22 +113,26 @@ export class AccessControl {
     return LOOPBACK.includes(name) || this.#options.hosts.includes(name) || isOwnAddress(name)
   }
 
-  #hasToken({ headers: { authorization = '' } }: IncomingMessage, url: URL): boolean {
-    const [, scheme = '', given = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? []
-    if (/^bearer$/i.test(scheme)) return constantTimeEqual(given, this.#token)
-    if (/^basic$/i.test(scheme)) {
-      const pair = Buffer.from(given, 'base64').toString()
-      return constantTimeEqual(pair.slice(pair.indexOf(':') + 1), this.#token)
-    }
-    const token = url.searchParams.get('token') ?? delegatedToken(url.searchParams.get('delegation') ?? '')
-    return constantTimeEqual(token, this.#token)
+  #verify(token: string): Grant | undefined {
+    const grant = verifyToken(token, this.#options.meshKey())
+    return Date.now() < (grant?.expiresMs ?? Infinity) ? grant : undefined
   }
 
-  #hasCookie({ headers: { cookie = '' } }: IncomingMessage): boolean {
+  #cookieIn({ headers: { cookie = '' } }: IncomingMessage): string {
     const start = `${this.#cookie}=`
     const own = cookie.split(/; */).find(pair => pair.startsWith(start))
-    return own !== undefined && constantTimeEqual(own.slice(start.length), this.#token)
+    return own?.slice(start.length) ?? ''
   }
+}
+
+function tokenIn({ headers: { authorization = '' } }: IncomingMessage, url: URL): string {
+  const [, scheme = '', given = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? []
+  if (/^bearer$/i.test(scheme)) return given
+  if (/^basic$/i.test(scheme)) {
+    const pair = Buffer.from(given, 'base64').toString()
+    return pair.slice(pair.indexOf(':') + 1)
+  }
+  return url.searchParams.get('token') ?? delegatedToken(url.searchParams.get('delegation') ?? '')
 }
 
 export function isRead({ method }: IncomingMessage): boolean {

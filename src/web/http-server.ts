@@ -12,7 +12,7 @@ import { apiRoutes } from './api/api-routes.ts'
 import { pageRoutes } from './api/page-routes.ts'
 import { ClientErrorHandler } from './client-error-handler.ts'
 import { HTTP_SERVER } from './config.ts'
-import { loginTicket } from './access-token.ts'
+import { loginTicket, type Grant } from './access-token.ts'
 import { healthRoutes } from './health.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
 import { metricsRoutes } from './metrics/metrics-routes.ts'
@@ -123,7 +123,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 
 function createHandler(options: HttpServerOptions, queries: QueryPool): RequestHandler {
   const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, log } = options
-  const ticket = (): string => loginTicket(meshKey(), Date.now())
+  const ticket = (grant: Grant): string => loginTicket(meshKey(), Date.now(), grant)
   const router = new Router(allRoutes({ mesh, ticket, queries, addresses, meshKey, log }))
   const access = new AccessControl({
     meshKey,

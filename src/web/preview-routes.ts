@@ -1,5 +1,6 @@
 import { collect, ShoalError, withDeadline } from '../base/index.ts'
 import type { FileEntry } from '../dht/client.ts'
+import { refuseInternalPath } from '../node/files/internal-paths.ts'
 import type { Mesh } from '../node/index.ts'
 import { fileHead } from './api/file-browser.ts'
 import { formatOf } from './api/table-format.ts'
@@ -7,24 +8,34 @@ import { PREVIEW } from './config.ts'
 import type { Reply, Route, RouteParts, RequestContext } from './route.ts'
 import type { SqlParts } from './sql/sql-routes.ts'
 
-/** The first rows of a file or directory. As a POST it needs the token, so anonymous readers start no query process. */
+/** The first rows of a file or directory. As a POST it needs a token, so anonymous readers start no query process. */
 export function previewRoutes(parts: RouteParts & SqlParts): Route[] {
-  return [{ method: 'POST', path: '/api/v1/files/preview', handle: context => handlePreview(parts, context) }]
+  return [
+    {
+      method: 'POST',
+      path: '/api/v1/files/preview',
+      scope: 'read',
+      handle: context => handlePreview(parts, context),
+    },
+  ]
 }
 
 async function handlePreview(
   { mesh, queries, addresses, meshKey }: RouteParts & SqlParts,
-  { url, signal }: RequestContext,
+  { url, isRestricted, signal }: RequestContext,
 ): Promise<Reply> {
   using deadline = withDeadline('the preview', PREVIEW.timeoutMs, signal)
+  const path = url.searchParams.get('path') ?? '/'
+  if (isRestricted) refuseInternalPath(path)
   // Only paths of the mesh pass: the query process would also read those of this machine, and URLs.
-  const entry = await mesh.fs.stat(url.searchParams.get('path') ?? '/', { signal: deadline })
+  const entry = await mesh.fs.stat(path, { signal: deadline })
   await refuseCostly(mesh, entry, deadline)
   const { pieces } = await queries.run(
     async () => ({
       preview: entry.path,
       body: new Uint8Array(),
       format: 'json',
+      isRestricted,
       peers: addresses(),
       meshKey: meshKey(),
     }),

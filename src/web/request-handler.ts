@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import { isRead, type AccessControl } from './access-control.ts'
+import type { Grant } from './access-token.ts'
 import { HTTP_SERVER } from './config.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { RequestBody } from './request-body.ts'
@@ -128,8 +129,9 @@ export class RequestHandler {
   ): Promise<Reply> {
     const body = new RequestBody(request, response, signal)
     try {
-      const hasToken = (): boolean => this.#access.isAuthenticated(request, url)
-      return await route.handle({ request, url, params, hasToken, signal, body })
+      const grant = (): Grant | undefined => this.#access.grantOf(request, url)
+      const isRestricted = grant()?.scope !== 'full'
+      return await route.handle({ request, url, params, grant, isRestricted, signal, body })
     } catch (error) {
       const reply = route.onError?.(error, request) ?? errorReply(error)
       if (body.hasTimedOut) return withConnectionClose({ ...reply, status: 408 })

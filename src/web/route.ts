@@ -1,5 +1,6 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Mesh } from '../node/index.ts'
+import type { Grant, Scope } from './access-token.ts'
 
 /** An authorized request, as passed to a route. */
 export interface RequestContext {
@@ -9,10 +10,12 @@ export interface RequestContext {
   /** Decoded parts of the path that the route names: `:id`, `*`. */
   readonly params: Readonly<Record<string, string | undefined>>
   /**
-   * Whether the request has a valid token or cookie; false for an anonymous reader under `--http-open read`. It turns
-   * false after a key rotation, so long-lived responses must recheck it.
+   * What the request's token or cookie allows; undefined for an anonymous reader under `--http-open read`. It ends when
+   * the token expires or the key is rotated, so long-lived responses must recheck it.
    */
-  readonly hasToken: () => boolean
+  readonly grant: () => Grant | undefined
+  /** True unless the request has the full token. */
+  readonly isRestricted: boolean
   /** Aborts when the response ends, the client disconnects, or the peer stops. */
   readonly signal: AbortSignal
   /**
@@ -30,11 +33,16 @@ export interface Reply {
   body?: string | Uint8Array | AsyncIterable<string | Uint8Array>
 }
 
-/** One endpoint. Every method needs the token, except GET under `--http-open read`. */
+/** One endpoint. */
 export interface Route {
   method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** `/jobs/:id/events`, `/files/*` */
   path: string
+  /**
+   * The least scope that a token needs. Below `full`, the route must change nothing and reveal no internal path, and
+   * `--http-open read` opens a GET to everyone. @default 'full'
+   */
+  scope?: Scope
   /** Needs no authentication. @default false */
   open?: true
   /** Its response never ends, so a stopping peer does not wait for it. @default false */
@@ -52,11 +60,8 @@ export interface Route {
 /** Dependencies of the routes. */
 export interface RouteParts {
   mesh: Mesh
-  /**
-   * Creates a login ticket for `?token=` on any peer. It can be exchanged for the token, so check `hasToken` before
-   * sending one.
-   */
-  ticket: () => string
+  /** Creates a login ticket for `?token=` on any peer. It can be exchanged for the token of that grant. */
+  ticket: (grant: Grant) => string
 }
 
 export function json(value: unknown, status = 200): Reply {

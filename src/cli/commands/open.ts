@@ -1,5 +1,6 @@
-import { Command } from 'commander'
-import { settingsOf, shared } from '../settings.ts'
+import { Command, Option } from 'commander'
+import type { TokenOptions } from '../mesh/web-access.ts'
+import { duration, settingsOf, shared } from '../settings.ts'
 
 export function openCommand(): Command {
   const command = new Command('open')
@@ -16,7 +17,19 @@ export function openCommand(): Command {
 
 export function tokenCommand(): Command {
   const command = new Command('token')
-    .description('Print the HTTP access token. It grants read and write access to all files.')
+    .description(
+      'Print the HTTP access token. Without --scope, it grants read and write access to all files.',
+    )
+    .addOption(
+      new Option('--scope <scope>', 'allow only /metrics, or only the web UI, downloads and queries').choices(
+        ['metrics', 'read'],
+      ),
+    )
+    .option(
+      '--expires <time>',
+      'with --scope: the lifetime, such as 12h or 30d (default: until the key is rotated)',
+      duration('--expires'),
+    )
     .option(
       '--hadoop <file>',
       'write a token file for HADOOP_TOKEN_FILE_LOCATION that covers the running peers',
@@ -28,11 +41,14 @@ export function tokenCommand(): Command {
   return shared(
     command,
     'shoal token',
-    'curl -H "Authorization: Bearer $(shoal token)" http://127.0.0.1:4040/metrics',
+    'shoal token --scope read --expires 30d',
+    'curl -H "Authorization: Bearer $(shoal token --scope metrics)" http://127.0.0.1:4040/metrics',
     'shoal token --hadoop shoal.token',
-  ).action(async (options: { hadoop?: string; address?: string[] }, self: Command) => {
+  ).action(async (options: TokenOptions, self: Command) => {
     if (options.address !== undefined && options.hadoop === undefined)
       self.error('error: --address needs --hadoop')
+    if (options.expires !== undefined && options.scope === undefined)
+      self.error('error: --expires needs --scope; the full token lasts until `shoal key rotate`')
     const { showToken } = await import('../mesh/web-access.ts')
     await showToken(options, settingsOf(self))
   })

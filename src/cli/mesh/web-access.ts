@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { findMesh } from '../../node/control.ts'
-import { loginTicket, accessToken } from '../../web/access-token.ts'
+import { loginTicket, accessToken, type Grant } from '../../web/access-token.ts'
 import { attached } from '../attached.ts'
 import { writeHadoopToken } from './hadoop-token-file.ts'
 import type { Settings } from '../settings.ts'
@@ -42,15 +42,27 @@ export async function browse(url: string, meshKey: Uint8Array, isPrinted = false
   }
 }
 
+export interface TokenOptions {
+  scope?: 'metrics' | 'read'
+  /** The lifetime in milliseconds. */
+  expires?: number
+  hadoop?: string
+  address?: string[]
+}
+
 /** `shoal token` */
 export async function showToken(
-  { hadoop: file, address = [] }: { hadoop?: string; address?: string[] },
+  { scope, expires, hadoop: file, address = [] }: TokenOptions,
   settings: Settings,
 ): Promise<void> {
   const { meshKey } = await findMesh(connectOptions(settings))
-  const token = accessToken(meshKey)
+  const grant: Grant | undefined = scope && {
+    scope,
+    ...(expires !== undefined && { expiresMs: Date.now() + expires }),
+  }
+  const token = accessToken(meshKey, grant)
   if (file === undefined) {
-    if (settings.json) printJson({ token })
+    if (settings.json) printJson({ token, ...grant })
     else print(token)
     return
   }

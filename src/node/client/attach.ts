@@ -5,8 +5,12 @@ import { Mesh, type MeshOptions } from './mesh.ts'
 
 export interface AttachOptions extends ClientOptions, MeshOptions {}
 
-/** Attaches to a mesh as a client with the full API. @throws UNREACHABLE, NOT_ADMITTED */
-export async function attach(options: AttachOptions): Promise<Mesh> {
+/**
+ * Attaches to a mesh as a client with the full API.
+ * @param options.isRestricted Datasets and queries cannot read internal paths.
+ * @throws UNREACHABLE, NOT_ADMITTED
+ */
+export async function attach(options: AttachOptions & { isRestricted?: boolean }): Promise<Mesh> {
   // Validate before connecting, so that an error leaks no connection.
   checkedRuntimeEnv(options.runtimeEnv)
   const { access, close } = await openAccess(options)

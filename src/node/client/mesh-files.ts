@@ -17,9 +17,10 @@ import {
   type TextBlock,
   type TextSplit,
 } from '../../rdd/client.ts'
-import { PEER } from '../config.ts'
+import { PEER, SESSION_FILES } from '../config.ts'
 import { unescapeGlob } from '../../base/glob.ts'
 import { isLocalPath, localNames, withLocalAdvice } from '../files/local-paths.ts'
+import { refuseInternalPath } from '../files/internal-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import { withFailover } from '../access/failover.ts'
@@ -42,6 +43,7 @@ export class MeshFiles implements FileResolver {
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
   #commits = 0
+  #isRestricted = false
 
   /**
    * @param holdEveryMs how often the lease of an unfinished dataset's parts is extended.
@@ -61,6 +63,16 @@ export class MeshFiles implements FileResolver {
     this.#finder = new FileFinder(files, access)
     this.#session = session
     this.#sessionStore = sessionStore
+  }
+
+  /** From now on, inputs cannot be internal paths, except for this session's own files. */
+  restrict(): void {
+    this.#isRestricted = true
+  }
+
+  #checkReadable(path: string): void {
+    if (this.#isRestricted && !path.startsWith(`${SESSION_FILES.folder}/${this.#session}/`))
+      refuseInternalPath(path)
   }
 
   /**
@@ -101,6 +113,7 @@ export class MeshFiles implements FileResolver {
   async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
     if (isLocalPath(directory)) return await localNames(directory, limit, options.startAfter)
     try {
+      this.#checkReadable(directory)
       return (await this.#files.ls(directory, { ...options, limit })).map(({ name }) => name)
     } catch (error) {
       if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'NOT_A_DIRECTORY') || hasCode(error, 'INVALID_PATH'))
@@ -150,6 +163,13 @@ export class MeshFiles implements FileResolver {
   }
 
   async #find(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
+    const files = await this.#search(paths, given)
+    // The matches are checked, because many patterns lead to one file.
+    for (const { path } of files) this.#checkReadable(path)
+    return files
+  }
+
+  async #search(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
     const { cut = 'binary', undividedBlocks = 0, isSampled = false, signal } = given
     if (given.areFiles === true && !paths.some(isLocalPath)) {
       const entries = paths.map(path => ({ path: unescapeGlob(path) }))

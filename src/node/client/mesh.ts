@@ -65,7 +65,11 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly #onClose: () => Promise<void>
   readonly #collectProfiles: () => Promise<void> | undefined
 
-  constructor(given: MeshAccess, log: Logger, options: MeshOptions & { onClose?: () => Promise<void> } = {}) {
+  constructor(
+    given: MeshAccess,
+    log: Logger,
+    options: MeshOptions & { onClose?: () => Promise<void>; isRestricted?: boolean } = {},
+  ) {
     const closable = new ClosableAccess(withLeaderRetry(given, options))
     const { access } = closable
     const { onStale, onTaskOutput, onProfile } = options
@@ -87,6 +91,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
       onProgress: onLocalFile,
     })
     const files = new MeshFiles(fs, access, client.session, sessionFiles)
+    if (options.isRestricted === true) files.restrict()
     const detached = new DetachedClient(access, fs, environment, files)
     super({
       runner: client,

@@ -3,7 +3,7 @@ import type { ApiResponses } from './api-types.ts'
 import { fileRoutes } from './file-routes.ts'
 import { jobRoutes } from './job-routes.ts'
 import { liveStream } from './live-stream.ts'
-import { meshState, MeshPoller } from './mesh-poller.ts'
+import { meshState, MeshPoller, placementOf } from './mesh-poller.ts'
 
 /** The JSON API of the web UI. Most routes read this peer's local state, and so work without a leader. */
 export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {
@@ -12,7 +12,7 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
     route('mesh', ({ signal }) => meshState(mesh, signal)),
     route('history', ({ signal }) => mesh.history({ signal })),
     route('placement', ({ url: { searchParams }, signal }) =>
-      mesh.placement(searchParams.has('path') ? searchParams.getAll('path') : ['/'], { signal }),
+      placementOf(mesh, searchParams.has('path') ? searchParams.getAll('path') : ['/'], signal),
     ),
     route('jobs', ({ signal }) => mesh.jobs({ signal })),
     ...fileRoutes(mesh),
@@ -20,6 +20,7 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
     {
       method: 'GET',
       path: '/api/v1/live',
+      scope: 'read',
       isEndless: true,
       handle: context => ({
         // The second header disables nginx's response buffering.
@@ -34,5 +35,10 @@ function route<Path extends keyof ApiResponses>(
   path: Path,
   handle: (context: RequestContext) => Promise<ApiResponses[Path]>,
 ): Route {
-  return { method: 'GET', path: `/api/v1/${path}`, handle: async context => json(await handle(context)) }
+  return {
+    method: 'GET',
+    path: `/api/v1/${path}`,
+    scope: 'read',
+    handle: async context => json(await handle(context)),
+  }
 }

@@ -76,6 +76,8 @@ export interface OtherServers {
   doors: { name: string; url?: string }[]
   /** A login ticket, valid once at each server. Anonymous readers get none. */
   ticket?: string
+  /** The scope of the reader's token. */
+  scope?: string
 }
 
 /** Path below `/api/v1/` → its response. */

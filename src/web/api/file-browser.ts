@@ -3,7 +3,9 @@ import { setImmediate } from 'node:timers/promises'
 import { textBytes } from '../../base/content/text-bytes.ts'
 import { hasCode } from '../../base/index.ts'
 import type { FileEntry } from '../../dht/client.ts'
+import { isInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
+import type { RequestContext } from '../route.ts'
 import type { ApiResponses, Listing, ListingOrder } from './api-types.ts'
 import { PAGE } from './config.ts'
 import { formatOf } from './table-format.ts'
@@ -85,9 +87,11 @@ async function addFolderSizes(fs: Files, entries: readonly FileEntry[], read: Re
 export async function trashOf(
   { fs }: Mesh,
   filter: string,
-  signal: AbortSignal,
+  { isRestricted, signal }: RequestContext,
 ): Promise<ApiResponses['trash']> {
-  const found = (await fs.trash({ consistency: 'stale', signal })).filter(({ path }) => hasText(path, filter))
+  const found = (await fs.trash({ consistency: 'stale', signal })).filter(
+    ({ path }) => hasText(path, filter) && !(isRestricted && isInternalPath(path)),
+  )
   return { entries: found.slice(-PAGE.entriesAtOnce).reverse(), more: found.length > PAGE.entriesAtOnce }
 }
 

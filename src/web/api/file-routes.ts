@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/index.ts'
+import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
@@ -13,7 +14,7 @@ export function fileRoutes(mesh: Mesh): Route[] {
       fs.locate(pathIn(query), { consistency: 'stale', signal }),
     ),
     route('GET', 'files/head', (query, { signal }) => fileHead(mesh, pathIn(query), signal)),
-    route('GET', 'trash', (query, { signal }) => trashOf(mesh, query.get('filter') ?? '', signal)),
+    route('GET', 'trash', (query, context) => trashOf(mesh, query.get('filter') ?? '', context)),
     // Unlike WebHDFS's MKDIRS, it refuses a name that is taken.
     route('POST', 'files/mkdir', (query, { signal }) => fs.mkdir(pathIn(query), { signal })),
     route('POST', 'files/restore', (query, { signal }) => {
@@ -37,7 +38,12 @@ function route(
   return {
     method,
     path: `/api/v1/${path}`,
-    handle: async context => json(await handle(context.url.searchParams, context)),
+    scope: method === 'GET' ? 'read' : 'full',
+    handle: async context => {
+      const query = context.url.searchParams
+      if (context.isRestricted) refuseInternalPath(pathIn(query))
+      return json(await handle(query, context))
+    },
   }
 }
 

@@ -14,6 +14,7 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: PATH,
+      scope: 'read',
       handle: async context => {
         const jobId = idIn(context, 'events', 'the events of a job are at /api/v1/jobs/ID/events')
         const { events } = await mesh.jobHistory(jobId, { signal: context.signal })
@@ -32,6 +33,7 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: '/api/v1/cached',
+      scope: 'read',
       handle: async context => json(await fromLeader(context, signal => mesh.cachedDatasets({ signal }))),
     },
   ]

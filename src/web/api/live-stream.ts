@@ -10,7 +10,7 @@ import { liveEvent, type MeshPoller } from './mesh-poller.ts'
  */
 export async function* liveStream(
   { mesh, ticket, poller }: Pick<RouteParts, 'mesh' | 'ticket'> & { poller: MeshPoller },
-  { url: { searchParams }, request, hasToken, signal }: RequestContext,
+  { url: { searchParams }, request, grant, signal }: RequestContext,
 ): AsyncGenerator<string> {
   using _ = poller.subscribe()
   const jobId = searchParams.get('job')
@@ -22,11 +22,11 @@ export async function* liveStream(
     sent.set(name, version)
     return before !== version
   }
-  const hadToken = hasToken()
+  const granted = grant()
   // Start with short pauses, so that the first polls reach the page quickly.
   let pauseMs = PAGE.liveEveryMs / 16
-  // A key rotation ends the streams that were authenticated with the old token.
-  while (hasToken() === hadToken) {
+  // The stream ends with its token, which may expire or be replaced by a key rotation.
+  while (grant()?.scope === granted?.scope) {
     const nowMs = Date.now()
     const { doors, latest } = poller
     let text = isNew('beat', `${Math.floor(nowMs / PAGE.heartbeatEveryMs)}`)
@@ -34,7 +34,7 @@ export async function* liveStream(
       : ''
     // Before the mesh, so that a view knows at its first draw whether it has the token.
     if (latest.has('mesh') && isNew('doors', JSON.stringify([doors, Math.floor(nowMs / PAGE.ticketEveryMs)])))
-      text += liveEvent('doors', { doors, ...(hadToken && { ticket: ticket() }) })
+      text += liveEvent('doors', { doors, ...(granted && { ticket: ticket(granted), scope: granted.scope }) })
     for (const [name, event] of latest) if (isNew(name, event)) text += event
     const isBehind = job?.isFull === true
     text += job?.take() ?? ''

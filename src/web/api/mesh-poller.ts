@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { replicaWarnings, peerWarnings } from '../../node/control.ts'
-import type { Mesh } from '../../node/index.ts'
+import { isInternalPath } from '../../node/files/internal-paths.ts'
+import type { Mesh, Placement } from '../../node/index.ts'
 import type { LiveEvents, MeshState, OtherServers } from './api-types.ts'
 import { PAGE } from './config.ts'
 import { JobOutlines } from './job-outlines.ts'
@@ -9,6 +10,12 @@ export async function meshState(mesh: Mesh, signal: AbortSignal): Promise<MeshSt
   const report = await mesh.report({ signal })
   const { status, peers, connectivity } = report
   return { ...status, peers, connectivity, worries: [...replicaWarnings(peers), ...peerWarnings(report)] }
+}
+
+/** Omits internal files for every reader, because all pages share one poll. */
+export async function placementOf(mesh: Mesh, paths: string[], signal: AbortSignal): Promise<Placement> {
+  const placement = await mesh.placement(paths, { signal })
+  return { ...placement, files: placement.files.filter(({ path }) => !isInternalPath(path)) }
 }
 
 /** Formats a server-sent event. JSON contains no raw newlines, so the data is one line. */
@@ -83,7 +90,7 @@ export class MeshPoller {
     this.#publish('mesh', now)
     this.doors = otherServers(now)
     if (now.appliedIndex === this.#placed?.index || performance.now() < (this.#placed?.untilMs ?? 0)) return
-    this.#publish('placement', await this.#mesh.placement(['/'], { signal }))
+    this.#publish('placement', await placementOf(this.#mesh, ['/'], signal))
     const untilMs = now.files.files > PAGE.manyFiles ? performance.now() + PAGE.placementEveryMs : 0
     this.#placed = { index: now.appliedIndex, untilMs }
   }

@@ -28,7 +28,7 @@ export function pageRoutes(): Route[] {
       : { headers, body: found.text }
   }
   return [
-    ...VIEWS.map((path): Route => ({ method: 'GET', path, handle: view })),
-    { method: 'GET', path: '/page/*', handle: file },
+    ...VIEWS.map((path): Route => ({ method: 'GET', path, scope: 'read', handle: view })),
+    { method: 'GET', path: '/page/*', scope: 'read', handle: file },
   ]
 }

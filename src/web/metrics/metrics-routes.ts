@@ -17,6 +17,7 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
     {
       method: 'GET',
       path: '/metrics',
+      scope: 'metrics',
       handle: async ({ signal }) => {
         const all = Registry.merge([registryOf(await meter.read(signal)), counted])
         return { headers: { 'content-type': all.contentType }, body: await all.metrics() }

@@ -7,6 +7,8 @@ export interface Query {
   /** The body of the request, not yet parsed. */
   body: Uint8Array
   format: ResultFormat
+  /** Refuses statements that change something, and internal paths. */
+  isRestricted: boolean
   /** Asks for the stored tables as JSON. The body is then ignored. */
   listsTables?: true
   /** Multiaddrs of the peer. */

@@ -67,6 +67,7 @@ class QueryRun {
       ...(values && { values }),
       ...(typeof timeZone === 'string' && { timeZone }),
       meshOnly: true,
+      ...(query.isRestricted && { onStart: refuseChanges }),
       signal,
     })
     const { format } = query
@@ -78,10 +79,11 @@ class QueryRun {
     })
   }
 
-  async #attach({ peers, meshKey }: Query): Promise<Mesh> {
+  async #attach({ peers, meshKey, isRestricted }: Query): Promise<Mesh> {
     this.#mesh = await attach({
       peers,
       meshKey,
+      isRestricted,
       name: 'http sql',
       signal: this.#cancelled.signal,
       onWarning: text => this.#warn(shortenedText(text)),
@@ -117,6 +119,14 @@ class QueryRun {
       return false
     }
   }
+}
+
+/** EXPLAIN of a write runs only its query. */
+function refuseChanges(commands: readonly string[]): void {
+  const change = commands.find(command => command !== 'SELECT' && command !== 'EXPLAIN')
+  if (change === undefined) return
+  const reason = `a token with the scope read allows only queries, not ${change}`
+  throw new ShoalError('ACCESS_DENIED', { reason }, reason)
 }
 
 function send(message: FromQueryProcess): void {

@@ -30,21 +30,28 @@ const UPLOAD = 'the upload of the query'
 /** `POST /api/v1/sql`, and the list of tables. The peer only moves bytes: even the body is parsed in the query process. */
 export function sqlRoutes(parts: SqlParts): Route[] {
   return [
-    { method: 'POST', path: PATH, handle: context => handleQuery(parts, context), onError },
+    { method: 'POST', path: PATH, scope: 'read', handle: context => handleQuery(parts, context), onError },
     // POST, because anonymous readers may GET, and must not start processes.
-    { method: 'POST', path: '/api/v1/tables', handle: context => handleTables(parts, context), onError },
+    {
+      method: 'POST',
+      path: '/api/v1/tables',
+      scope: 'read',
+      handle: context => handleTables(parts, context),
+      onError,
+    },
   ]
 }
 
 async function handleTables(
   { queries, addresses, meshKey }: SqlParts,
-  { signal }: RequestContext,
+  { isRestricted, signal }: RequestContext,
 ): Promise<Reply> {
   const { pieces } = await queries.run(
     async () => ({
       body: new Uint8Array(),
       format: 'json',
       listsTables: true,
+      isRestricted,
       peers: addresses(),
       meshKey: meshKey(),
     }),
@@ -60,13 +67,19 @@ async function handleQuery(
   { queries, addresses, meshKey, log }: SqlParts,
   context: RequestContext,
 ): Promise<Reply> {
-  const { request, signal } = context
+  const { request, isRestricted, signal } = context
   const format = acceptedFormat(request.headers.accept)
   if (format === undefined) return refusal(`Accept must allow one of ${OFFERED_TYPES.join(', ')}`, 406)
   const announcedBytes = Number(request.headers['content-length'])
   if (announcedBytes > SQL_API.bodyBytes) throw tooLarge(announcedBytes)
   const query = await queries.run(
-    async () => ({ body: await bodyOf(context), format, peers: addresses(), meshKey: meshKey() }),
+    async () => ({
+      body: await bodyOf(context),
+      format,
+      isRestricted,
+      peers: addresses(),
+      meshKey: meshKey(),
+    }),
     signal,
   )
   const { bytes, isWhole } = await bufferHead(query)

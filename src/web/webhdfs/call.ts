@@ -1,5 +1,6 @@
 import { hasCode, type ErrorCode } from '../../base/index.ts'
 import { invalidPath, normalisePath } from '../../dht/client.ts'
+import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { Reply, RequestContext } from '../route.ts'
 import { Parameters } from './parameters.ts'
@@ -19,12 +20,13 @@ export interface Call {
 
 export type Operation = (call: Call) => Reply | Promise<Reply>
 
-/** @throws INVALID_PATH */
+/** @throws INVALID_PATH, ACCESS_DENIED */
 export function callOf(mesh: Mesh, context: RequestContext): Call {
   // The parsed URL would name another file: it turns backslashes into slashes.
   const [written = ''] = (context.request.url ?? '').split('?', 1)
   if (!`${written}/`.startsWith(`${PREFIX}/`)) throw invalidPath(written, `it must begin with ${PREFIX}`)
   const path = normalisePath(`/${decodeURIComponent(written.slice(PREFIX.length))}`)
+  if (context.isRestricted) refuseInternalPath(path)
   return {
     mesh,
     fs: mesh.fs,

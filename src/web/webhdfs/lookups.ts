@@ -103,8 +103,8 @@ function homeOf({ query }: Call): string {
 export async function checkAccess({ fs, path, query, signal, context }: Call): Promise<Reply> {
   const action = query.matching('fsaction', /^[r-][w-][x-]$/, 'an action such as r-x')
   await fs.stat(path, { signal })
-  if (action?.includes('w') !== true || context.hasToken()) return {}
-  return remoteException('AccessControlException', `Writing to ${path} needs the token of the mesh.`)
+  if (action?.includes('w') !== true || !context.isRestricted) return {}
+  return remoteException('AccessControlException', `Writing to ${path} needs the full token of the mesh.`)
 }
 
 export function getServerDefaults(): Reply {

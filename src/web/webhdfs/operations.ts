@@ -13,7 +13,7 @@ import { append, create } from './writes.ts'
 import * as changes from './changes.ts'
 import * as lookups from './lookups.ts'
 
-/** No mutation may be listed under GET, which `--http-open read` allows without a token. */
+/** No mutation may be listed under GET, which a `read` token and `--http-open read` allow. */
 const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = {
   GET: {
     OPEN: open,

@@ -28,6 +28,7 @@ const OF_CODE: Partial<Record<ErrorCode, Exception>> = {
   CONFIG_INVALID: 'IllegalArgumentException',
   INVALID_PATH: 'IllegalArgumentException',
   BAD_MESSAGE: 'IllegalArgumentException',
+  ACCESS_DENIED: 'AccessControlException',
   READ_ONLY: 'AccessControlException',
   ALREADY_EXISTS: 'FileAlreadyExistsException',
   IS_A_DIRECTORY: 'FileAlreadyExistsException',

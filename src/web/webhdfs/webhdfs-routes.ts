@@ -11,6 +11,7 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
   const route = (method: Route['method'], path: string): Route => ({
     method,
     path,
+    scope: method === 'GET' ? 'read' : 'full',
     // Clients do not fail over in the second step of a transfer.
     isContinuation: url => url.searchParams.get('data') === 'true',
     handle: async context => {

@@ -41,6 +41,18 @@ async function post(sql: string): Promise<Response> {
   return await fetch(`${url}api/v1/sql`, { method: 'POST', headers, body: JSON.stringify({ sql }) })
 }
 
+test('`shoal token` issues tokens with a scope and a lifetime', async () => {
+  const statusOf = async (given: string, path: string): Promise<number> =>
+    (await fetch(`${url}${path}?token=${given}`, { method: 'HEAD' })).status
+  const metrics = (await mesh.run('token', '--scope', 'metrics')).stdout.trim()
+  expect([await statusOf(metrics, 'metrics'), await statusOf(metrics, 'sql')]).toEqual([200, 403])
+  const read = await mesh.json<{ token: string; expiresMs: number }>('token', '--scope=read', '--expires=30d')
+  expect(await statusOf(read.token, 'sql')).toBe(200)
+  expect((read.expiresMs - Date.now()) / 86_400_000).toBeCloseTo(30, 1)
+  for (const args of [['--expires=1d'], ['--scope=write'], ['--scope=read', '--expires=30']])
+    expect(await mesh.run('token', ...args), args.join(' ')).toMatchObject({ code: 2, stdout: '' })
+})
+
 test.runIf(hasCurl)('the example with curl prints what the page shows', async () => {
   const { code, output } = example('sh')
   const { stdout } = await promisify(execFile)('sh', ['-c', `shoal() { "$NODE" "$SHOAL" "$@"; }\n${code}`], {

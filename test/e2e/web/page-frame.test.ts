@@ -100,4 +100,17 @@ describe.runIf(isFull && hasBrowser)('the frame of the web UI', () => {
     await page.getByText('read-only', { exact: true }).waitFor()
     await expectAccessible(page, 'read-only')
   })
+
+  test('a read token gets the editor, but no controls that change files', async () => {
+    const page = await ui.open('files')
+    await page
+      .getByRole('button', { name: /upload/i })
+      .first()
+      .waitFor()
+    await page.goto(ui.address('files', undefined, { scope: 'read' }))
+    await page.getByText('read-only', { exact: true }).waitFor()
+    expect(await page.getByRole('button', { name: /upload/i, disabled: false }).count()).toBe(0)
+    await page.getByRole('link', { name: 'SQL', exact: true }).click()
+    await page.getByRole('button', { name: /^Run/ }).waitFor()
+  })
 })

@@ -2,7 +2,7 @@ import type { BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, beforeAll } from 'vitest'
 import { silentLogger } from '../../../src/base/index.ts'
 import type { Mesh, PeerOptions } from '../../../src/node/index.ts'
-import { accessToken } from '../../../src/web/access-token.ts'
+import { accessToken, type Grant } from '../../../src/web/access-token.ts'
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../../src/web/http-server.ts'
 import { InProcessMesh } from '../cluster/in-process-mesh.ts'
 import { useBrowser } from './use-browser.ts'
@@ -14,7 +14,7 @@ export interface WebUi {
   /** Ends with a slash. */
   readonly url: string
   /** The URL of a path without its first slash, with the token. */
-  address(path: string, server?: HttpServer): string
+  address(path: string, server?: HttpServer, grant?: Grant): string
   /** A new tab, at the path. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>
   /** A further HTTP server, as one with `open: 'read'`. The caller disposes of it. */
@@ -47,8 +47,8 @@ export function useWebUi(peers = 1, options: Omit<PeerOptions, 'dataDirectory'> 
     })
   }
 
-  function address(path: string, { url } = first): string {
-    return `${url}${path}${path.includes('?') ? '&' : '?'}token=${accessToken(cluster.peers[0]!.meshKey())}`
+  function address(path: string, { url } = first, grant?: Grant): string {
+    return `${url}${path}${path.includes('?') ? '&' : '?'}token=${accessToken(cluster.peers[0]!.meshKey(), grant)}`
   }
 
   return {

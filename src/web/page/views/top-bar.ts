@@ -4,7 +4,6 @@ import { setPreference, preference, type Preference } from '../data/preferences.
 import { shortName } from '../model/format.ts'
 import { el, type Child } from '../parts/el.ts'
 import { sign } from '../parts/frames.ts'
-import { hasToken } from './view-props.ts'
 
 /** The first part of an address → the name of its view. */
 export const VIEW_NAMES = new Map([
@@ -15,7 +14,7 @@ export const VIEW_NAMES = new Map([
   ['how', 'How it works'],
 ])
 
-const READ_ONLY = 'Changes and SQL need the access token. “shoal open” opens the web UI with it.'
+const READ_ONLY = 'Changes need the full access token. “shoal open” opens the web UI with it.'
 
 const THEMES = [
   ['', '◐'],
@@ -42,7 +41,9 @@ export function TopBar({ view, live }: { view: string; live: LiveState }): Child
     el('nav', { 'aria-label': 'Views' }, links),
     el(
       'div.side.far',
-      mesh !== undefined && !hasToken(live) && el('span.pill.warn', { title: READ_ONLY }, 'read-only'),
+      mesh !== undefined &&
+        live.others.scope !== 'full' &&
+        el('span.pill.warn', { title: READ_ONLY }, 'read-only'),
       el(
         'button',
         { 'aria-pressed': explain !== '', onClick: () => setExplain(explain === '' ? 'on' : '') },

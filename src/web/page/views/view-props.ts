@@ -25,5 +25,5 @@ export function hasToken({ others }: LiveState): boolean {
 
 /** Whether to offer controls that change the mesh. The peer still authorizes each request. */
 export function mayChange(live: LiveState): boolean {
-  return hasToken(live) && live.link === 'open' && live.mesh?.leader !== undefined
+  return live.others.scope === 'full' && live.link === 'open' && live.mesh?.leader !== undefined
 }

@@ -2,8 +2,8 @@ import { request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { HTTP_SERVER } from '../../../../src/web/config.ts'
-import { loginTicket, accessToken } from '../../../../src/web/access-token.ts'
+import { HTTP_SERVER, SQL_API } from '../../../../src/web/config.ts'
+import { loginTicket, accessToken, type Grant } from '../../../../src/web/access-token.ts'
 import {
   allRoutes,
   startHttpServer,
@@ -12,6 +12,7 @@ import {
 } from '../../../../src/web/http-server.ts'
 import { QueryPool } from '../../../../src/web/sql/query-pool.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
+import { isFull } from '../../../support/test-mode.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
@@ -147,6 +148,100 @@ test('every route that is not a read needs the token and passes the Origin check
       statuses.push((await ask(path.replaceAll(/\*|:\w+/g, 'x'), sent, method, open.port)).status)
     expect(statuses, `${method} ${path}`).toEqual([401, 403, 403, 403])
   }
+})
+
+/** Every route that the full token is not needed for. All others must refuse a scoped token. */
+const OPEN_ROUTES = ['GET /healthz', 'GET /readyz']
+const METRICS_ROUTES = [...OPEN_ROUTES, 'GET /metrics']
+const READ_ROUTES = [
+  ...METRICS_ROUTES,
+  ...['/', '/jobs', '/jobs/*', '/files', '/files/*', '/sql', '/how', '/how/*', '/page/*'].map(
+    path => `GET ${path}`,
+  ),
+  ...['mesh', 'history', 'placement', 'jobs', 'jobs/*', 'cached', 'live'].map(path => `GET /api/v1/${path}`),
+  ...['files', 'files/locate', 'files/head', 'trash'].map(path => `GET /api/v1/${path}`),
+  ...['sql', 'tables', 'files/preview'].map(path => `POST /api/v1/${path}`),
+  'GET /webhdfs/v1',
+  'GET /webhdfs/v1/*',
+]
+
+test('each scope opens exactly its routes, as a token and as a cookie', async () => {
+  // The queries that are let in get status 429, and start no process.
+  lower(SQL_API, { runningMax: 0, waitingMax: 0 })
+  await using queries = new QueryPool()
+  await using open = await openAnother({ open: 'read' })
+  const parts = { ticket: () => '', queries, addresses: () => [], meshKey: () => KEY, log: silentLogger }
+  const routes = allRoutes({ mesh: mesh.peers[0]!.mesh, ...parts })
+  const opened = async (headers: Record<string, string>, { url } = server): Promise<string[]> => {
+    const names = []
+    for (const { method, path } of routes) {
+      const { status, body } = await fetch(new URL(path.replaceAll(/\*|:\w+/g, 'x'), url), {
+        method,
+        headers,
+      })
+      await body?.cancel()
+      if (status !== 401 && status !== 403) names.push(`${method} ${path}`)
+    }
+    return names.sort()
+  }
+  const expiresMs = Date.now() + 3_600_000
+  const cases: [Grant, string[]][] = [
+    [{ scope: 'full' }, routes.map(({ method, path }) => `${method} ${path}`)],
+    [{ scope: 'read' }, READ_ROUTES],
+    [{ scope: 'metrics', expiresMs }, METRICS_ROUTES],
+    [{ scope: 'read', expiresMs: 1 }, OPEN_ROUTES],
+  ]
+  const [name] = (await logIn(TOKEN))!.split('=')
+  for (const [grant, expected] of cases) {
+    const token = accessToken(KEY, grant)
+    expect(await opened({ authorization: `Bearer ${token}` }), token).toEqual(expected.toSorted())
+    if (isFull)
+      expect(await opened({ cookie: `${name}=${token}`, 'x-shoal': '1' }), token).toEqual(expected.toSorted())
+  }
+  expect(await opened({}, open)).toEqual(READ_ROUTES.filter(route => route.startsWith('GET')).sort())
+})
+
+/** @returns the cookie that a browser gets for a token or ticket */
+async function logIn(token: string): Promise<string | undefined> {
+  const { headers } = await ask(`/?token=${token}`, { accept: 'text/html' })
+  return headers['set-cookie']?.[0]?.split(';')[0]
+}
+
+test('the scope and expiry of a token cannot be edited, and an expired one says so', async () => {
+  const expired = accessToken(KEY, { scope: 'read', expiresMs: 1_000 })
+  expect(await ask(`/metrics?token=${expired}`)).toMatchObject({
+    status: 401,
+    text: expect.stringContaining('expired at 1970-01-01T00:00:01.000Z'),
+  })
+  const metrics = accessToken(KEY, { scope: 'metrics' })
+  const edited = [
+    expired.replace('1000', 'never'),
+    metrics.replace('metrics', 'read'),
+    metrics.replace('metrics', 'full'),
+    metrics.slice(-32),
+    accessToken(Buffer.alloc(32), { scope: 'read' }),
+  ]
+  for (const token of edited) expect((await ask(`/metrics?token=${token}`)).status, token).toBe(401)
+  expect(await logIn(metrics)).toBeUndefined()
+  expect(await logIn(expired)).toBeUndefined()
+})
+
+test("a reader's cookie and ticket keep its scope and expiry, and a new key ends its stream", async () => {
+  let key = KEY
+  await using other = await openAnother({ meshKey: () => key })
+  const token = accessToken(KEY, { scope: 'read', expiresMs: Date.now() + 3_600_000 })
+  const cookie = await logIn(token)
+  expect(cookie?.split('=')[1]).toBe(token)
+  const { body } = await fetch(`${other.url}api/v1/live?token=${token}`)
+  let heard = ''
+  for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+    heard += text
+    if (heard.includes('"scope":"read"')) key = Buffer.alloc(32, 8)
+  }
+  const ticket = /"ticket":"(.*?)"/.exec(heard)![1]!
+  expect(await logIn(ticket.replace(/^read\.\d+\./, ''))).toBeUndefined()
+  expect(await logIn(ticket)).toBe(cookie)
+  expect((await ask(`/?token=${token}`, {}, 'GET', other.port)).status).toBe(401)
 })
 
 test('the token follows a new key of the mesh', async () => {

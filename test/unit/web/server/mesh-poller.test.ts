@@ -13,7 +13,7 @@ test('a large mesh is not asked at every tick, unless a member has changed', asy
     status: vi.fn(async () => status),
     report: vi.fn(async () => ({ status, peers: [] })),
     history: vi.fn(async () => ({})),
-    placement: async () => ({}),
+    placement: async () => ({ files: [] }),
     jobs: async () => [],
   }
   const pollsAfterSomeTicks = async (): Promise<number[]> => {
