@@ -76,7 +76,7 @@ function once(work: () => void): () => void {
 
 /** Maps peer ids to names. A former member is shown by the end of its id. */
 export async function peerNames(
-  mesh: MeshOperations,
+  mesh: Pick<MeshOperations, 'status'>,
   signal: AbortSignal,
 ): Promise<(peer: string) => string> {
   const { members } = await mesh.status({ signal })

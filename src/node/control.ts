@@ -18,6 +18,7 @@ export {
   partsDirectory,
   planOf,
   resumeAdvice,
+  statusOf,
   tasksDone,
   viewJob,
 } from '../rdd/watch.ts'

@@ -10,7 +10,7 @@ export {
   type QueryTrace,
 } from './plan/query-trace.ts'
 export { detachedTerms } from './plan/schema/detached-schema.ts'
-export { groupJobs, isQueryId, planOf, tasksDone, type JobEntry } from './events/job-entries.ts'
+export { groupJobs, isQueryId, planOf, statusOf, tasksDone, type JobEntry } from './events/job-entries.ts'
 export * from './messages/cache-messages.ts'
 export * from './events/job-event.ts'
 export * from './messages/job-event-messages.ts'

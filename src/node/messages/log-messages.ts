@@ -162,6 +162,8 @@ const jobRecord = z.object({
   partsRun: z.number().optional(),
   /** Set for a run of a submitted program, which is listed like a job. */
   submitted: runDetails.optional(),
+  /** Set for a job that a submitted program has started. */
+  startedBy: z.object({ runId: z.string(), attempt: z.number() }).optional(),
 })
 
 const electionView = z.object({

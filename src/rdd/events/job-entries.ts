@@ -25,6 +25,17 @@ export function isQueryId(id: string): boolean {
   return /\/q\d+$/.test(id)
 }
 
+/** The status to show. A run of a submitted program waits while no peer has an attempt of it. */
+export function statusOf({
+  status,
+  submitted,
+}: Pick<GroupedJob, 'status'> & {
+  submitted?: { attempts: readonly { end?: object }[] } | undefined
+}): GroupedJob['status'] | 'waiting' {
+  const isWaiting = status === 'running' && submitted?.attempts.every(({ end }) => end !== undefined)
+  return isWaiting === true ? 'waiting' : status
+}
+
 /** A query takes the place of its first job. */
 export function groupJobs<Job extends GroupedJob>(jobs: readonly Job[], nowMs: number): JobEntry<Job>[] {
   return Array.from(

@@ -31,4 +31,6 @@ export const RUN_OUTPUT = {
   everyMs: 500,
   /** How long the end of an attempt waits for its last output to be stored. */
   closeMs: 30_000,
+  /** How long a reader that follows a run waits for a mesh that is unavailable. */
+  outageMs: 600_000,
 } as const

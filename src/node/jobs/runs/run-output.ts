@@ -1,5 +1,12 @@
 import { z } from 'zod'
-import { collect, hasCode, ShoalError, sleep, type AbortOptions } from '../../../base/index.ts'
+import {
+  collect,
+  hasCode,
+  ShoalError,
+  sleep,
+  type AbortOptions,
+  type ErrorCode,
+} from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/client.ts'
 import { detachedDirectory } from '../../../rdd/watch.ts'
 import { RUN_OUTPUT } from './config.ts'
@@ -35,19 +42,47 @@ export function segmentPath(jobId: string, attempt: number, number: number): str
 
 interface Source {
   files: Pick<FileClient, 'ls' | 'get'>
-  hasEnded(): Promise<boolean>
+  hasEnded: () => Promise<boolean>
 }
 
-/** Yields each piece of a run's output once, in order. */
+/** What a reader sees while peers are lost or restart. A restarted peer may not know the run yet. */
+const TRANSIENT: readonly ErrorCode[] = [
+  'CONNECTION_LOST',
+  'UNREACHABLE',
+  'CANCELLED',
+  'TIMEOUT',
+  'BUSY',
+  'NO_QUORUM',
+  'UNKNOWN_OUTCOME',
+  'BLOCK_UNAVAILABLE',
+  'JOB_UNKNOWN',
+]
+
+/** Yields each piece of a run's output once, in order. With `follow`, it outlasts the loss of peers. */
 export async function* readRunOutput(
   jobId: string,
   { files, hasEnded }: Source,
   { follow = false, signal }: RunOutputOptions,
 ): AsyncGenerator<RunOutput, void> {
   const at = { attempt: 0, number: 0, pieces: 0, sizeBytes: 0 }
-  for (;;) {
-    // Asked first, because the last output is stored before the run ends.
-    const isLast = (await hasEnded()) || !follow
+  let failingSinceMs: number | undefined
+  for (let isKnown = false; ; await sleep(RUN_OUTPUT.everyMs, { signal })) {
+    try {
+      // Asked first, because the last output is stored before the run ends.
+      const isLast = (await hasEnded()) || !follow
+      isKnown = true
+      yield* newPieces()
+      if (isLast) return
+      failingSinceMs = undefined
+    } catch (error) {
+      const isTransient =
+        TRANSIENT.some(code => hasCode(error, code)) && (isKnown || !hasCode(error, 'JOB_UNKNOWN'))
+      failingSinceMs ??= performance.now()
+      if (!follow || !isTransient || performance.now() - failingSinceMs > RUN_OUTPUT.outageMs) throw error
+    }
+  }
+
+  async function* newPieces(): AsyncGenerator<RunOutput, void> {
     for (const { attempt, number, path, sizeBytes } of await segmentsOf(jobId, files, signal)) {
       const order = attempt - at.attempt || number - at.number
       if (order < 0 || (order === 0 && sizeBytes === at.sizeBytes)) continue
@@ -59,8 +94,6 @@ export async function* readRunOutput(
       for (const [stream, text] of pieces.slice(order === 0 ? at.pieces : 0)) yield { attempt, stream, text }
       Object.assign(at, { attempt, number, pieces: pieces.length, sizeBytes: bytes.length })
     }
-    if (isLast) return
-    await sleep(RUN_OUTPUT.everyMs, { signal })
   }
 }
 

@@ -1,5 +1,6 @@
 import { fromWire, type Transport } from '../../../base/index.ts'
 import { byName } from '../../../base/units.ts'
+import { attemptOf } from '../../access/run-identity.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
 import { openRunOf } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'
@@ -45,9 +46,12 @@ export function serveRuns(transport: Transport, meshLog: MeshLog, catchUp: () =>
   }
 }
 
-/** Inserts the runs into the job list, by the time of their start. */
+/** Inserts the runs into the job list, by the time of their start, and marks their jobs. */
 export function withRuns(jobs: readonly JobListing[], runs: readonly RunRecord[]): JobListing[] {
-  const all = [...jobs]
+  const all = jobs.map(job => {
+    const startedBy = attemptOf(job.jobId)
+    return startedBy === undefined ? job : { ...job, startedBy }
+  })
   for (const { program, isScheduled, scheduledMs, attempts, ...job } of runs) {
     const peer = attempts.at(-1)?.peer ?? ''
     const run = { program: listed(program), isScheduled, scheduledMs, attempts }
@@ -57,6 +61,6 @@ export function withRuns(jobs: readonly JobListing[], runs: readonly RunRecord[]
   return all
 }
 
-function listed({ variablesKey: _, ...program }: Program): Omit<Program, 'variablesKey'> {
+function listed({ variablesKey: _key, ...program }: Program): Omit<Program, 'variablesKey'> {
   return program
 }
