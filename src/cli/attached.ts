@@ -24,7 +24,8 @@ export async function attachedToCompute<T>(
   return await withConnection(connect, 'shoal run', settings, work)
 }
 
-async function withConnection<M extends AsyncDisposable, T>(
+/** As `attached`, with any function that connects. */
+export async function withConnection<M extends AsyncDisposable, T>(
   open: (options: ControlConnectOptions) => Promise<M>,
   name: string,
   settings: Settings,

@@ -24,6 +24,7 @@ import { openCommand, tokenCommand } from './commands/open.ts'
 import { peerCommand } from './commands/peer.ts'
 import { replCommand, runCommand } from './commands/run.ts'
 import { sqlCommand } from './commands/sql.ts'
+import { submitCommand } from './commands/submit.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
 import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
@@ -37,6 +38,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   quietOnExperiments()
   let settings: Partial<Settings> = {}
   let isJob = false
+  let hasThrown = false
   const fail = (error: unknown): void => {
     process.exit(reportError(error, { ...settings, isJob }))
   }
@@ -50,9 +52,10 @@ export async function main(argv: readonly string[]): Promise<void> {
   } catch (error) {
     process.exitCode =
       error instanceof CommanderError ? usageExit(error) : reportError(error, { ...settings, isJob })
+    hasThrown = true
   }
-  // A job's module may still have asynchronous work pending.
-  if (!isJob) setTimeout(exitWhenRead, LINGER_MS).unref()
+  // A job's module may still have asynchronous work pending. If it has thrown, a pool or a timer must not keep it alive.
+  if (!isJob || hasThrown) setTimeout(exitWhenRead, LINGER_MS).unref()
 }
 
 /** Exits once stdout has drained, which a pager can delay. */
@@ -93,7 +96,7 @@ export function program(): Command {
       peerCommand(),
     ],
     'Files and queries:': [fsCommand(), sqlCommand(), replCommand(), notebookCommand()],
-    'Jobs:': [runCommand(), jobsCommand(), jobCommand(), cancelCommand()],
+    'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand()],
     'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
     'Administer:': [
       drainCommand(),

@@ -30,6 +30,7 @@ export { captureFunction, captureJob, mergeModules, type JobModules } from './mo
 export { registerColumnMap, type ColumnOf } from './program/cell-columns.ts'
 export { recordCellImport } from './program/scope-index.ts'
 export { markEntry, registerCell } from './program/own-modules.ts'
+export { programFiles, type ProgramFiles } from './program/program-files.ts'
 export { preloadPackages } from './deserialize/preload.ts'
 export { THIS_THREAD, type WorkerModules } from './worker-modules.ts'
 

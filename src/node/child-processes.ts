@@ -1,9 +1,14 @@
 import { writeFileSync } from 'node:fs'
+import { Worker } from 'node:worker_threads'
+import { moduleBeside } from '../base/process/module-url.ts'
 
-/** Set-up shared by a peer's child processes: workers and query planners. */
+/** Set-up shared by a peer's child processes: workers, query planners and submitted programs. */
 
 /** A Node flag that halves a child's module loading time. */
 export const QUICK_IMPORTS_FLAG = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
+
+/** The pipe of the watch thread. The peer holds it open, and the thread writes to it when the process has too much memory. */
+export const WATCH_DESCRIPTOR = 4
 
 const OOM_SCORE = '800'
 
@@ -24,5 +29,21 @@ export function raiseOomScore(): void {
     if (process.platform === 'linux') writeFileSync('/proc/self/oom_score_adj', OOM_SCORE)
   } catch {
     // Some containers forbid this. The kernel then chooses by size.
+  }
+}
+
+/** Has a thread kill this process group when its peer is gone, or when this process exceeds the resident memory. */
+export function watchThisProcess(limitBytes: number): void {
+  raiseOomScore()
+  new Worker(moduleBeside(import.meta.url, 'watch-thread'), { workerData: limitBytes, execArgv: [] }).unref()
+}
+
+/** Kills a process that was spawned as detached, with its subprocesses. */
+export function killGroup(pid: number | undefined): void {
+  if (pid === undefined) return
+  try {
+    process.kill(process.platform === 'win32' ? pid : -pid, 'SIGKILL')
+  } catch {
+    // It is gone already.
   }
 }

@@ -1,5 +1,5 @@
 /** The entry point for requesters: datasets, plans and messages, without the scheduler or the task runner. */
-export { markEntry } from '../closure/index.ts'
+export { markEntry, programFiles, type ProgramFiles } from '../closure/index.ts'
 export { decodeRows, encodeRows } from '../rows/index.ts'
 export { findPackage } from '../closure/index.ts'
 export * from './config.ts'
@@ -59,3 +59,4 @@ export type { Pair } from './dataset/dataset.ts'
 export type { Stats } from '../rows/values/stat-counter.ts'
 export * from './plan/storage-level.ts'
 export * from './watch.ts'
+export { packageNeeds, runtimeEnv } from './plan/schema/plan-schema.ts'

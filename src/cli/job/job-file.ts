@@ -58,6 +58,11 @@ async function registerTsx({ root, tsconfig }: ProjectTsx): Promise<void> {
  * @throws LOCAL_FILE if it is missing, SYNTAX_ERROR with file and line, or the module's own error
  */
 export async function importJob(file: string): Promise<{ default?: unknown }> {
+  return await withJobLoader(file, path => import(pathToFileURL(path).href))
+}
+
+/** Installs the loader hooks for a job file, calls `load` with its path, and explains the errors of loading. */
+export async function withJobLoader<T>(file: string, load: (path: string) => Promise<T>): Promise<T> {
   const path = resolve(file)
   await stat(path).then(
     found => {
@@ -71,7 +76,7 @@ export async function importJob(file: string): Promise<{ default?: unknown }> {
   hookUserModules(LIBRARY)
   markEntry(path)
   try {
-    return (await import(pathToFileURL(path).href)) as { default?: unknown }
+    return await load(path)
   } catch (error) {
     const advice = tsx === undefined && needsTsx(error, path) ? `\n${TSX_ADVICE}` : ''
     throw asSyntaxError(error, advice) ?? asMissingImport(error, advice) ?? error

@@ -1,20 +1,10 @@
-import { statSync } from 'node:fs'
-import { basename, dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
 import { dependenciesOf } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
+import { namedFiles, sizeOf } from '../program/named-files.ts'
 import type { PackageDependency } from '../package-dependency.ts'
-
-/**
- * A module may name a data set that only the program reads. Larger files are sent only if `runtimeEnv.files` lists
- * them.
- */
-const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
-
-/** Files of environment variables hold secrets. */
-const ENVIRONMENT_FILE = /(^|\.)env(\.|$)/
 
 export interface Shipment {
   module: ShippedModule
@@ -29,7 +19,6 @@ export function shipmentOf(module: OwnModule): Shipment {
   invariant(format !== 'cell', 'workers run no cell')
   const targets = new Map<string, ShippedTarget>()
   const files: string[] = []
-  const warnings: string[] = []
   for (const { specifier } of syntax.dependencies) {
     const target = module.target(specifier)
     if (target?.kind === 'own') targets.set(specifier, { kind: 'own', url: target.module.url })
@@ -40,32 +29,15 @@ export function shipmentOf(module: OwnModule): Shipment {
       files.push(target.file)
     }
   }
-  for (const file of syntax.files.map(path => resolve(dirname(module.file), path))) {
-    const bytes = ENVIRONMENT_FILE.test(basename(file)) ? undefined : sizeOf(file)
-    if (bytes === undefined) continue
-    if (bytes <= DATA_FILE_BYTES_MAX) files.push(file)
-    else
-      warnings.push(
-        `${basename(module.file)} names ${file}, which has more than ${DATA_FILE_BYTES_MAX} bytes; if tasks read it, name it in runtimeEnv.files`,
-      )
-  }
+  const named = namedFiles(module)
   const packages = [...targets.values()].flatMap(target =>
     target.kind === 'package' ? dependenciesOf(target.name) : [],
   )
   return {
     module: { url, format, text: withAccessors(module), targets: [...targets] },
     packages,
-    files,
-    warnings,
-  }
-}
-
-function sizeOf(file: string): number | undefined {
-  try {
-    const stats = statSync(file)
-    return stats.isFile() ? stats.size : undefined
-  } catch {
-    return undefined
+    files: [...files, ...named.files],
+    warnings: named.warnings,
   }
 }
 

@@ -32,6 +32,8 @@ export interface Dependency {
   isStatic: boolean
   /** It is loaded for its effect alone. */
   isBare: boolean
+  /** It is loaded inside a `try`, or its promise is caught, so the module may do without it. */
+  isOptional: boolean
 }
 
 type Statement = Program['body'][number]
@@ -62,6 +64,8 @@ export class ModuleSyntax {
   /** The offset at which a statement can be added to the top level. */
   readonly end: number
   readonly #exportRanges: Range[] = []
+  /** How many `try` statements and `.catch` calls surround the node that `#loads` visits. */
+  #guards = 0
 
   /** A text that cannot be parsed counts as empty. */
   constructor(text: string) {
@@ -221,11 +225,16 @@ export class ModuleSyntax {
         (node.type === 'ImportDeclaration' && node.specifiers.length === 0) ||
         parent?.type === 'ExpressionStatement' ||
         (variable.startsWith('__vi') && !used.has(variable))
-      this.dependencies.push({ specifier, isRequired, isStatic, isBare })
+      this.dependencies.push({ specifier, isRequired, isStatic, isBare, isOptional: this.#guards > 0 })
     }
     const holder = node.type === 'AwaitExpression' ? parent : node
+    const guards = Number(
+      node.type === 'TryStatement' || (node.type === 'MemberExpression' && memberName(node) === 'catch'),
+    )
+    this.#guards += guards
     for (const child of childrenOf(node))
       this.#loads(child, holder, isStatic && !node.type.includes('Function'), used)
+    this.#guards -= guards
   }
 }
 

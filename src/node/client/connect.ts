@@ -49,7 +49,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
 }
 
 /** `SHOAL_ENV_VARS=A,B` names variables for the REPL, notebooks and `shoal run`, which call `connect()` for the user. */
-function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): RuntimeEnvOptions {
+export function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): RuntimeEnvOptions {
   const checked = checkedRuntimeEnv(runtimeEnv)
   const envVars = { ...checked.envVars }
   for (const name of process.env['SHOAL_ENV_VARS']?.match(/[^\s,]+/g) ?? []) {

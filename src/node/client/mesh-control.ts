@@ -43,13 +43,8 @@ import {
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
 import { isRunId, newRunId } from '../access/run-identity.ts'
 import { readRunOutput, type RunOutput, type RunOutputOptions } from '../jobs/runs/run-output.ts'
-import {
-  changeRuns,
-  listSchedules,
-  RUN_LIMITS,
-  unknownSchedule,
-  type Schedule,
-} from '../messages/run-messages.ts'
+import { changeRuns, listSchedules, unknownSchedule, type Schedule } from '../messages/run-messages.ts'
+import { RUN_LIMITS } from '../run-config.ts'
 import { connectivityOf, type Connectivity } from '../status/connectivity.ts'
 
 /** The timeout of admin requests. It exceeds the time that the peer waits for a leader. */

@@ -26,13 +26,14 @@ import { copiesDirectoryIn, expireCopies } from '../../sql/index.ts'
 
 /** Runs tasks for the current leader, stores their outputs and serves them. This class wires the parts together. */
 export class Executor {
+  /** Shared with the submitted programs that run on this peer. */
+  readonly bundles: BundleCache
   readonly #ports: ExecutorPorts
   readonly #options: ExecutorOptions
   readonly #store: OutputStore
   readonly #cached: CacheManager
   readonly #shuffles: ShuffleExchange
   readonly #broadcasts: Broadcasts
-  readonly #bundles: BundleCache
   readonly #outcomes: OutcomeHandler
   readonly #pool: WorkerPool
   readonly #attempts: TaskAttempts
@@ -48,7 +49,7 @@ export class Executor {
     const { signal } = this.#closing
     const peer = { id: self, name }
     const packages = new Packages(options.packages)
-    const bundles = (this.#bundles = new BundleCache({
+    const bundles = (this.bundles = new BundleCache({
       directory: join(options.dataDirectory, 'packages'),
       diskBytes: options.packagesDiskBytes,
       diskReserveBytes: options.diskReserveBytes,
@@ -169,7 +170,7 @@ export class Executor {
   async start(): Promise<void> {
     await this.#store.open()
     await this.#cached.start()
-    await this.#bundles.open()
+    await this.bundles.open()
     expireCopies(copiesDirectoryIn(this.#cached.files.directory), this.#closing.signal)
     setTimeout(() => this.#pool.warmUp(), EXECUTOR.warmUpAfterMs).unref()
     this.#broadcasts.start()
@@ -237,7 +238,7 @@ export class Executor {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'executor' }))
     await this.#pool.close()
     await this.#broadcasts.close()
-    await this.#bundles.close()
+    await this.bundles.close()
     await this.#store.close()
   }
 }

@@ -1,5 +1,6 @@
 import {
   asBlockId,
+  asPeerId,
   collect,
   systemClock,
   toWire,
@@ -25,6 +26,7 @@ import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
 import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
+import { newRunId } from '../access/run-identity.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 
 export interface LeaderRoleParts {
@@ -111,7 +113,10 @@ export class LeaderRole {
             .flatMap(({ jobId, status, detached }) =>
               status === 'running' && detached === undefined ? [jobId] : [],
             ),
-        detached: detachedPorts(meshLog, files, log.child({ part: 'detached' })),
+        detached: {
+          ...detachedPorts(meshLog, files, log.child({ part: 'detached' })),
+          runs: runPorts(this.#parts),
+        },
         deliver,
         answers,
         events: this.#replicatedEvents(term),
@@ -222,5 +227,29 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
     },
     epochMs: () => Date.now(),
     log,
+  }
+}
+
+/** Connects that driver with the runs and schedules in the log. */
+function runPorts({ meshLog, members, transport }: LeaderRoleParts): NonNullable<DetachedPorts['runs']> {
+  const { state } = meshLog
+  // The leader has enough to do, and its loss should not also restart programs.
+  const leaderLast = (a: PeerId, b: PeerId): number =>
+    Number(a === transport.self) - Number(b === transport.self)
+  return {
+    view: () => ({
+      nowMs: Date.now(),
+      runs: state.runs.list(),
+      schedules: state.runs.schedules(),
+      jobs: state.jobs.list().flatMap(({ jobId, status }) => (status === 'running' ? [jobId] : [])),
+      candidates: () =>
+        members
+          .executors()
+          .filter(peer => state.members.member(peer)?.draining !== true)
+          .sort(leaderLast),
+      isUp: peer => state.members.member(asPeerId(peer))?.state === 'up',
+      newRunId,
+    }),
+    propose: (command, options) => meshLog.proposeRuns(command, options),
   }
 }

@@ -1,32 +1,9 @@
 import { z } from 'zod'
 import { message, ShoalError } from '../../base/index.ts'
 import { RUN_ID } from '../access/run-identity.ts'
+import { RUN_LIMITS } from '../run-config.ts'
 
 /** Submitted programs, their runs and their schedules: the records in the log, and the requests of clients. */
-
-/** These decide the outcome of log entries, so a change needs a new version of the mesh. */
-export const RUN_LIMITS = {
-  /** Runs on one peer at a time. Others wait. */
-  perPeerMax: 4,
-  /** Runs that wait or run. More are refused. */
-  openMax: 500,
-  /** Ended runs that the mesh remembers, with their output. */
-  historyMax: 200,
-  /** Restarts of a run whose peer was lost. */
-  restartsMax: 10,
-  /** The largest `--retries`. */
-  retriesMax: 10,
-  /** The pause before the first retry. It doubles for each further one. */
-  retryMs: 5_000,
-  /** The longest pause before a retry. */
-  retryMaxMs: 300_000,
-  /** Schedules in a mesh. */
-  schedulesMax: 200,
-  /** Characters of a name, a file name or a cron expression. */
-  nameMax: 128,
-  /** Characters of the reason why an attempt ended. */
-  reasonMax: 500,
-} as const
 
 export const runId = z.string().regex(RUN_ID)
 export const runName = z.string().min(1).max(RUN_LIMITS.nameMax)

@@ -25,6 +25,10 @@ export interface BundleNeeds {
   /** Names of packages, by their real paths. */
   imported: ReadonlyMap<string, string>
   files: ReadonlySet<string>
+  /** Symbolic links among the files of a submitted program. */
+  links?: ReadonlyMap<string, string>
+  /** The bundle has a working directory even if no files are named. */
+  needsCwd?: boolean
 }
 
 /**
@@ -66,9 +70,10 @@ export class BundleBuilder {
     const manifest: Manifest = {
       version: 1,
       ...installed,
+      links: [...new Map([...installed.links, ...(needs.links ?? [])])],
       archives: packages.map(source => this.#archiveOf(source)),
       files: files.map(source => ({ ...this.#archiveOf(source), addons: [] })),
-      ...(patterns.length > 0 && { cwd }),
+      ...((patterns.length > 0 || needs.needsCwd === true) && { cwd }),
     }
     const bytes = Buffer.from(JSON.stringify(manifest))
     if (bytes.length > BUNDLES.manifestBytesMax)

@@ -68,10 +68,7 @@ export class BundleCache {
     needs: readonly PackageDependency[],
     signal: AbortSignal,
   ): Promise<UnpackedBundle> {
-    const manifest = await raceAbort(this.#manifestOf(bundle), signal)
-    const { fitted, archives } = this.#fit(manifest, needs)
-    const key = JSON.stringify([bundle.hash, ...fitted.ownCopies])
-    await this.#hold(key, archives, signal)
+    const { key, manifest, fitted } = await this.#held(bundle, needs, signal)
     // Unpacking continues if the job ends, so that the next job can use the bundle.
     const unpacked = this.#disk.unpacked(key, manifest, fitted)
     const release = (): void => this.#ledger.release(key)
@@ -80,6 +77,39 @@ export class BundleCache {
       release,
     )
     return await raceAbort(unpacked, signal)
+  }
+
+  /** As `acquire`, but in a folder of its own, which the caller may write to. Disposal removes it. */
+  async acquireCopy(
+    bundle: Bundle,
+    needs: readonly PackageDependency[],
+    signal: AbortSignal,
+  ): Promise<UnpackedBundle & Disposable> {
+    const { key, manifest, fitted } = await this.#held(bundle, needs, signal)
+    const copying = this.#disk.copy(manifest, fitted)
+    const release = (): void =>
+      void copying
+        .then(copy => copy[Symbol.dispose]())
+        .catch(() => undefined)
+        .finally(() => this.#ledger.release(key))
+    try {
+      return { ...(await raceAbort(copying, signal)), [Symbol.dispose]: release }
+    } catch (error) {
+      release()
+      throw error
+    }
+  }
+
+  async #held(
+    bundle: Bundle,
+    needs: readonly PackageDependency[],
+    signal: AbortSignal,
+  ): Promise<{ key: string; manifest: Manifest; fitted: FittedBundle }> {
+    const manifest = await raceAbort(this.#manifestOf(bundle), signal)
+    const { fitted, archives } = this.#fit(manifest, needs)
+    const key = JSON.stringify([bundle.hash, ...fitted.ownCopies])
+    await this.#hold(key, archives, signal)
+    return { key, manifest, fitted }
   }
 
   #manifestOf(bundle: Bundle): Promise<Manifest> {

@@ -36,7 +36,7 @@ export interface BundleDiskOptions {
   signal: AbortSignal
 }
 
-/** Matches the names from `#newPath`. Others are never removed, as the directory may also be that of `--packages`. */
+/** Matches the names from `#newPath` and `copy`. Others are never removed, as the directory may also be that of `--packages`. */
 const OWN_NAME = /^[0-9a-f]{12}$/
 
 /**
@@ -49,6 +49,8 @@ export class BundleDisk {
   /** Folders, by hash. */
   readonly #archives = new Map<string, Promise<string>>()
   readonly #bundles = new Map<string, Promise<UnpackedBundle & { folder: string }>>()
+  /** By the number in their folder's name. */
+  readonly #copies = new Map<number, Promise<unknown>>()
   /** Resolves when all evicted directories have been deleted. */
   #removed: Promise<void> = Promise.resolve()
 
@@ -65,7 +67,7 @@ export class BundleDisk {
 
   /** After the signal has aborted: resolves when nothing writes to the disk any more. */
   async close(): Promise<void> {
-    await Promise.allSettled([...this.#bundles.values(), this.#removed])
+    await Promise.allSettled([...this.#bundles.values(), ...this.#copies.values(), this.#removed])
   }
 
   evict({ bundles, archives }: Eviction): void {
@@ -80,13 +82,34 @@ export class BundleDisk {
 
   /** Fetches and unpacks what is missing. The caller holds the key in the ledger until this has settled. */
   async unpacked(key: string, manifest: Manifest, fitted: FittedBundle): Promise<UnpackedBundle> {
-    const { root, cwd } = await memoized(this.#bundles, key, () => this.#prepare(manifest, fitted))
+    const { root, cwd } = await memoized(this.#bundles, key, () =>
+      this.#prepare(manifest, fitted, this.#newPath()),
+    )
     return { root, ...(cwd !== undefined && { cwd }) }
+  }
+
+  /**
+   * As `unpacked`, in a folder that is removed on disposal. Copies reuse a few paths, because the programs that run in them
+   * cache compiled code and manifests by path.
+   */
+  async copy(manifest: Manifest, fitted: FittedBundle): Promise<UnpackedBundle & Disposable> {
+    let slot = 0
+    while (this.#copies.has(slot)) slot += 1
+    const folder = join(this.#directory, String(slot).padStart(12, '0'))
+    const copying = this.#prepare(manifest, fitted, folder)
+    this.#copies.set(slot, copying)
+    const dispose = (): void => {
+      this.#remove([Promise.resolve(folder)])
+      this.#copies.delete(slot)
+    }
+    copying.catch(dispose)
+    return { ...(await copying), [Symbol.dispose]: dispose }
   }
 
   async #prepare(
     { cwd, shoal }: Manifest,
     { archives, links, ownCopies }: FittedBundle,
+    folder: string,
   ): Promise<UnpackedBundle & { folder: string }> {
     const bytes = archives.reduce((sum, { diskBytes }) => sum + diskBytes, 0)
     const timeoutMs = BUNDLE_CACHE.unpackTimeoutMs + Math.ceil(bytes / BUNDLE_CACHE.bytesPerMsMin)
@@ -96,7 +119,6 @@ export class BundleDisk {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
     await this.#requireSpace(archives)
     const unpacked = await this.#fetchAll(archives, thread, signal)
-    const folder = this.#newPath()
     // Packages outside the bundle resolve to the peer's own, through these links above the root.
     const own = nodeModulesFrom(this.#options.packagesDirectory)
     const top = 'r/'.repeat(own.length)

@@ -60,14 +60,19 @@ export class BundleUploader {
     this.#last = { ...needs, bundle, renewAtMs: Date.now() + BUNDLES.renewAfterMs }
     return bundle
   }
+}
 
-  /** The same bundle for a detached job. The leader keeps its archives for as long as the job's directory exists. */
-  async pin({ hash, path: from }: Bundle, directory: string, { signal }: AbortOptions): Promise<Bundle> {
-    const path = `${directory}/${BUNDLES.pinName}`
-    await withFailover(() => this.#fs.cp(from, path, { parents: true, overwrite: true, signal }), {
-      signal,
-      alsoRetryOn: 'UNKNOWN_OUTCOME',
-    })
-    return { hash, path }
-  }
+/** The same bundle for a detached job or a submitted program. The leader keeps its archives while that directory exists. */
+export async function pinBundle(
+  fs: FileSystem,
+  { hash, path: from }: Bundle,
+  directory: string,
+  { signal }: AbortOptions,
+): Promise<Bundle> {
+  const path = `${directory}/${BUNDLES.pinName}`
+  await withFailover(() => fs.cp(from, path, { parents: true, overwrite: true, signal }), {
+    signal,
+    alsoRetryOn: 'UNKNOWN_OUTCOME',
+  })
+  return { hash, path }
 }

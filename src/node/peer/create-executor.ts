@@ -1,10 +1,13 @@
+import { resolve } from 'node:path'
 import { asBlockId, asPeerId, hasLabels } from '../../base/index.ts'
 import { type FileService, BLOCK_STORE_DEFAULTS } from '../../dht/index.ts'
+import { isLoopback, MESH_KEY_FILE } from '../../net/client.ts'
 import { PEER } from '../config.ts'
 import { replicaTargets } from '../executor/cache/replica-targets.ts'
 import { isOnOtherHost } from '../peer-location.ts'
 import { Executor } from '../executor/executor.ts'
 import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
+import { ProgramHost, type ProgramHostParts } from '../jobs/runs/program-host.ts'
 import type { MembersView } from '../status/members-view.ts'
 import { defaultTaskIsolation, defaultWorkers, thisMachine } from '../machine.ts'
 import { memoryBudget, type MemoryBudget } from './memory-budget.ts'
@@ -72,4 +75,27 @@ export function createExecutor(
       diskReserveBytes: options.diskReserveBytes ?? BLOCK_STORE_DEFAULTS.diskReserveBytes,
     },
   )
+}
+
+/** Creates the executor's counterpart for submitted programs. They have processes of their own, and take no worker. */
+export function createProgramHost(
+  { directory, base: { transport, meshId }, meshLog, log }: PeerCore,
+  files: ProgramHostParts['files'],
+  bundles: ProgramHostParts['bundles'],
+): ProgramHost {
+  const keyFile = resolve(directory.path, MESH_KEY_FILE)
+  const location = (): { address: string; keyFile: string } => {
+    const addresses = transport.listening()
+    return { address: addresses.find(isLoopback) ?? addresses[0] ?? '', keyFile }
+  }
+  const { self } = transport
+  return new ProgramHost({
+    self,
+    meshId,
+    meshLog,
+    files,
+    bundles,
+    location,
+    log: log.child({ part: 'runs' }),
+  })
 }

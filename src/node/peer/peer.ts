@@ -22,6 +22,7 @@ import { filePorts } from './file-ports.ts'
 import { serveDetachedStatus } from '../jobs/detached/detached-service.ts'
 import { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobService } from '../jobs/leader/job-service.ts'
+import type { ProgramHost } from '../jobs/runs/program-host.ts'
 import { LeaderRole } from '../leader/leader-role.ts'
 import { missesLeader } from '../messages/report-messages.ts'
 import { DirectoryGuard } from '../disk/directory-guard.ts'
@@ -42,7 +43,7 @@ import { releaseSlotsOnStoreFailure } from '../log/store-failure.ts'
 import { openPeerCore, type PeerCore } from './peer-core.ts'
 import { PeerMembership } from './peer-membership.ts'
 import { peerAccess, type PeerAccess } from './peer-access.ts'
-import { createExecutor, executorCapacity, type PeerCapacity } from './create-executor.ts'
+import { createExecutor, createProgramHost, executorCapacity, type PeerCapacity } from './create-executor.ts'
 import { reporterParts } from './reporter-parts.ts'
 import { checkUpgrade } from './upgrade-check.ts'
 import { serveJobEvents } from '../jobs/events/event-service.ts'
@@ -104,6 +105,7 @@ class RunningPeer implements Peer {
   readonly #executor: Executor
   readonly #capacity: PeerCapacity
   readonly #jobs: JobService
+  readonly #programs: ProgramHost
   readonly #relay: Relay
   readonly #plannedStop: PlannedStop
   readonly #role: LeaderRole
@@ -151,6 +153,7 @@ class RunningPeer implements Peer {
       transport,
       notLeader: () => this.#leaderHint(),
       meshVersion: () => meshLog.state.version.number,
+      fence: jobId => meshLog.state.runs.fence(jobId),
     })
     const answers = new DeferredReplies()
     this.#capacity = executorCapacity(options)
@@ -193,6 +196,7 @@ class RunningPeer implements Peer {
     this.#access = peerAccess(core)
     this.mesh = new Mesh(this.#access, log)
     METERS.set(this.mesh, new PeerMeter({ transport, meshLog, executor: this.#executor, events, directory }))
+    this.#programs = createProgramHost(core, this.mesh.fs, this.#executor.bundles)
     this.#bundles = new BundleSweeper({ files: this.mesh.fs, running: () => this.#jobs.bundlePaths(), log })
     this.#sessions = new SessionSweeper({
       files: this.mesh.fs,
@@ -266,6 +270,7 @@ class RunningPeer implements Peer {
     this.#membership.startAnnouncing()
     this.#drainMonitor.onMembers()
     this.#bundles.start()
+    this.#programs.start()
     this.#transport.handlersComplete()
     void this.#membership.join(refusal => this.#failure.resolve(refusal))
   }
@@ -313,6 +318,7 @@ class RunningPeer implements Peer {
 
   /** Clients go first, because a peer that has left no longer receives the log. */
   async #leaveMesh(): Promise<void> {
+    await this.#programs.stop()
     await this.#plannedStop.releaseClients()
     await this.#membership.leave()
   }
@@ -321,6 +327,7 @@ class RunningPeer implements Peer {
     if (this.#closing.signal.aborted) return
     this.#meshLog.log.retire()
     await Promise.all([
+      this.#programs.stop(),
       this.#plannedStop.releaseClients(),
       this.#meshLog.log.transferLeadership({ timeoutMs: 1_000 }),
     ])
@@ -343,6 +350,7 @@ class RunningPeer implements Peer {
     this.#reporter?.[Symbol.dispose]()
     this.#sessions.stop()
     this.#bundles.stop()
+    await this.#programs.stop()
     await this.#membership.stopDiscovery()
     await this.mesh.closeJobs()
     this.#role.resign()

@@ -10,6 +10,7 @@ import {
   acceptResult,
   accumulatorUpdates,
   cancelJob,
+  checkProgram,
   closeJob,
   dropBroadcast,
   detachJob,
@@ -54,6 +55,7 @@ const TO_LEADER = table(
   detachJob,
   resumeJob,
   takeResult,
+  checkProgram,
   meshVersion,
 )
 const TO_PEER = table(

@@ -66,3 +66,11 @@ export const detachedStatus = message({
     run: count.exactOptional(),
   }),
 })
+
+/** Asks whether all peers can use the packages of a program that is about to be submitted. */
+export const checkProgram = message({
+  name: 'rdd.program.check',
+  from: 'everyone',
+  request: z.object({ packages: packageNeeds, bundle }),
+  reply: nothing,
+})

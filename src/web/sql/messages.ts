@@ -30,6 +30,3 @@ export type FromQueryProcess =
   | { type: 'warning'; text: string }
   /** The last message of a query. `isSpent`: the process must not be reused. */
   | { type: 'end'; error: WireError | undefined; isSpent: boolean }
-
-/** The pipe of the watch thread. The peer holds it open, and the thread writes to it when the process has too much memory. */
-export const WATCH_DESCRIPTOR = 4

@@ -1,14 +1,6 @@
 import { flushCompileCache } from 'node:module'
-import { Worker } from 'node:worker_threads'
-import {
-  moduleBeside,
-  raceAbort,
-  ShoalError,
-  toWire,
-  withDeadline,
-  type WireError,
-} from '../../base/index.ts'
-import { raiseOomScore } from '../../node/child-processes.ts'
+import { raceAbort, ShoalError, toWire, withDeadline, type WireError } from '../../base/index.ts'
+import { watchThisProcess } from '../../node/child-processes.ts'
 import { attach, previewOf, type Mesh } from '../../node/index.ts'
 import { shortened, shortenedText } from '../../node/shorten-error.ts'
 import { SQL_API } from '../config.ts'
@@ -133,11 +125,7 @@ function send(message: FromQueryProcess): void {
   process.send?.(message)
 }
 
-raiseOomScore()
-new Worker(moduleBeside(import.meta.url, 'watch-thread'), {
-  workerData: process.argv[2],
-  execArgv: [],
-}).unref()
+watchThisProcess(Number(process.argv[2]))
 
 let current: QueryRun | undefined
 process.on('message', (message: ToQueryProcess) => {

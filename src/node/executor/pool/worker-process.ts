@@ -3,7 +3,7 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { invariant, moduleBeside } from '../../../base/index.ts'
-import { childEnvironment, QUICK_IMPORTS_FLAG } from '../../child-processes.ts'
+import { childEnvironment, killGroup, QUICK_IMPORTS_FLAG } from '../../child-processes.ts'
 import { PEER } from '../../config.ts'
 
 /**
@@ -55,13 +55,4 @@ export function killProcess({ pid, exitCode, signalCode }: ChildProcess): boolea
   const isRunning = exitCode === null && signalCode === null
   if (isRunning) killGroup(pid)
   return isRunning
-}
-
-function killGroup(pid: number | undefined): void {
-  if (pid === undefined) return
-  try {
-    process.kill(process.platform === 'win32' ? pid : -pid, 'SIGKILL')
-  } catch {
-    // It is gone already.
-  }
 }

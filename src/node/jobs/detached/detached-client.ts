@@ -36,6 +36,7 @@ import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { withFailover } from '../../access/failover.ts'
 import { newSessionId } from '../../access/run-identity.ts'
+import { pinBundle } from '../../packages/bundle-uploader.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
@@ -77,11 +78,7 @@ export class DetachedClient implements Detacher {
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))
     if (runtimeEnv.bundle !== undefined)
-      runtimeEnv.bundle = await this.#environment.bundles.pin(
-        runtimeEnv.bundle,
-        detachedDirectory(jobId),
-        options,
-      )
+      runtimeEnv.bundle = await pinBundle(this.#files, runtimeEnv.bundle, detachedDirectory(jobId), options)
     const nodes: PlanNode[] = []
     const oversized = oversizedNodes(plan)
     for (const [id, node] of plan.nodes.entries())

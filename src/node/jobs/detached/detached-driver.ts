@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import {
   asFileId,
+  fromWire,
   hasCode,
   ShoalError,
   sleep,
@@ -26,6 +27,7 @@ import {
   type ShuffleReads,
 } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
+import { awaitsTime, directoriesOf, reconcileRuns } from '../runs/reconcile-runs.ts'
 import type { DetachedPorts, DetachedScheduling } from './detached-ports.ts'
 import { DetachedRecords } from './detached-records.ts'
 import { EffectRunner } from './effect-runner.ts'
@@ -36,7 +38,7 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
 /**
  * Acts as the requester of detached jobs on the leader, for one term. It adopts the jobs that the log lists as running,
  * counts durable parts as done, commits outputs and cleans up. All that the next leader needs is in the log and in
- * files.
+ * files. It also performs the effects of runs and schedules.
  */
 export class DetachedDriver {
   readonly #ports: DetachedPorts
@@ -222,9 +224,12 @@ export class DetachedDriver {
   get isIdle(): boolean {
     const isOpen = ({ status, keptUntilMs }: JobRecord): boolean =>
       status === 'running' || keptUntilMs !== undefined
-    const directories = this.#ports.list(DETACHED_ROOT) ?? []
+    const runs = this.#ports.runs?.view()
+    const claimed = new Set(runs && directoriesOf(runs).claimed)
+    const directories = (this.#ports.list(DETACHED_ROOT) ?? []).filter(({ path }) => !claimed.has(path))
     return (
       this.#adopted.size + this.#pendingEnds.size + directories.length === 0 &&
+      (runs === undefined || !awaitsTime(runs)) &&
       !this.#ports.jobs().some(isOpen)
     )
   }
@@ -237,8 +242,11 @@ export class DetachedDriver {
   #dueEffects(): DetachedEffect[] {
     const jobs = this.#ports.jobs().filter(({ detached }) => detached !== undefined)
     const directories = this.#ports.list(DETACHED_ROOT) ?? []
-    if (jobs.length === 0 && directories.length === 0 && this.#adopted.size === 0) return []
+    const runs = this.#ports.runs?.view()
+    const ofRuns = runs === undefined ? [] : reconcileRuns(runs)
+    if (jobs.length === 0 && directories.length === 0 && this.#adopted.size === 0) return ofRuns
     return reconcileDetached({
+      ...(runs && { ofRuns: directoriesOf(runs) }),
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
@@ -249,7 +257,7 @@ export class DetachedDriver {
       directories,
       hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
-    })
+    }).concat(ofRuns)
   }
 
   async #perform(effect: DetachedEffect, signal: StallTimeout): Promise<void> {
@@ -283,6 +291,16 @@ export class DetachedDriver {
           { type: 'jobs', changes: [{ type: 'result-gone', jobId: effect.jobId, taken: false }] },
           { signal },
         )
+        break
+      case 'propose': {
+        const result = await this.#ports.runs?.propose(effect.command, { signal })
+        if (result?.ok === false) throw fromWire(result.error)
+        break
+      }
+      case 'cancel-job':
+        await this.#scheduling.cancel(effect.jobId, effect.reason)
+        // The end of an attached job reaches the log a moment later.
+        await sleep(DETACHED_DRIVER.retryMs, { signal })
         break
       case 'remove':
         // A stale leader may have seen a directory, but not its job.

@@ -2,6 +2,9 @@ import type { AbortOptions, asFileId, Logger, WireError } from '../../../base/in
 import type { OutputMerge } from '../../../base/output-layout.ts'
 import type { FileStatus } from '../../../dht/index.ts'
 import type { JobRecord, JobsCommand, JobsResult } from '../../../rdd/index.ts'
+import type { RunsCommand } from '../../log/runs/runs-command.ts'
+import type { RunsResult } from '../../log/runs/runs.machine.ts'
+import type { RunsView } from '../runs/reconcile-runs.ts'
 
 /** What `DetachedDriver` needs from its peer. */
 export interface DetachedPorts {
@@ -27,6 +30,11 @@ export interface DetachedPorts {
   readBarrier(options: AbortOptions): Promise<void>
   /** Deletes a path, bypassing the trash. A missing path is not an error. */
   remove(path: string, options: AbortOptions): Promise<void>
+  /** Undefined: this leader takes no submitted programs. */
+  runs?: {
+    view(): RunsView
+    propose(command: RunsCommand, options: AbortOptions): Promise<RunsResult>
+  }
   /** This peer's estimate of the log time. */
   epochMs(): number
   log: Logger
@@ -38,6 +46,8 @@ export interface DetachedScheduling {
   accept(runId: string, partitions: readonly number[]): void
   /** @param error absent when the job is done */
   forget(runId: string, error?: WireError): void
+  /** Cancels a job of any kind, as a client would. */
+  cancel(jobId: string, reason: string): void | Promise<void>
   /** Renews the leases of these jobs' sessions, which have no client. */
   renew(runIds: readonly string[]): void
 }

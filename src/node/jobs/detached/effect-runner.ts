@@ -79,7 +79,10 @@ function nameOf(effect: DetachedEffect): string {
       return `forget ${effect.runId}`
     case 'release':
     case 'expire':
+    case 'cancel-job':
       return `${effect.type} ${effect.jobId}`
+    case 'propose':
+      return `propose ${effect.subject}`
     case 'age':
       return 'age'
     case 'remove':

@@ -7,6 +7,7 @@ import {
   type JobRecord,
 } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
+import type { RunEffect } from '../runs/reconcile-runs.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
@@ -28,6 +29,8 @@ export interface DetachedView {
   pendingEnds: ReadonlyMap<string, JobEnd>
   /** The directories below `/.jobs`. */
   directories: readonly { name: string; modifiedMs: number }[]
+  /** The directories that runs and schedules need, and those that they have needed. */
+  ofRuns?: { claimed: readonly string[]; known: readonly string[] }
   /** True while the job's directory of parts exists. */
   hasParts(job: JobRecord): boolean
   /** The grace period of a directory without a job. Its client may be about to submit the job. */
@@ -35,6 +38,7 @@ export interface DetachedView {
 }
 
 export type DetachedEffect =
+  | RunEffect
   /** Adopt the job: read its plan, count its finished parts, and schedule the others. */
   | { type: 'adopt'; job: JobRecord }
   /** Make the output visible. An earlier leader may have done so already. */
@@ -59,8 +63,8 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   const current = new Set(view.jobs.filter(({ status }) => status === 'running').map(runIdOf))
   for (const runId of new Set([...view.adopted, ...view.pendingEnds.keys()]))
     if (!current.has(runId)) effects.push({ type: 'forget', runId })
-  const claimed = new Set<string>()
-  const known = new Set<string>()
+  const claimed = new Set(view.ofRuns?.claimed)
+  const known = new Set(view.ofRuns?.known)
   for (const job of view.jobs) {
     const { jobId, status, detached, keptUntilMs } = job
     if (detached === undefined) continue

@@ -7,7 +7,7 @@ import {
   sessionOf,
 } from '../../../rdd/index.ts'
 import { DetachedDriver } from '../detached/detached-driver.ts'
-import type { DetachedPorts } from '../detached/detached-ports.ts'
+import type { DetachedPorts, DetachedScheduling } from '../detached/detached-ports.ts'
 import type { RunHistory } from '../detached/run-history.ts'
 import type { ActiveJobs } from './active-job.ts'
 import type { JobEvents, JobEventsPorts } from './job-events.ts'
@@ -19,6 +19,7 @@ interface Leader {
   history: RunHistory
   schedule(job: JobSpec, isResumed: boolean): void
   step(events: readonly SchedulerEvent[]): void
+  cancel: DetachedScheduling['cancel']
 }
 
 /** Connects a driver of detached jobs to the scheduler and the job events of one term. */
@@ -44,6 +45,7 @@ export function driveDetached(ports: DetachedPorts, leader: Leader): DetachedDri
         error === undefined ? { type: 'job-closed', jobId } : { type: 'job-aborted', jobId, error },
       ])
     },
+    cancel: leader.cancel,
     renew: jobIds =>
       leader.step(
         jobIds.map(id => ({ type: 'lease-renewed', session: sessionOf(id), jobs: [id], begun: 1 })),

@@ -112,6 +112,7 @@ export class JobLeader {
         history: this.#history,
         schedule: (job, isResumed) => this.#schedule(job, isResumed),
         step: events => this.#stepAll(events),
+        cancel: (jobId, reason) => this.cancel(jobId, reason),
       })
   }
 

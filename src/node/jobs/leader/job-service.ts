@@ -10,6 +10,7 @@ import {
 } from '../../../base/index.ts'
 import {
   cancelJob,
+  checkProgram,
   closeJob,
   dropBroadcast,
   dropCached,
@@ -38,16 +39,20 @@ export class JobService {
   readonly #transport: Transport
   readonly #notLeader: () => { leader?: PeerId; term: number }
   readonly #meshVersion: () => number
+  readonly #fence: (jobId: string) => ShoalError | undefined
   #leader: JobLeader | undefined
 
   constructor(options: {
     transport: Transport
     notLeader: () => { leader?: PeerId; term: number }
     meshVersion: () => number
+    /** The error for a job of a submitted program whose attempt is over. */
+    fence?: (jobId: string) => ShoalError | undefined
   }) {
     this.#transport = options.transport
     this.#notLeader = options.notLeader
     this.#meshVersion = options.meshVersion
+    this.#fence = options.fence ?? (() => undefined)
   }
 
   get leading(): JobLeader | undefined {
@@ -70,6 +75,8 @@ export class JobService {
     const transport = this.#transport
     transport.handle(submitJob, async ({ head, body }) => {
       const known = this.#required().jobs.get(head.jobId)
+      const fenced = this.#fence(head.jobId)
+      if (fenced !== undefined) throw fenced
       const [version, needed = 1] = [this.#meshVersion(), head.meshVersion]
       if (version < needed) throw new ShoalError('TOO_OLD', { what: 'the mesh', version, needed })
       const plan = known?.planHash === head.planHash ? known.planBytes : await readPlan(body, head.planHash)
@@ -93,6 +100,10 @@ export class JobService {
       const job = { ...head, name: head.name.slice(0, NAME_MAX), requester: client, relay }
       const result = await this.#detached().accept(job)
       if (!result.ok) throw fromWire(result.error)
+      return {}
+    })
+    transport.handle(checkProgram, async ({ head }) => {
+      await this.#required().checkPackages({ ...head, jobId: '' })
       return {}
     })
     transport.handle(resumeJob, async ({ head }) => {

@@ -4,13 +4,13 @@ import type { BundleUploader } from '../../packages/bundle-uploader.ts'
 
 /** Builds the runtime environment for the plans of one program. */
 export class ProgramEnvironment {
-  readonly bundles: BundleUploader
+  readonly #bundles: BundleUploader
   readonly #variables: Record<string, string>
   /** Never reset, so that the program's jobs with packages continue to share their workers. */
   #leavesState = false
 
   constructor(bundles: BundleUploader, variables: Readonly<Record<string, string>>) {
-    this.bundles = bundles
+    this.#bundles = bundles
     this.#variables = variables
   }
 
@@ -19,7 +19,7 @@ export class ProgramEnvironment {
     const timeZone = processTimeZone()
     const leavesState = plan.modules !== undefined || hasSetup(plan)
     this.#leavesState ||= leavesState
-    const bundle = await this.bundles.bundleFor(plan, { signal })
+    const bundle = await this.#bundles.bundleFor(plan, { signal })
     return {
       timeZone,
       ...(Object.keys(this.#variables).length > 0 && { variables: this.#variables }),

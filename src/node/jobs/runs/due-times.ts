@@ -1,7 +1,7 @@
 import { Cron } from 'croner'
 import { ShoalError } from '../../../base/index.ts'
 import type { Timetable } from '../../messages/run-messages.ts'
-import { RUNS } from './config.ts'
+import { RUNS } from '../../run-config.ts'
 
 /**
  * The times of a cron expression. A local time that the clocks skip is due when they jump, and a time of day that they

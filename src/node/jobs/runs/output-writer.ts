@@ -1,7 +1,7 @@
 import { hasCode, sleep, toWire, withDeadline, type Logger } from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/client.ts'
 import type { AttemptId } from '../../access/run-identity.ts'
-import { RUN_OUTPUT, RUNS } from './config.ts'
+import { RUN_OUTPUT, RUNS } from '../../run-config.ts'
 import { segmentPath, type Segment } from './run-output.ts'
 
 /**

@@ -1,7 +1,9 @@
+import { detachedDirectory } from '../../../rdd/index.ts'
 import { attemptOf } from '../../access/run-identity.ts'
 import { loadOf, openAttempt, openRunOf, startsAtMs } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'
-import { RUN_LIMITS, type RunRecord, type ScheduleRecord } from '../../messages/run-messages.ts'
+import { type RunRecord, type ScheduleRecord } from '../../messages/run-messages.ts'
+import { RUN_LIMITS } from '../../run-config.ts'
 import { dueTimes } from './due-times.ts'
 
 /** Runs and schedules, as their leader sees them. */
@@ -13,7 +15,7 @@ export interface RunsView {
   /** The ids of all jobs that the log lists as running. */
   jobs: readonly string[]
   /** The peers that may get an attempt, the preferred ones first. */
-  candidates: readonly string[]
+  candidates(): string[]
   /** False once the log says that the peer is down or has left. */
   isUp(peer: string): boolean
   newRunId(): string
@@ -37,13 +39,42 @@ export function reconcileRuns(view: RunsView): RunEffect[] {
   ]
 }
 
+/** A run keeps its output while it is remembered. A program stays while a schedule or an open run needs it. */
+export function directoriesOf({ runs, schedules }: RunsView): { claimed: string[]; known: string[] } {
+  const users = [...schedules, ...runs.filter(({ status }) => status === 'running')]
+  return {
+    claimed: [...runs.map(({ jobId }) => jobId), ...users.map(({ program }) => program.id)].map(
+      detachedDirectory,
+    ),
+    known: runs.map(({ program }) => detachedDirectory(program.id)),
+  }
+}
+
+/** Whether an effect can fall due without a change of the replicated state. */
+export function awaitsTime({ runs, schedules }: RunsView): boolean {
+  return (
+    schedules.some(({ nextMs }) => nextMs !== undefined) || runs.some(run => startsAtMs(run) !== undefined)
+  )
+}
+
 /** A schedule whose run goes on stays due, so its latest time is made up afterwards. */
 function dueRuns(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
   if (open.length >= RUN_LIMITS.openMax) return []
   return view.schedules.flatMap(schedule => {
     const { name, nextMs: firstMs = Infinity } = schedule
     if (firstMs > view.nowMs || openRunOf(name, open) !== undefined) return []
-    return { type: 'due', name, jobId: view.newRunId(), firstMs, ...dueTimes(schedule, firstMs, view.nowMs) }
+    try {
+      return {
+        type: 'due',
+        name,
+        jobId: view.newRunId(),
+        firstMs,
+        ...dueTimes(schedule, firstMs, view.nowMs),
+      }
+    } catch {
+      // The time zone is newer than this leader's Node. The schedule shows as overdue, and the others go on.
+      return []
+    }
   })
 }
 
@@ -57,13 +88,14 @@ function lostAttempts(view: RunsView, open: readonly RunRecord[]): RunsCommand[]
 }
 
 /** Only the oldest waiting run is placed, so that each placement sees the load that the previous one has added. */
-function nextAttempt({ nowMs, candidates }: RunsView, open: readonly RunRecord[]): RunsCommand[] {
-  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= nowMs)
+function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
+  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= view.nowMs)
   if (run === undefined) return []
   const load = loadOf(open)
   const runsOn = (peer: string): number => load.get(peer) ?? 0
   const triesOn = (peer: string): number => run.attempts.filter(attempt => attempt.peer === peer).length
-  const [peer] = candidates
+  const [peer] = view
+    .candidates()
     .filter(each => runsOn(each) < RUN_LIMITS.perPeerMax)
     .sort((a, b) => triesOn(a) - triesOn(b) || runsOn(a) - runsOn(b))
   return peer === undefined

@@ -9,7 +9,7 @@ import {
 } from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/client.ts'
 import { detachedDirectory } from '../../../rdd/watch.ts'
-import { RUN_OUTPUT } from './config.ts'
+import { RUN_OUTPUT } from '../../run-config.ts'
 
 /**
  * The output of a run is a directory of segments, named `<attempt>-<number>`. A segment is a JSON array of pieces. Its

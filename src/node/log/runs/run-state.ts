@@ -1,4 +1,5 @@
-import { RUN_LIMITS, type AttemptEnd, type RunRecord } from '../../messages/run-messages.ts'
+import { type AttemptEnd, type RunRecord } from '../../messages/run-messages.ts'
+import { RUN_LIMITS } from '../../run-config.ts'
 
 /** What follows from the record of a run. */
 

@@ -9,7 +9,6 @@ import {
 } from '../../../base/index.ts'
 import { attemptOf } from '../../access/run-identity.ts'
 import {
-  RUN_LIMITS,
   runRecord,
   scheduleRecord,
   unknownSchedule,
@@ -17,6 +16,7 @@ import {
   type RunRecord,
   type ScheduleRecord,
 } from '../../messages/run-messages.ts'
+import { RUN_LIMITS } from '../../run-config.ts'
 import { countOutcomes, loadOf, openAttempt, openRunOf, startsAtMs } from './run-state.ts'
 import type { CommandOf, RunsCommand } from './runs-command.ts'
 

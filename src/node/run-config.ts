@@ -1,7 +1,8 @@
-/** Limits and timers of submitted programs. `RUN_LIMITS` has those that the log enforces. */
+/** Limits and timers of submitted programs. */
 
 const MIB = 2 ** 20
 
+/** The process of a program, and requests about it. */
 export const RUNS = {
   /** The resident memory of a program's process, unless `--memory` is given. */
   memoryBytes: 2_048 * MIB,
@@ -19,6 +20,30 @@ export const RUNS = {
   retryMs: 1_000,
   /** Missed due times that are counted at once. */
   missedMax: 100,
+} as const
+
+/** Limits of runs and schedules. They decide the outcome of log entries, so a change needs a new version of the mesh. */
+export const RUN_LIMITS = {
+  /** Runs on one peer at a time. Others wait. */
+  perPeerMax: 4,
+  /** Runs that wait or run. More are refused. */
+  openMax: 500,
+  /** Ended runs that the mesh remembers, with their output. */
+  historyMax: 200,
+  /** Restarts of a run whose peer was lost. */
+  restartsMax: 10,
+  /** The largest `--retries`. */
+  retriesMax: 10,
+  /** The pause before the first retry. It doubles for each further one. */
+  retryMs: 5_000,
+  /** The longest pause before a retry. */
+  retryMaxMs: 300_000,
+  /** Schedules in a mesh. */
+  schedulesMax: 200,
+  /** Characters of a name, a file name or a cron expression. */
+  nameMax: 128,
+  /** Characters of the reason why an attempt ended. */
+  reasonMax: 500,
 } as const
 
 /** The output of an attempt, which is stored in segments. */

@@ -2,17 +2,17 @@ import { writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { workerData } from 'node:worker_threads'
-import { WATCH_DESCRIPTOR } from './messages.ts'
+import { killGroup, WATCH_DESCRIPTOR } from './child-processes.ts'
 
 /**
- * Entry of the thread that kills a query process when its peer is gone, or when it exceeds its memory. The main thread cannot do
- * that, because a query may keep it busy.
+ * Entry of the thread that kills a child process of a peer when its peer is gone, or when it exceeds its memory. The main thread cannot do
+ * that, because its work may keep it busy.
  */
 
 const CHECK_EVERY_MS = 100
 
 const limitBytes = Number(workerData)
-const kill = (): void => void process.kill(process.pid, 'SIGKILL')
+const kill = (): void => killGroup(process.pid)
 
 new Socket({ fd: WATCH_DESCRIPTOR, readable: true }).on('error', kill).on('close', kill).resume()
 flushCompileCache()

@@ -1,0 +1,102 @@
+import { ShoalError } from '../../base/errors.ts'
+import { checkTimetable, connectToSubmit, withNamedVariables, type Submitter } from '../../node/submit.ts'
+import { withConnection } from '../attached.ts'
+import { followRun } from '../job/follow-run.ts'
+import type { Settings } from '../settings.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
+import { humanTime } from '../terminal/units.ts'
+import { jobFiles } from './job-files.ts'
+
+export interface SubmitOptions {
+  name?: string
+  schedule?: string
+  timeZone?: string
+  retries?: number
+  memory?: number
+  env?: string[]
+  files?: string[]
+  packages?: string[]
+  /** Follow the run's output, and exit with its code. */
+  follow: boolean
+}
+
+/** `shoal submit`. All that can be checked here is checked before anything is stored. */
+export async function submitJob(
+  file: string,
+  args: readonly string[],
+  options: SubmitOptions,
+  settings: Settings,
+): Promise<void> {
+  const { name, schedule: cron, timeZone, retries, memory: memoryBytes, files = [], packages = [] } = options
+  checkOptions(options)
+  checkTimetable({ cron, timeZone })
+  const runtimeEnv = withNamedVariables({ envVars: variablesOf(options.env ?? []), files, packages })
+  const submission = {
+    ...(await jobFiles(file)),
+    args,
+    name,
+    cron,
+    timeZone,
+    retries,
+    memoryBytes,
+    runtimeEnv,
+  }
+  await withConnection(connectToSubmit, 'shoal submit', settings, async (mesh, signal) => {
+    const runId = await mesh.submit(submission, { signal })
+    if (runId === undefined) await showSchedule(mesh, name, settings, signal)
+    else if (options.follow) {
+      note(`run ${runId} is submitted; it goes on after Ctrl-C, and \`shoal cancel ${runId}\` ends it`)
+      process.exitCode = await followRun(mesh, runId, settings, signal)
+    } else if (settings.json) printJson({ jobId: runId })
+    else {
+      print(runId)
+      note(`\`shoal job ${runId} --follow\` shows its output`)
+    }
+  })
+}
+
+function checkOptions({ name, schedule, follow }: SubmitOptions): void {
+  if (name !== undefined && !/^[\p{L}\p{N}][\p{L}\p{M}\p{N}_. -]{0,63}$/u.test(name))
+    throw invalid(
+      '--name',
+      'it must be up to 64 letters, digits, spaces and _.-, and begin with a letter or digit',
+    )
+  if (schedule === undefined) return
+  if (name === undefined)
+    throw invalid('--schedule', 'a schedule needs a --name, by which it is paused or replaced')
+  if (follow)
+    throw invalid('--wait', `a schedule has no end; \`shoal schedule trigger ${name} --wait\` runs it now`)
+}
+
+function variablesOf(given: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    given.map(text => {
+      const at = text.indexOf('=')
+      const [name, value] = at < 0 ? [text, process.env[text]] : [text.slice(0, at), text.slice(at + 1)]
+      if (!/^[^\s,]+$/.test(name))
+        throw invalid('--env', 'give one NAME or NAME=VALUE, and repeat the option for more')
+      if (value === undefined) throw invalid('--env', `${name} is not set`)
+      return [name, value]
+    }),
+  )
+}
+
+async function showSchedule(
+  mesh: Submitter,
+  name: string | undefined,
+  settings: Settings,
+  signal: AbortSignal,
+): Promise<void> {
+  const schedule = (await mesh.schedules({ signal })).find(each => each.name === name)
+  if (settings.json) printJson(schedule)
+  else if (schedule?.nextMs === undefined)
+    print(`${name} is paused: \`shoal schedule resume ${name}\` continues it`)
+  else
+    print(
+      `${name} runs at "${schedule.cron}" in ${schedule.timeZone}, next at ${humanTime(schedule.nextMs)} local time`,
+    )
+}
+
+function invalid(option: string, reason: string): ShoalError {
+  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+}

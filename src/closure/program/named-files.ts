@@ -1,0 +1,38 @@
+import { statSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
+import type { OwnModule } from './own-modules.ts'
+
+/**
+ * A module may name a data set that only the program reads. Larger files are sent only if `runtimeEnv.files` lists
+ * them.
+ */
+const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
+
+/** Files of environment variables hold secrets. */
+const ENVIRONMENT_FILE = /(^|\.)env(\.|$)/
+
+/** The data files that a module names relative to its own folder, and warnings about those that are too large to send. */
+export function namedFiles(module: OwnModule): { files: string[]; warnings: string[] } {
+  const files: string[] = []
+  const warnings: string[] = []
+  for (const file of module.syntax.files.map(path => resolve(dirname(module.file), path))) {
+    const bytes = ENVIRONMENT_FILE.test(basename(file)) ? undefined : sizeOf(file)
+    if (bytes === undefined) continue
+    if (bytes <= DATA_FILE_BYTES_MAX) files.push(file)
+    else
+      warnings.push(
+        `${basename(module.file)} names ${file}, which has more than ${DATA_FILE_BYTES_MAX} bytes; if tasks read it, name it in runtimeEnv.files`,
+      )
+  }
+  return { files, warnings }
+}
+
+/** Undefined unless the path is a file. */
+export function sizeOf(file: string): number | undefined {
+  try {
+    const stats = statSync(file)
+    return stats.isFile() ? stats.size : undefined
+  } catch {
+    return undefined
+  }
+}

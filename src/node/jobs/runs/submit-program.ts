@@ -1,0 +1,95 @@
+import { basename } from 'node:path'
+import { hasCode, type AbortOptions } from '../../../base/index.ts'
+import {
+  checkedRuntimeEnv,
+  checkProgram,
+  detachedDirectory,
+  processTimeZone,
+  type ProgramFiles,
+  type RuntimeEnvOptions,
+} from '../../../rdd/client.ts'
+import { withFailover } from '../../access/failover.ts'
+import type { MeshAccess } from '../../access/mesh-access.ts'
+import { newRunId } from '../../access/run-identity.ts'
+import type { FileSystem } from '../../files/file-system.ts'
+import type { LocalProgress } from '../../files/session-files.ts'
+import { changeRuns, type RunChange } from '../../messages/run-messages.ts'
+import { BundleBuilder } from '../../packages/bundle-builder.ts'
+import { pinBundle } from '../../packages/bundle-uploader.ts'
+import { encryptVariables } from '../encrypted-variables.ts'
+import { VersionGate } from '../version-gate.ts'
+import { RUN_LIMITS, RUNS } from '../../run-config.ts'
+import { storeProgram } from './stored-program.ts'
+
+export interface Submission extends ProgramFiles {
+  args: readonly string[]
+  /** @default the base name of the entry file */
+  name?: string | undefined
+  /** Makes it a schedule, instead of one run. */
+  cron?: string | undefined
+  /** Of the schedule and of the program. @default that of this process */
+  timeZone?: string | undefined
+  /** @default 0 */
+  retries?: number | undefined
+  /** @default RUNS.memoryBytes */
+  memoryBytes?: number | undefined
+  runtimeEnv: RuntimeEnvOptions
+  onProgress?: (progress: LocalProgress) => void
+}
+
+/** Plans of this version need the mesh version that has runs. */
+const PLAN_VERSION = 3
+
+/**
+ * Stores a program and its bundle in the mesh, and then commits its run or schedule to the log.
+ * @returns the id of the run; undefined for a schedule
+ * @throws TOO_OLD, BUSY, PACKAGE_MISSING, CONFIG_INVALID, LOCAL_FILE
+ */
+export async function submitProgram(
+  access: MeshAccess,
+  files: FileSystem,
+  submission: Submission,
+  { signal }: AbortOptions,
+): Promise<string | undefined> {
+  const {
+    entry,
+    cron,
+    timeZone = processTimeZone(),
+    retries = 0,
+    memoryBytes = RUNS.memoryBytes,
+  } = submission
+  const { envVars: variables, ...named } = checkedRuntimeEnv(submission.runtimeEnv)
+  await withFailover(() => new VersionGate(access).admit(PLAN_VERSION, { signal }), { signal })
+  const builder = new BundleBuilder(files, {
+    ...named,
+    cwd: process.cwd(),
+    onProgress: submission.onProgress,
+  })
+  const built = await builder.build({ ...submission, needsCwd: true }, signal)
+  const packages = [...submission.imported].map(([root, name]) => ({ name, root }))
+  await access.callLeader(checkProgram, { bundle: built, packages }, { signal })
+
+  const { runtimeEnv, ...key } = encryptVariables({ timeZone, variables })
+  const file = basename(entry).slice(0, RUN_LIMITS.nameMax)
+  const program = { id: newRunId(), file, retries, memoryBytes, ...key }
+  const directory = detachedDirectory(program.id)
+  const bundle = await pinBundle(files, built, directory, { signal })
+  const stored = { file: entry, args: [...submission.args], packages, runtimeEnv: { ...runtimeEnv, bundle } }
+  await storeProgram(files, program, stored, { signal })
+
+  const { name = file } = submission
+  const change: RunChange =
+    cron === undefined
+      ? { type: 'submit', jobId: newRunId(), name, program }
+      : { type: 'schedule', name, cron, timeZone, program }
+  try {
+    const options = { signal, timeoutMs: RUNS.requestTimeoutMs }
+    await withFailover(() => access.callAttached(changeRuns, change, options), { signal })
+  } catch (error) {
+    // After any other error the change may have been committed. If not, the leader removes the directory later.
+    if (hasCode(error, 'BUSY') || hasCode(error, 'CONFIG_INVALID'))
+      await files.rm(directory, { recursive: true, skipTrash: true, signal })
+    throw error
+  }
+  return 'jobId' in change ? change.jobId : undefined
+}
