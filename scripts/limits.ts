@@ -20,6 +20,7 @@ const FILES = [
   'src/net/config.ts',
   'src/base/process/helper-thread.ts',
   'src/node/packages/config.ts',
+  'src/node/run-config.ts',
   'src/web/config.ts',
   'src/web/api/config.ts',
   'src/cli/notebook/config.ts',

@@ -5,7 +5,7 @@ import { MeshControl, type ControlOptions } from './client/mesh-control.ts'
 import { withLeaderRetry } from './client/leader-retry.ts'
 
 export { findMesh } from './client/find-mesh.ts'
-export { attemptOf, isRunId } from './access/run-identity.ts'
+export { attemptOf, isRunId } from './run-identity.ts'
 export type { RunOutput } from './jobs/runs/run-output.ts'
 export type { Schedule } from './messages/run-messages.ts'
 export { rotateKey } from './client/rotate-key.ts'

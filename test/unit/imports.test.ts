@@ -15,7 +15,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { web: 'access-token hadoop-token http-address http-server' },
     {
       chaos: 'index',
-      node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local shoal-context shorten-error files/*',
+      node: 'child-processes config control disk/recover garbage-collection index invitations local/create-local run-config shoal-context shorten-error submit files/*',
     },
     { sql: 'client duckdb/sql-text index parser/tokens worker' },
     {
@@ -32,6 +32,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
+    { submit: 'submit-job' },
     { repl: 'completion evaluator operator-commands repl snippet-parser snippet-runtime' },
     { chaos: 'check-history names run-chaos', mesh: '*' },
     {
@@ -101,12 +102,12 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { status: 'connectivity health-warnings members-view pair-lines peer-reporter peer-status' },
     {
       executor: 'cache/replica-targets executor executor-options results/part-files',
-      jobs: 'detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/*',
+      jobs: 'detached/detached-client detached/detached-ports detached/detached-service leader/deferred-replies leader/job-leader leader/job-service requester/job-client requester/program-environment events/* runs/*',
     },
     {
       broadcast: 'index messages',
       packages: '*',
-      log: 'election-view leader-caller mesh-log mesh-version.machine output-commits store-failure',
+      log: 'election-view leader-caller mesh-log mesh-version.machine output-commits store-failure runs/*',
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
   ],
@@ -122,8 +123,10 @@ const LAYERS: Record<string, Record<string, string>[]> = {
   'src/node/jobs': [
     { leader: 'deferred-replies job-leader job-service' },
     { detached: '*', events: '*' },
+    { runs: '*' },
     { requester: 'job-client program-environment' },
   ],
+  'src/node/log': [{ runs: '*' }],
   'src/rdd': [
     { local: 'local-files local-runner local-store' },
     {

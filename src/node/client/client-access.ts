@@ -11,7 +11,7 @@ import {
   type Logger,
   type PeerId,
 } from '../../base/index.ts'
-import { currentWriter } from '../access/run-identity.ts'
+import { currentWriter } from '../run-identity.ts'
 import { Attachment } from './attachment.ts'
 import { dialAny } from './dial-any.ts'
 import { FAILOVER } from '../config.ts'

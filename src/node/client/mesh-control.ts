@@ -41,7 +41,7 @@ import {
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
-import { isRunId, newRunId } from '../access/run-identity.ts'
+import { isRunId, newRunId } from '../run-identity.ts'
 import { readRunOutput, type RunOutput, type RunOutputOptions } from '../jobs/runs/run-output.ts'
 import { changeRuns, listSchedules, unknownSchedule, type Schedule } from '../messages/run-messages.ts'
 import { RUN_LIMITS } from '../run-config.ts'

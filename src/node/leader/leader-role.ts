@@ -26,7 +26,7 @@ import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
 import { VersionMonitor, type KnownVersion } from './version-monitor.ts'
-import { newRunId } from '../access/run-identity.ts'
+import { newRunId } from '../run-identity.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 
 export interface LeaderRoleParts {

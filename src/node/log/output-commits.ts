@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { asFileId, fromWire, type FileId, type Transport } from '../../base/index.ts'
-import { attemptOf } from '../access/run-identity.ts'
+import { attemptOf } from '../run-identity.ts'
 import { PEER } from '../config.ts'
 import { commitOutput, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import type { MeshLog } from './mesh-log.ts'

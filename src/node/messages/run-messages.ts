@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { message, ShoalError } from '../../base/index.ts'
-import { RUN_ID } from '../access/run-identity.ts'
+import { RUN_ID } from '../run-identity.ts'
 import { RUN_LIMITS } from '../run-config.ts'
 
 /** Submitted programs, their runs and their schedules: the records in the log, and the requests of clients. */

@@ -33,7 +33,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { newSessionId } from '../../access/run-identity.ts'
+import { newSessionId } from '../../run-identity.ts'
 import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'

@@ -1,6 +1,6 @@
 import { hasCode, sleep, toWire, withDeadline, type Logger } from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/client.ts'
-import type { AttemptId } from '../../access/run-identity.ts'
+import type { AttemptId } from '../../run-identity.ts'
 import { RUN_OUTPUT, RUNS } from '../../run-config.ts'
 import { segmentPath, type Segment } from './run-output.ts'
 

@@ -1,5 +1,5 @@
 import { detachedDirectory } from '../../../rdd/index.ts'
-import { attemptOf } from '../../access/run-identity.ts'
+import { attemptOf } from '../../run-identity.ts'
 import { loadOf, openAttempt, openRunOf, startsAtMs } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'
 import { type RunRecord, type ScheduleRecord } from '../../messages/run-messages.ts'

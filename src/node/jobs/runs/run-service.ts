@@ -1,6 +1,6 @@
 import { fromWire, type Transport } from '../../../base/index.ts'
 import { byName } from '../../../base/units.ts'
-import { attemptOf } from '../../access/run-identity.ts'
+import { attemptOf } from '../../run-identity.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
 import { openRunOf } from '../../log/runs/run-state.ts'
 import type { RunsCommand } from '../../log/runs/runs-command.ts'

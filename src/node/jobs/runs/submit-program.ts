@@ -10,7 +10,7 @@ import {
 } from '../../../rdd/client.ts'
 import { withFailover } from '../../access/failover.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { newRunId } from '../../access/run-identity.ts'
+import { newRunId } from '../../run-identity.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { LocalProgress } from '../../files/session-files.ts'
 import { changeRuns, type RunChange } from '../../messages/run-messages.ts'

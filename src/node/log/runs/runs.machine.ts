@@ -7,7 +7,7 @@ import {
   type SubMachine,
   type WireError,
 } from '../../../base/index.ts'
-import { attemptOf } from '../../access/run-identity.ts'
+import { attemptOf } from '../../run-identity.ts'
 import {
   runRecord,
   scheduleRecord,

@@ -1,0 +1,105 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { dueTimes, nextDueMs } from '../../../../src/node/jobs/runs/due-times.ts'
+
+function timesAfter(from, cron, timeZone, count) {
+  let ms = Date.parse(from)
+  return Array.from({ length: count }, () => {
+    ms = nextDueMs({ cron, timeZone }, ms)
+    return new Date(ms).toISOString().slice(5, 16)
+  })
+}
+
+test.each([
+  [
+    'a skipped time is due when the clocks jump',
+    '2027-03-27',
+    '30 2 * * *',
+    'Europe/Berlin',
+    '03-27T01:30 03-28T01:00 03-29T00:30',
+  ],
+  [
+    'a repeated time is due once',
+    '2027-10-30',
+    '30 2 * * *',
+    'Europe/Berlin',
+    '10-30T00:30 10-31T00:30 11-01T01:30',
+  ],
+  [
+    'three at night follows the clocks forward',
+    '2027-03-27',
+    '0 3 * * *',
+    'Europe/Berlin',
+    '03-27T02:00 03-28T01:00 03-29T01:00',
+  ],
+  [
+    'three at night follows the clocks back',
+    '2027-10-30',
+    '0 3 * * *',
+    'Europe/Berlin',
+    '10-30T01:00 10-31T02:00 11-01T02:00',
+  ],
+  [
+    'an hourly schedule runs in both of the repeated hours',
+    '2027-10-30T23:30Z',
+    '0 * * * *',
+    'Europe/Berlin',
+    '10-31T00:00 10-31T01:00 10-31T02:00',
+  ],
+  [
+    'a skipped midnight is due on its day',
+    '2027-09-04',
+    '@daily',
+    'America/Santiago',
+    '09-04T04:00 09-05T04:00 09-06T03:00',
+  ],
+  [
+    'a change by half an hour',
+    '2027-04-02',
+    '45 1 * * *',
+    'Australia/Lord_Howe',
+    '04-02T14:45 04-03T14:45 04-04T15:15',
+  ],
+])('%s', (_, from, cron, timeZone, expected) => {
+  // prettier-ignore
+  expect(timesAfter(from, cron, timeZone, 3).join(' ')).toBe(expected)
+})
+
+test('after downtime the latest time is due, also across a change of the clocks', () => {
+  const crons = fc.constantFrom('30 2 * * *', '*/20 * * * *', '0 3 * * MON', '15 1-3 * * *')
+  const nights = fc.constantFrom(Date.parse('2027-03-26'), Date.parse('2027-10-29'))
+  fc.assert(
+    fc.property(crons, nights, fc.nat(4 * 86_400_000), (cron, fromMs, downMs) => {
+      const timetable = { cron, timeZone: 'Europe/Berlin' }
+      const times = [nextDueMs(timetable, fromMs)]
+      const nowMs = times[0] + downMs
+      while (times.at(-1) <= nowMs) times.push(nextDueMs(timetable, times.at(-1)))
+      expect(dueTimes(timetable, times[0], nowMs)).toEqual({
+        dueMs: times.at(-2),
+        missed: Math.min(times.length - 2, 100),
+        nextMs: times.at(-1),
+      })
+    }),
+    { numRuns: 20 },
+  )
+})
+
+test('years of a schedule for every second are not counted one by one', () => {
+  const nowMs = Date.parse('2030-01-01T00:00:00.500Z')
+  expect(dueTimes({ cron: '* * * * * *', timeZone: 'UTC' }, 0, nowMs)).toEqual({
+    dueMs: nowMs - 500,
+    missed: 100,
+    nextMs: nowMs + 500,
+  })
+})
+
+test.each([
+  ['0 3 * *', 'UTC', 'it needs five fields'],
+  ['2027-01-04T03:00:00', 'UTC', 'it needs five fields'],
+  ['0 0 3 * * * 2027', 'UTC', 'it needs five fields'],
+  ['61 * * * *', 'UTC', 'Invalid value for minute'],
+  ['0 0 30 2 *', 'UTC', 'is never due'],
+  ['0 3 * * *', 'Europe/Berln', '--time-zone: "Europe/Berln" is not a time zone'],
+])('%s in %s is refused', (cron, timeZone, message) => {
+  expect(() => nextDueMs({ cron, timeZone }, 0)).toThrow(message)
+})

@@ -1,0 +1,216 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { pack, unpack } from '../../../../src/base/index.ts'
+import { directoriesOf, reconcileRuns } from '../../../../src/node/jobs/runs/reconcile-runs.ts'
+import { openAttempt } from '../../../../src/node/log/runs/run-state.ts'
+import { runsCommand } from '../../../../src/node/log/runs/runs-command.ts'
+import { Runs } from '../../../../src/node/log/runs/runs.machine.ts'
+import { RUN_LIMITS } from '../../../../src/node/run-config.ts'
+
+const MINUTE = 60_000
+const EVERY_MINUTE = { cron: '* * * * *', timeZone: 'UTC' }
+
+/** The log, a leader's view of it, and peers that do as they are told. */
+class World {
+  runs = new Runs()
+  nowMs = 0
+  up = new Set(['a', 'b'])
+  jobs: string[] = []
+  #ids = 0
+
+  newId = () => `${String(++this.#ids).padStart(12, '0')}/0`
+  program = (retries = 0) => ({ id: this.newId(), file: 'job.ts', retries, memoryBytes: 1 })
+
+  apply(command) {
+    const result = this.runs.apply(runsCommand.parse(command), { timeMs: this.nowMs, index: 0, term: 1 })
+    this.runs.assertInvariants()
+    return result.ok ? 'ok' : result.error.code
+  }
+
+  view() {
+    const { nowMs, jobs } = this
+    const [runs, schedules] = [this.runs.list(), this.runs.schedules()]
+    const peers = { candidates: () => [...this.up], isUp: peer => this.up.has(peer) }
+    return { nowMs, runs, schedules, jobs, ...peers, newRunId: this.newId }
+  }
+
+  proposals = () => reconcileRuns(this.view()).flatMap(effect => effect.command ?? [])
+
+  settle() {
+    for (let due = this.proposals(); due.length > 0; due = this.proposals())
+      for (const command of due) expect(this.apply(command)).toBe('ok')
+  }
+
+  submit({ retries = 0, name = 'job.ts' } = {}) {
+    const jobId = this.newId()
+    expect(this.apply({ type: 'submit', jobId, name, program: this.program(retries) })).toBe('ok')
+    this.settle()
+    return this.runs.get(jobId)
+  }
+
+  schedule(times = EVERY_MINUTE) {
+    const nextMs = (Math.floor(this.nowMs / MINUTE) + 1) * MINUTE
+    this.apply({ type: 'schedule', name: 's', program: this.program(), ...times, nextMs })
+  }
+
+  end({ jobId, attempts }, outcome) {
+    this.apply({ type: 'end', jobId, attempt: attempts.length, end: { outcome, reason: 'why' } })
+    this.settle()
+  }
+
+  at(minutes) {
+    this.nowMs = minutes * MINUTE
+    this.settle()
+  }
+}
+
+const idOf = ({ jobId }, attempt) => `${jobId.slice(0, 12)}r${attempt}sx/1`
+
+test('a lost run restarts on another peer a bounded number of times, and only its current attempt may write', () => {
+  const world = new World()
+  const run = world.submit()
+  world.up.delete('a')
+  world.settle()
+  expect(run.attempts.map(({ peer }) => peer)).toEqual(['a', 'b'])
+  expect([1, 2, 3].map(attempt => world.runs.fence(idOf(run, attempt))?.code)).toEqual([
+    'RUN_FENCED',
+    undefined,
+    'RUN_FENCED',
+  ])
+  expect(world.apply({ type: 'end', jobId: run.jobId, attempt: 1, end: { outcome: 'done' } })).toBe(
+    'RUN_FENCED',
+  )
+  while (run.status === 'running') world.end(run, 'lost')
+  expect(run).toMatchObject({ status: 'failed', reason: 'it was interrupted 11 times; the last time, why' })
+  expect(world.runs.fence('1f0c9a2b3d4e/1')).toBeUndefined()
+})
+
+test('a peer that begins an attempt for the second time has restarted', () => {
+  const world = new World()
+  const { jobId, attempts } = world.submit()
+  const begin = token => world.apply({ type: 'begin', jobId, attempt: 1, token })
+  expect([begin('x'), begin('x'), begin('y')]).toEqual(['ok', 'ok', 'RUN_FENCED'])
+  expect(attempts[0].end).toMatchObject({ outcome: 'lost' })
+})
+
+test('a failure ends a run unless it has retries, which wait longer each time', () => {
+  const world = new World()
+  const [plain, patient] = [world.submit(), world.submit({ retries: 2 })]
+  world.end(plain, 'failed')
+  expect(plain).toMatchObject({ status: 'failed', reason: 'why' })
+  for (const pauseMs of [5_000, 10_000]) {
+    world.end(patient, 'failed')
+    world.nowMs += pauseMs - 1
+    expect(world.proposals()).toEqual([])
+    world.nowMs += 1
+    world.settle()
+  }
+  world.end(patient, 'failed')
+  expect([patient.status, patient.attempts.length]).toEqual(['failed', 3])
+})
+
+test('runs beyond the limit of the peers wait in order, and beyond that of the mesh are refused', () => {
+  const world = new World()
+  const runs = Array.from({ length: 10 }, () => world.submit())
+  expect(runs.map(run => openAttempt(run)?.peer ?? '-').join('')).toBe('abababab--')
+  world.end(runs[1], 'done')
+  expect(runs.slice(8).map(run => openAttempt(run)?.peer)).toEqual(['b', undefined])
+  const submit = () =>
+    world.apply({ type: 'submit', jobId: world.newId(), name: 'x', program: world.program() })
+  for (let open = 9; open < RUN_LIMITS.openMax; open++) submit()
+  expect(submit()).toBe('BUSY')
+})
+
+test('runs of a schedule do not overlap, and only the latest missed time is made up', () => {
+  const world = new World()
+  world.schedule()
+  world.at(1)
+  world.at(4.5)
+  expect(world.apply({ type: 'trigger', name: 's', jobId: world.newId() })).toBe('ALREADY_EXISTS')
+  world.end(world.runs.list()[0], 'done')
+  expect(world.runs.list().map(({ scheduledMs }) => scheduledMs / MINUTE)).toEqual([1, 4])
+  expect(world.runs.schedules()).toMatchObject([{ missed: 2, nextMs: 5 * MINUTE, last: { status: 'done' } }])
+})
+
+test('a new program keeps the pause and the due time of its schedule, and the old one stays while it runs', () => {
+  const world = new World()
+  world.schedule()
+  world.at(1)
+  const [run] = world.runs.list()
+  world.nowMs = 2.5 * MINUTE
+  world.schedule()
+  expect(world.runs.schedules()[0].nextMs).toBe(2 * MINUTE)
+  const isOldClaimed = () =>
+    directoriesOf(world.view()).claimed.some(path => path.includes(run.program.id.slice(0, 12)))
+  expect(isOldClaimed()).toBe(true)
+  world.apply({ type: 'pause', name: 's' })
+  world.schedule({ cron: '*/2 * * * *', timeZone: 'UTC' })
+  world.end(run, 'done')
+  world.at(10)
+  expect([world.runs.list().length, isOldClaimed()]).toEqual([1, false])
+  expect(world.apply({ type: 'submit', jobId: world.newId(), name: 's', program: world.program() })).toBe(
+    'CONFIG_INVALID',
+  )
+})
+
+test('a frequent name does not evict the history of a rare one', () => {
+  const world = new World()
+  world.end(world.submit({ name: 'nightly' }), 'done')
+  for (let n = 0; n < RUN_LIMITS.historyMax + 5; n++) world.end(world.submit(), 'done')
+  expect(world.runs.list()).toHaveLength(RUN_LIMITS.historyMax)
+  expect(world.runs.list()[0].name).toBe('nightly')
+})
+
+test('the jobs of an attempt that was cut off are cancelled; those of a run that has ended by itself go on', () => {
+  const world = new World()
+  const [restarted, cancelled] = [world.submit(), world.submit()]
+  world.end(restarted, 'lost')
+  world.end(restarted, 'done')
+  world.apply({ type: 'cancel', jobId: cancelled.jobId, reason: '' })
+  world.jobs = [idOf(restarted, 1), idOf(restarted, 2), idOf(cancelled, 1), '1f0c9a2b3d4e/1']
+  expect(reconcileRuns(world.view()).map(({ jobId }) => jobId)).toEqual([
+    idOf(restarted, 1),
+    idOf(cancelled, 1),
+  ])
+})
+
+test('each due time starts at most one run, with proposals of old leaders that arrive late or twice', () => {
+  const kinds = fc.constantFrom(
+    'time',
+    'look',
+    'look',
+    'commit',
+    'commit',
+    'end',
+    'peer',
+    'restore',
+    'replace',
+  )
+  fc.assert(
+    fc.property(fc.array(fc.tuple(kinds, fc.nat(99)), { minLength: 30, maxLength: 80 }), steps => {
+      const world = new World()
+      const proposed = []
+      world.schedule()
+      for (const [kind, n] of steps) {
+        const open = world.runs.list().find(run => openAttempt(run) !== undefined)
+        if (kind === 'time') world.nowMs += n * 2_000
+        if (kind === 'look') proposed.push(...world.proposals())
+        if (kind === 'commit' && proposed.length > 0) world.apply(proposed.at(-1 - (n % proposed.length)))
+        if (kind === 'end' && open !== undefined) world.end(open, ['done', 'failed', 'lost'][n % 3])
+        if (kind === 'peer' && !world.up.delete('a')) world.up.add('a')
+        if (kind === 'restore') world.runs.restore(unpack(pack(world.runs.snapshot())))
+        if (kind === 'replace') world.schedule()
+      }
+      const finishAll = () => {
+        world.settle()
+        for (const run of world.runs.list()) if (run.status === 'running') world.end(run, 'done')
+      }
+      finishAll()
+      finishAll()
+      const times = world.runs.list().map(({ scheduledMs }) => scheduledMs)
+      expect(times).toEqual([...new Set(times)].sort((a, b) => a - b))
+      expect(times.length + world.runs.schedules()[0].missed).toBe(Math.floor(world.nowMs / MINUTE))
+    }),
+    { numRuns: 40 },
+  )
+})
