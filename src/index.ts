@@ -1,3 +1,4 @@
+/// <reference lib="esnext.iterator" preserve="true" />
 /** The library: attach to a mesh (`connect`), embed a peer of it (`createPeer`), or run jobs in this process (`createLocal`). */
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'
 export { connect, createPeer, currentRun, Mesh, viewJob } from './node/index.ts'

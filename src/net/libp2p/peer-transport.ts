@@ -62,6 +62,7 @@ const CLOSE_TIMEOUT_MS = 5_000
 /** The transport of peers, over libp2p: one frame channel for each pair of peers, dialled on demand, and gossip. */
 export class PeerTransport implements Transport, AsyncDisposable {
   readonly self: PeerId
+  /** @internal The package's declarations omit libp2p's types, which need those of the DOM. */
   readonly host: Host
   readonly #refused: Set<string>
   readonly #logger: Logger
@@ -164,6 +165,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.listening()
   }
 
+  /** @internal */
   connections(): ConnectedPeer[] {
     return this.#channels.remotes()
   }

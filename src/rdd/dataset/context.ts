@@ -202,13 +202,17 @@ export class DatasetContext {
 
   /**
    * Records of CSV files (RFC 4180): objects if the columns have names (`header`, `columns`), else arrays of strings.
-   * The blocks of a file are read in parallel. @throws BAD_CONTENT, naming the file, for malformed CSV
+   * `Row` is not checked. The blocks of a file are read in parallel. @throws BAD_CONTENT, naming the file, for malformed CSV
    */
-  csv(
+  csv<const Name>(
+    path: string | readonly string[],
+    options: CsvOptions & { columns: readonly Name[] },
+  ): RDD<Record<NoInfer<Name> & string, string> & Record<string, string>>
+  csv<Row = Record<string, string>>(
     path: string | readonly string[],
     options: CsvOptions & ({ header: true } | { columns: readonly string[] }),
-  ): RDD<Record<string, string>>
-  csv(path: string | readonly string[], options?: CsvOptions): RDD<string[]>
+  ): RDD<NoInfer<Row>>
+  csv<Row = string[]>(path: string | readonly string[], options?: CsvOptions): RDD<NoInfer<Row>>
   csv(path: string | readonly string[], options: CsvOptions = {}): RDD<string[] | Record<string, string>> {
     return this.#made(sources.csv(path, options, this.#environment.files))
   }

@@ -31,6 +31,12 @@ export type Widen<T> = T extends number
         ? bigint
         : T
 
+/**
+ * The result of a function that combines values. No value has the second type: it makes TypeScript infer a tuple for
+ * `[a + b, n + 1]`, which it does not while it is still inferring `T`.
+ */
+export type Combined<T> = T | readonly [never]
+
 /** The result of a predicate. A promise is a type error, since it is always truthy. */
 export type Truth<B> = B extends PromiseLike<unknown> ? 'a promise: let mapAsync() wait before' : B
 

@@ -31,7 +31,18 @@ import type { Stats } from '../../rows/values/stat-counter.ts'
 import * as approximately from './actions/approx-actions.ts'
 import type { BoundedNumber } from './actions/approximate.ts'
 import { badRecords } from './actions/bad-records.ts'
-import type { Dataset, Elements, NotAwaited, Pair, PromisedKey, Row, Rows, Truth, Widen } from './dataset.ts'
+import type {
+  Combined,
+  Dataset,
+  Elements,
+  NotAwaited,
+  Pair,
+  PromisedKey,
+  Row,
+  Rows,
+  Truth,
+  Widen,
+} from './dataset.ts'
 import { DetachedActions } from './actions/detached-actions.ts'
 import * as actions from './actions/element-actions.ts'
 import type { DatasetEnvironment } from './environment.ts'
@@ -412,7 +423,7 @@ export class RDD<T> implements AsyncIterable<T> {
   /** Combines before sending. `fn` should be associative; values come in partition order. */
   reduceByKey<K, V>(
     this: RDD<Pair<K, V>>,
-    fn: (left: Widen<V>, right: Widen<V>) => Widen<V>,
+    fn: (left: Widen<V>, right: Widen<V>) => Combined<Widen<V>>,
     numPartitions?: number,
     partitionFunc?: PartitionFunc<K>,
   ): RDD<Pair<K, Widen<V>>> {
@@ -422,8 +433,8 @@ export class RDD<T> implements AsyncIterable<T> {
   combineByKey<K, V, C>(
     this: RDD<Pair<K, V>>,
     createCombiner: (value: V) => C,
-    mergeValue: (combiner: C, value: V) => C,
-    mergeCombiners: (left: C, right: C) => C,
+    mergeValue: (combiner: C, value: V) => Combined<C>,
+    mergeCombiners: (left: C, right: C) => Combined<C>,
     numPartitions?: number,
     partitionFunc?: PartitionFunc<K>,
   ): RDD<Pair<K, C>> {
@@ -443,16 +454,16 @@ export class RDD<T> implements AsyncIterable<T> {
   aggregateByKey<K, V, U>(
     this: RDD<Pair<K, V>>,
     zero: U,
-    seqFunc: (accumulated: U, value: V) => U,
-    combFunc: (left: U, right: U) => U,
+    seqFunc: (accumulated: U, value: V) => Combined<U>,
+    combFunc: (left: U, right: U) => Combined<U>,
     numPartitions?: number,
     partitionFunc?: PartitionFunc<K>,
   ): RDD<Pair<K, U>>
   aggregateByKey<K, V, U>(
     this: RDD<Pair<K, V>>,
     zero: U,
-    seqFunc: (accumulated: U, value: V) => U,
-    combFunc: (left: U, right: U) => U,
+    seqFunc: (accumulated: U, value: V) => Combined<U>,
+    combFunc: (left: U, right: U) => Combined<U>,
     numPartitions?: number,
     partitionFunc?: PartitionFunc<K>,
   ): RDD<Pair<K, U>> {
@@ -463,7 +474,7 @@ export class RDD<T> implements AsyncIterable<T> {
   foldByKey<K, V>(
     this: RDD<Pair<K, V>>,
     zero: Widen<V>,
-    fn: (left: Widen<V>, right: Widen<V>) => Widen<V>,
+    fn: (left: Widen<V>, right: Widen<V>) => Combined<Widen<V>>,
     numPartitions?: number,
     partitionFunc?: PartitionFunc<K>,
   ): RDD<Pair<K, Widen<V>>> {
@@ -613,8 +624,8 @@ export class RDD<T> implements AsyncIterable<T> {
   ): Promise<Widen<T>[]>
   aggregate<U>(
     zero: U,
-    seqOp: (accumulated: U, element: T) => U,
-    combOp: (left: U, right: U) => U,
+    seqOp: (accumulated: U, element: T) => Combined<U>,
+    combOp: (left: U, right: U) => Combined<U>,
     options?: ActionOptions,
   ): Promise<U>
   async aggregate<U>(
@@ -630,6 +641,13 @@ export class RDD<T> implements AsyncIterable<T> {
    * `aggregate` whose partial results are merged on the peers, in about `depth` levels: for many partitions or large
    * results. Neighbours are merged in order, so `combOp` need not be commutative.
    */
+  treeAggregate<U>(
+    zero: U,
+    seqOp: (accumulated: U, element: T) => Combined<U>,
+    combOp: (left: U, right: U) => Combined<U>,
+    depth?: number,
+    options?: ActionOptions,
+  ): Promise<U>
   async treeAggregate<U>(
     zero: U,
     seqOp: (accumulated: U, element: T) => U,
@@ -761,7 +779,7 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /** Like reduceByKey, but returns a Map. Each partition sends one value per key. */
-  async reduceByKeyLocally<K, V>(
+  async reduceByKeyLocally<K, V extends Row>(
     this: RDD<Pair<K, V>>,
     fn: (left: Widen<V>, right: Widen<V>) => Widen<V>,
     options?: ActionOptions,

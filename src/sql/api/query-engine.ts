@@ -4,7 +4,7 @@ export { storedNames } from '../sources/catalog/listing.ts'
 export { preview, type Preview } from './preview.ts'
 export type { SavedFormat } from '../statements/select/saved-formats.ts'
 export type { TableSource } from '../sources/table-source.ts'
-export type { DeclaredColumns, QueryOptions } from '../statements/select/sql-options.ts'
+export type { DeclaredColumns, DeclaredRow, QueryOptions } from '../statements/select/sql-options.ts'
 export {
   datasetSource,
   SqlQuery,

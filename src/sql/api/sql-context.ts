@@ -8,7 +8,7 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier } from '../duckdb/sql-text.ts'
 import { execute, queryHost, type ExecuteOptions, type StatementResult } from './execute.ts'
 import { SQL_CONTEXT_OPTIONS } from './option-names.ts'
-import type { Preview } from './query-engine.ts'
+import type { DeclaredRow, Preview } from './query-engine.ts'
 import {
   TableRegistry,
   type SqlOptions,
@@ -22,6 +22,8 @@ import type { Table } from './table.ts'
 declare module '../../rdd/dataset/context.ts' {
   interface ExtendedContext extends SqlContext {}
 }
+
+type AnyColumns = NonNullable<SqlOptions['columns']>
 
 export interface SqlContextOptions extends DatasetOptions {
   /** Returns the number of workers of each peer, by which queries are partitioned. @default one worker */
@@ -59,24 +61,34 @@ export class SqlContext extends DatasetContext {
 
   /**
    * A SELECT in DuckDB's dialect over files of the mesh (`FROM '/sales/*.parquet'`) and registered names. Like any RDD it runs
-   * with its first action. docs/sql.md has the rest.
+   * with its first action. Its rows have the type argument, or else the types of `columns`. docs/sql.md has the rest.
    */
+  sql<Result extends object, Columns extends AnyColumns>(
+    text: string,
+    options: SqlOptions & { columns: Columns },
+  ): Table<DeclaredRow<Columns, Result>>
   sql<Result extends object = Record<string, unknown>>(
     text: string,
-    options: SqlOptions<NoInfer<Result>> = {},
-  ): Table<Result> {
+    options?: SqlOptions<NoInfer<Result>>,
+  ): Table<Result>
+  sql(text: string, options: SqlOptions = {}): Table {
     const scope = this.#tables.scope(text, options)
     return scope.query(text, scope.options)
   }
 
   /** A stored table, a view or a registered name, as `FROM name` reads it. */
+  table<Result extends object, Columns extends AnyColumns>(
+    name: string,
+    options: TableOptions & { columns: Columns },
+  ): Table<DeclaredRow<Columns, Result>>
   table<Result extends object = Record<string, unknown>>(
     name: string,
-    { version, ...options }: TableOptions<NoInfer<Result>> = {},
-  ): Table<Result> {
+    options?: TableOptions<NoInfer<Result>>,
+  ): Table<Result>
+  table(name: string, { version, ...options }: TableOptions = {}): Table {
     if (typeof name !== 'string' || name === '') throw sqlInvalid('table() takes the name of a table')
-    if (version === undefined) return this.sql<Result>(`FROM ${identifier(name)}`, options)
-    return this.sql<Result>(`FROM ${identifier(name)} AT (VERSION => $1)`, { ...options, values: [version] })
+    if (version === undefined) return this.sql(`FROM ${identifier(name)}`, options)
+    return this.sql(`FROM ${identifier(name)} AT (VERSION => $1)`, { ...options, values: [version] })
   }
 
   /**

@@ -56,6 +56,7 @@ export interface DatabaseOptions extends AbortOptions {
 
 /** An exclusive, sandboxed DuckDB instance. It can access only its own empty directory, and loads no extensions. */
 export class Database implements AsyncDisposable {
+  /** @internal */
   readonly library: Library
   readonly #instance: Instance
   readonly #connection: DuckDBConnection
@@ -81,6 +82,7 @@ export class Database implements AsyncDisposable {
     this.#signal = signal
   }
 
+  /** @internal */
   static async open(
     library: Library,
     { prefix = temporaryPrefix(), signal }: DatabaseOptions,
@@ -145,7 +147,7 @@ export class Database implements AsyncDisposable {
     )
   }
 
-  /** Fetches all rows of a small result. `Row` is not validated. */
+  /** Fetches all rows of a small result. `Row` is not validated. @internal */
   async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
     const result = await this.#enqueue(() => this.#connection.run(sql))
     const rows: JS[][] = []
@@ -159,12 +161,12 @@ export class Database implements AsyncDisposable {
     return rows.map(([name, type]) => ({ name, type }))
   }
 
-  /** The type of the first column. The query should return no rows. */
+  /** The type of the first column. The query should return no rows. @internal */
   async typeOf(sql: string): Promise<DuckDBType> {
     return (await this.#enqueue(() => this.#connection.run(sql))).columnType(0)
   }
 
-  /** Streams the result, with backpressure. */
+  /** Streams the result, with backpressure. @internal */
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
     const connection = this.#connection
     const result = await this.#enqueue(() =>

@@ -5,6 +5,7 @@ import type * as Bindings from '@duckdb/node-bindings'
 import { ShoalError } from '../../base/errors.ts'
 import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
 
+/** @internal Like all that names a type of DuckDB: the package's declarations must compile without it. */
 export type Library = typeof DuckDB
 
 /** The tested minor version. Others have other syntax trees, which `sql/parser` would misread. */
@@ -28,6 +29,7 @@ export function duckdbVersion(): string | undefined {
  * Loads DuckDB. It is required rather than imported, because an import would scan each of its files for names first.
  * @param wanted The version that a query was planned with. @default any
  * @throws PACKAGE_MISSING, also for an untested version
+ * @internal
  */
 export function loadLibrary(wanted?: string): Library {
   const have = duckdbVersion()
@@ -61,7 +63,7 @@ function keepByteOrderMarks(): void {
   Object.assign(require.cache[path]?.exports ?? {}, { textDecoder: UTF8 })
 }
 
-/** DuckDB's C API. It is resolved from the library, whose handles another installed copy would not accept. */
+/** DuckDB's C API. It is resolved from the library, whose handles another installed copy would not accept. @internal */
 export function loadBindings(): typeof Bindings {
   return createRequire(require.resolve(DUCKDB_PACKAGE))('@duckdb/node-bindings') as typeof Bindings
 }

@@ -15,7 +15,7 @@ export function parameterText(name: string, value: unknown): string {
   return `getvariable(${literal(name)})`
 }
 
-/** @throws SQL_INVALID if the value is not an SqlValue */
+/** @throws SQL_INVALID if the value is not an SqlValue @internal */
 export function boundValue(
   duckdb: Library,
   name: string,

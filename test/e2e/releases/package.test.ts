@@ -79,9 +79,13 @@ describe('an install', () => {
   const inside = async (command: string, ...args: string[]): Promise<string> =>
     (await run(command, args, { cwd: folder.path, env: { ...process.env, PATH } })).stdout
 
-  test('brings types along', async () => {
-    const strict = ['--strict', '--module', 'nodenext', '--target', 'esnext', '--types', 'node']
-    await inside('tsc', '--noEmit', '--skipLibCheck', ...strict, 'program.ts')
+  test('brings types that need no skipLibCheck, DOM or optional package', async () => {
+    const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node', '--listFiles']
+    for (const target of [['esnext'], ['es2024', '--lib', 'es2024']]) {
+      const files = await inside('tsc', ...strict, '--target', ...target, 'program.ts')
+      expect(files).toContain('shoal/dist/index.d.ts')
+      expect(files).not.toMatch(/@duckdb|@aws-sdk/)
+    }
   })
 
   test('runs a mesh, a program and a job, and serves the page', async () => {

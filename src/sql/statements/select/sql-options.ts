@@ -6,28 +6,34 @@ import { folded } from '../../duckdb/sql-text.ts'
 import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 
+interface ValueTypes {
+  string: string
+  number: number
+  bigint: bigint
+  boolean: boolean
+  date: Date
+  bytes: Uint8Array
+  array: readonly unknown[]
+  object: object
+}
+
+type SpecificKind = Exclude<ValueKind, 'object'>
+
 type KindOf<T> = unknown extends T
   ? ValueKind
-  : T extends string
-    ? 'string'
-    : T extends number
-      ? 'number'
-      : T extends bigint
-        ? 'bigint'
-        : T extends boolean
-          ? 'boolean'
-          : T extends Date
-            ? 'date'
-            : T extends Uint8Array
-              ? 'bytes'
-              : T extends readonly unknown[]
-                ? 'array'
-                : T extends object
-                  ? 'object'
-                  : never
+  : T extends ValueTypes[SpecificKind]
+    ? { [Kind in SpecificKind]: T extends ValueTypes[Kind] ? Kind : never }[SpecificKind]
+    : T extends object
+      ? 'object'
+      : never
 
 /** A runtime description of a row type. The compiler checks it against the type, and the planner against the query. */
 export type DeclaredColumns<Row> = { readonly [Name in keyof Row]-?: KindOf<Row[Name]> }
+
+/** The rows that `columns` describes, unless the context of the call expects a `Row`. Other names stay `unknown`. */
+export type DeclaredRow<Columns extends DeclaredColumns<Record<string, unknown>>, Row> = object extends Row
+  ? { -readonly [Name in keyof Columns]: ValueTypes[Columns[Name]] } & Record<string, unknown>
+  : Row
 
 export interface QueryOptions extends RowOptions {
   /** Values of `$1`, `$2` … and `?`, or of `$name`. They are bound, never pasted into the text. */

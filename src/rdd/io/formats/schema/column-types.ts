@@ -26,12 +26,9 @@ export const SQL_NAMES = {
 export const INSTANT_KEY = 'shoal.instant.'
 
 export type ScalarType = keyof typeof SQL_NAMES
-type ItemType =
-  | ScalarType
-  | 'INT'
-  | 'TEXT'
-  | (typeof SQL_NAMES)[ScalarType]
-  | `${'DECIMAL' | 'STRUCT' | 'MAP'}(${string})`
+type TypeName = ScalarType | 'INT' | 'TEXT' | (typeof SQL_NAMES)[ScalarType]
+type EitherCase<Name extends string> = Name | Lowercase<Name>
+type ItemType = EitherCase<TypeName> | `${EitherCase<'DECIMAL' | 'STRUCT' | 'MAP'>}(${string})`
 
 /** A type as DuckDB spells it: `BIGINT`, `DECIMAL(9,2)`, `FLOAT[]`, `STRUCT(a INTEGER, b VARCHAR[])`, `MAP(VARCHAR, DATE)`. */
 export type ParquetType = ItemType | `${ItemType}[]${string}` | `STRUCT(${string})${string}`
