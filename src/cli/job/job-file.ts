@@ -31,7 +31,8 @@ export interface ProjectTsx {
 export function findTsx(file: string): ProjectTsx | undefined {
   const directory = dirname(resolve(file))
   const root = findPackage('tsx', directory)?.root
-  if (root === undefined) return undefined
+  // A submitted program is loaded as it was at its submission, whatever its peer has installed.
+  if (!root?.startsWith(process.env['SHOAL_RUN_ROOT'] ?? '')) return undefined
   return { root, tsconfig: process.env['TSX_TSCONFIG_PATH'] ?? nearestTsconfig(directory) }
 }
 

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { ShoalError } from '../../base/errors.ts'
 import { programFiles, type ProgramFiles } from '../../rdd/client.ts'
 import { findTsx, withJobLoader } from '../job/job-file.ts'
 
@@ -11,6 +12,13 @@ export async function jobFiles(file: string): Promise<ProgramFiles> {
   const found = await withJobLoader(file, programFiles)
   const tsx = findTsx(file)
   if (tsx === undefined) return found
+  if ('TSX_TSCONFIG_PATH' in process.env) {
+    const [option, reason] = [
+      'TSX_TSCONFIG_PATH',
+      'a submitted program uses the tsconfig.json nearest to its file',
+    ]
+    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option} is set, but ${reason}`)
+  }
   const root = realpathSync(tsx.root)
   found.imported.set(root, 'tsx')
   if (root !== tsx.root) found.links.set(tsx.root, root)

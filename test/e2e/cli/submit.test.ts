@@ -110,7 +110,7 @@ test('a project with tsx, and one in CommonJS', async () => {
     'app/lib/level.ts': 'export enum Level { Low, High }\nexport interface Row {}',
     'app/job.ts': `import { Level, Row } from '@/level.js'
       export default (mesh, _: Row) => mesh.range(2).map(n => Level[n]).collect()`,
-    'old/add.js': 'exports.add = n => n + require("./step")',
+    'old/add.js': 'const step = require("./step")\nexports.add = n => n + step',
     'old/step.json': '5',
     'old/job.js': `const { connect } = require('shoal')
       const { add } = require('./add')

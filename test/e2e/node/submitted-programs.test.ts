@@ -16,7 +16,7 @@ const WRITER = `
   export default async (mesh, [folder]) => {
     const { attempt } = currentRun()
     console.log('attempt', attempt, 'pid', process.pid)
-    for (; !(await mesh.fs.exists(folder + '/stop')); await sleep(100)) {
+    for (; !(await mesh.fs.stat(folder + '/stop').catch(() => false)); await sleep(100)) {
       await mesh.fs.put(folder + '/attempt', String(attempt), { overwrite: true, parents: true }).catch(async error => {
         if (error.code === 'RUN_FENCED') await writeFile(process.env.EVIDENCE, error.message)
       })

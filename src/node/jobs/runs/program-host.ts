@@ -123,6 +123,7 @@ export class ProgramHost {
         TZ: timeZone,
         ...forTasks,
         SHOAL_ENV_VARS: Object.keys(forTasks).join(','),
+        SHOAL_RUN_ROOT: copy.root,
         SHOAL_PEER: address,
         SHOAL_KEY: keyFile,
       },

@@ -8,6 +8,7 @@ import { RUNS } from '../../run-config.ts'
 
 /** A submitted program has a directory like that of a detached job. It holds this file, and the manifest of its bundle. */
 const storedProgram = z.object({
+  version: z.literal(1),
   /** The absolute path of the entry file on the machine that submitted it. */
   file: z.string(),
   args: z.array(z.string()),
@@ -24,10 +25,14 @@ function pathOf({ id }: Pick<Program, 'id'>): string {
 export async function storeProgram(
   files: Pick<FileClient, 'put'>,
   program: Pick<Program, 'id'>,
-  stored: StoredProgram,
+  stored: Omit<StoredProgram, 'version'>,
   { signal }: AbortOptions,
 ): Promise<void> {
-  await files.put(pathOf(program), pack(stored), { format: 'binary', overwrite: true, signal })
+  await files.put(pathOf(program), pack({ version: 1, ...stored }), {
+    format: 'binary',
+    overwrite: true,
+    signal,
+  })
 }
 
 /** @throws NOT_FOUND, BAD_CONTENT */
