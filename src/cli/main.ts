@@ -23,6 +23,7 @@ import { jupyterCommand, notebookCommand } from './commands/notebook.ts'
 import { openCommand, tokenCommand } from './commands/open.ts'
 import { peerCommand } from './commands/peer.ts'
 import { replCommand, runCommand } from './commands/run.ts'
+import { scheduleCommand } from './commands/schedule.ts'
 import { sqlCommand } from './commands/sql.ts'
 import { submitCommand } from './commands/submit.ts'
 import { settingsOf, type Settings } from './settings.ts'
@@ -96,7 +97,7 @@ export function program(): Command {
       peerCommand(),
     ],
     'Files and queries:': [fsCommand(), sqlCommand(), replCommand(), notebookCommand()],
-    'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand()],
+    'Jobs:': [runCommand(), submitCommand(), jobsCommand(), jobCommand(), cancelCommand(), scheduleCommand()],
     'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
     'Administer:': [
       drainCommand(),

@@ -4,10 +4,11 @@ import { settingsOf, shared } from '../settings.ts'
 export function jobCommand(): Command {
   const command = new Command('job')
     .description(
-      'Show the history or result of a job. The history has its stages, peers, slowest tasks, failures and skew. A query shows its text and steps.',
+      'Show the history or result of a job. The history has its stages, peers, slowest tasks, failures and skew. A query shows its text and steps, and a run its attempts, jobs and output.',
     )
-    .argument('[job]', 'job or query id from `shoal jobs` (default: the latest)')
-    .option('--follow', 'print events as they happen, until the job ends')
+    .argument('[job]', 'job, query or run id from `shoal jobs` (default: the latest)')
+    .option('--follow', 'print events as they happen, until the job ends; for a run, print its output and exit with its exit code')
+    .option('--output', 'print all that a run has printed so far')
     .option('--timeline', 'draw a timeline of tasks by peer')
     .option('--events', 'print the raw job events as JSON lines (docs/job-events.md)')
   command.addCommand(resultCommand()).addCommand(resumeCommand()).addCommand(cancelCommand())
@@ -18,11 +19,12 @@ export function jobCommand(): Command {
         follow = false,
         timeline = false,
         events = false,
-      }: Partial<Record<'follow' | 'timeline' | 'events', boolean>>,
+        output = false,
+      }: Partial<Record<'follow' | 'timeline' | 'events' | 'output', boolean>>,
       self: Command,
     ) => {
       const { showJob } = await import('../mesh/show-job.ts')
-      await showJob(job, { follow, timeline, events }, settingsOf(self))
+      await showJob(job, { follow, timeline, events, output }, settingsOf(self))
     },
   )
 }
@@ -44,7 +46,7 @@ function resumeCommand(): Command {
 function resultCommand(): Command {
   const command = new Command('result')
     .description(
-      'Wait for a detached job and print its result. Prints one element per line, then deletes the result from the mesh.',
+      'Wait for a detached job and print its result. Prints one element per line, then deletes the result from the mesh. The result of a run is its output and exit code.',
     )
     .argument('<job>', 'job id from `shoal run --detach` or `shoal jobs`')
     .option('--keep', 'leave the result in the mesh until it expires')
@@ -58,7 +60,7 @@ function resultCommand(): Command {
 
 export function jobsCommand(): Command {
   const command = new Command('jobs').description(
-    'List running and recent jobs and queries. The newest comes last.',
+    'List running and recent jobs, queries and runs. The newest comes last.',
   )
   return shared(command, 'shoal jobs', 'shoal jobs --json').action(
     async (_options: unknown, self: Command) => {
@@ -71,9 +73,9 @@ export function jobsCommand(): Command {
 export function cancelCommand(): Command {
   const command = new Command('cancel')
     .description(
-      'Cancel a running job or query. Any client may have submitted it. For a failed detached save, removes the finished parts.',
+      'Cancel a running job, query or run. Any client may have submitted it. For a failed detached save, removes the finished parts.',
     )
-    .argument('<job>', 'job or query id from `shoal jobs`')
+    .argument('<job>', 'job, query or run id from `shoal jobs`')
     .option('--reason <text>', 'reason reported to clients that wait for the job')
   return shared(command, 'shoal cancel 1f0c9a2b3d4e/7').action(
     async (job: string, options: { reason?: string }, self: Command) => {

@@ -48,7 +48,7 @@ export async function followRun(
     if (piece === 'idle') await tryNews()
     else {
       if (piece.attempt > attempt) await tryNews((attempt = piece.attempt))
-      await copy(piece, json)
+      await printOutput(piece, json)
     }
   }
   let run = await noteNews()
@@ -62,7 +62,8 @@ export async function followRun(
   return (run.status === 'failed' && end?.outcome === 'failed' && end.exitCode) || EXIT_FAILED
 }
 
-async function copy(piece: RunOutput, json: boolean): Promise<void> {
+/** Writes a piece of a run's output to the stream that it came from, or as a JSON line. */
+export async function printOutput(piece: RunOutput, json: boolean): Promise<void> {
   if (json) await printBytes(Buffer.from(`${JSON.stringify(piece)}\n`))
   else if (piece.stream === 'stdout') await printBytes(Buffer.from(piece.text))
   else process.stderr.write(piece.text)

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util'
-import type { JobEvent, JobView, StageView } from '../../node/control.ts'
+import { attemptOf, type JobEvent, type JobView, type StageView } from '../../node/control.ts'
 import { compactTable } from '../terminal/table.ts'
 import { colors } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs, humanTime } from '../terminal/units.ts'
@@ -61,6 +61,7 @@ function header(view: JobView, { nameOf, nowMs }: ReportOptions): string {
   if (what.length > 0) lines.push(`  ${what.join(' ')}`)
   if (startedMs !== undefined)
     lines.push(`  began ${humanTime(startedMs)}, submitted by ${nameOf(requester)}`)
+  lines.push(...runLines(jobId))
   if (leaders.length > 0) {
     // One leader may have led several runs.
     const terms = new Set(leaders.map(({ peer, term }) => `${nameOf(peer)} (term ${term})`))
@@ -73,6 +74,12 @@ function header(view: JobView, { nameOf, nowMs }: ReportOptions): string {
     lines.push(`  its tasks wrote ${counted(view.outputLines, 'line')}${more}`)
   }
   return lines.join('\n')
+}
+
+/** Names the run that has started a job or query, if one has. */
+export function runLines(id: string): string[] {
+  const owner = attemptOf(id)
+  return owner === undefined ? [] : [`  part of run ${owner.runId}, attempt ${owner.attempt}`]
 }
 
 function stageTable(view: JobView, { nowMs }: ReportOptions): string {

@@ -1,6 +1,8 @@
 import {
   groupJobs,
   isQueryId,
+  isRunId,
+  statusOf,
   tasksDone,
   viewJob,
   type JobListing,
@@ -26,7 +28,7 @@ export async function showJobs(settings: Settings): Promise<void> {
 /** The job history as a table, with the progress of running jobs. */
 export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
   const jobs = await mesh.jobs({ signal })
-  const running = jobs.filter(({ status }) => status === 'running').slice(-PROGRESS_JOBS_MAX)
+  const running = jobs.filter(({ status, jobId }) => status === 'running' && !isRunId(jobId)).slice(-PROGRESS_JOBS_MAX)
   const views = await Promise.all(
     running.map(async ({ jobId }) => {
       // The job may have ended and left the history meanwhile.
@@ -46,35 +48,43 @@ export async function cancelRunning(
   await attached(settings, async (mesh, signal) => {
     await mesh.cancelJob(jobId, reason ?? 'cancelled with `shoal cancel`', { signal })
     if (settings.json) printJson({ jobId, cancelled: true })
-    else print(`${isQueryId(jobId) ? 'query' : 'job'} ${jobId} is cancelled`)
+    else print(`${isQueryId(jobId) ? 'query' : isRunId(jobId) ? 'run' : 'job'} ${jobId} is cancelled`)
   })
 }
 
-/** The jobs of a query are one row. @param views the progress of running jobs, from their events */
+/**
+ * The jobs of a query are one row.
+ * @param views the progress of running jobs, from their events
+ * @param origin what the jobs of a run are marked with
+ */
 export function jobTable(
   jobs: readonly JobListing[],
   nowMs: number,
   views: readonly Pick<JobView, 'jobId' | 'stages'>[] = [],
+  origin: 'run' | 'attempt' = 'run',
 ): string {
   const progress = new Map(views.map(view => [view.jobId, progressOf(view)]))
   const entries = groupJobs(jobs, nowMs).map(entry => {
-    if (entry.jobs === undefined) return entry
+    if (entry.jobs === undefined && entry.submitted === undefined) return entry
     const { name, reason, status, tasks } = entry
-    const done = tasksDone(entry.jobs, ({ jobId }) => progress.get(jobId)?.left)
-    if (status === 'running') progress.set(entry.jobId, { tasks: `${done}/${tasks}` })
+    if (status === 'running' && entry.jobs !== undefined) {
+      const done = tasksDone(entry.jobs, ({ jobId }) => progress.get(jobId)?.left)
+      progress.set(entry.jobId, { tasks: `${done}/${tasks}` })
+    }
     return { ...entry, name: printable(name), reason: reason && printable(reason.split('\n', 1)[0]!) }
   })
   const rows = entries.map(({ jobId, name, status, startedMs, endedMs, reason, ...rest }) => {
     const { tasks, retried } = progress.get(jobId) ?? rest
+    const shown = statusOf({ status, ...rest })
     return [
       jobId,
-      STATUS_COLORS[status](status),
+      STATUS_COLORS[shown](shown),
       humanTime(startedMs),
       humanMs(Math.max(0, (endedMs ?? nowMs) - startedMs)),
       tasks === undefined ? '' : String(tasks),
       retried === undefined || retried === 0 ? '' : String(retried),
       (reason === undefined ? name : `${name}: ${reason.replace(`job ${jobId} was cancelled: `, '')}`) +
-        detachedNote(rest, nowMs),
+        detachedNote(rest, nowMs) + runNote(rest, origin),
     ]
   })
   const columns: Column[] = [
@@ -122,4 +132,13 @@ function detachedNote(
         ? 'detached'
         : `detached, its result expires in ${humanMs(Math.max(0, keptUntilMs - nowMs))}`
   return colors.dim(` (${what})`)
+}
+
+/** Marks runs, and the jobs that they have started. */
+function runNote({ submitted, startedBy }: Pick<JobListing, 'submitted' | 'startedBy'>, origin: 'run' | 'attempt'): string {
+  if (startedBy !== undefined)
+    return colors.dim(origin === 'run' ? ` (in run ${startedBy.runId})` : ` (attempt ${startedBy.attempt})`)
+  if (submitted === undefined) return ''
+  const { isScheduled, attempts } = submitted
+  return colors.dim(` (${isScheduled ? 'scheduled run' : 'run'}${attempts.length > 1 ? `, attempt ${attempts.length}` : ''})`)
 }

@@ -8,6 +8,7 @@ import {
   type MeshOperations,
   type QueryStep,
 } from '../../node/control.ts'
+import { runLines } from '../job/job-report.ts'
 import { STATUS_COLORS } from '../job/status-colors.ts'
 import { printable } from '../sql/show-rows.ts'
 import { table } from '../terminal/table.ts'
@@ -55,6 +56,7 @@ export function describeQuery(query: QueryDetails, nowMs: number): string {
   const head = [
     `query ${colors.bold(jobId)}  ${STATUS_COLORS[status](status)} ${took}`,
     `  began ${humanTime(startedMs)}, ${counted(jobs.length, 'job')}, ${counted(tasks, 'task')}`,
+    ...runLines(jobId),
     ...(reason === undefined ? [] : [indented(reason)]),
   ]
   return [head.join('\n'), indented(text), stepTable(query, nowMs)].join('\n\n')
@@ -110,7 +112,8 @@ function amountOf({ rows, bytes }: Pick<QueryStep, 'rows' | 'bytes'>): string {
     .join(', ')
 }
 
-function indented(text: string): string {
+/** Indents users' text, and escapes its control characters. */
+export function indented(text: string): string {
   return text
     .split(/\r?\n/)
     .map(line => `  ${printable(line.replaceAll('\t', '  '))}`)

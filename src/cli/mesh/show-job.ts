@@ -3,6 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import {
   isOrdinary,
   isQueryId,
+  isRunId,
   JobViewer,
   viewJob,
   type JobEvent,
@@ -11,10 +12,12 @@ import {
 } from '../../node/control.ts'
 import { attached, peerNames } from '../attached.ts'
 import { withFailedSave } from '../job/failed-save.ts'
+import { followRun, printOutput } from '../job/follow-run.ts'
 import { describeJob, noteLine } from '../job/job-report.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { describeQuery, listedQuery, queryDetails } from './query-report.ts'
+import { describeRun, listedRun, runDetails } from './run-report.ts'
 
 export interface ShowJobOptions {
   /** Streams events until the job ends. */
@@ -22,11 +25,13 @@ export interface ShowJobOptions {
   timeline: boolean
   /** The events themselves, as JSON lines. */
   events: boolean
+  /** Only the output of a run. */
+  output: boolean
 }
 
 /** Width of the output where there is no terminal. */
 const WIDTH = 100
-/** How often `--follow` polls for the next job of a query. */
+/** How often `--follow` polls for the next job of a query or run. */
 const NEXT_JOB_MS = 200
 
 /** `shoal job`. @param jobId The latest one, when it is not given. */
@@ -36,10 +41,14 @@ export async function showJob(
   settings: Settings,
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    // Machine-readable output describes a job, unless a query id is given.
-    const id = jobId ?? (await latestJob(mesh, signal, !settings.json && !options.events))
-    if (isQueryId(id) && (options.follow || options.events))
-      await showJobsOfQuery(mesh, id, options, settings, signal)
+    // Machine-readable output describes a job, unless another id is given.
+    const id = jobId ?? (await latestJob(mesh, signal, options.output || (!settings.json && !options.events)))
+    if (isRunId(id)) await showRun(mesh, id, options, settings, signal)
+    else if (options.output) {
+      const reason = `${id} is not a run; the web UI and --events show what its tasks printed`
+      throw new ShoalError('CONFIG_INVALID', { option: '--output', reason }, `--output: ${reason}`)
+    } else if (isQueryId(id) && (options.follow || options.events))
+      await showEachJob(mesh, id, options, settings, signal)
     else if (isQueryId(id) && settings.json) printJson(await queryDetails(mesh, id, signal))
     else if (options.follow) await followJob(mesh, id, options, settings, signal)
     else if (options.events) for await (const event of mesh.jobEvents(id, { signal })) printLine(event)
@@ -50,17 +59,34 @@ export async function showJob(
   })
 }
 
-/** The report of a job or a query, as far as it is known now. */
+async function showRun(
+  mesh: MeshOperations,
+  runId: string,
+  options: ShowJobOptions,
+  settings: Settings,
+  signal: AbortSignal,
+): Promise<void> {
+  if (options.events) await showEachJob(mesh, runId, options, settings, signal)
+  else if (options.follow) process.exitCode = await followRun(mesh, runId, settings, signal)
+  else if (options.output)
+    for await (const piece of mesh.runOutput(runId, { signal })) await printOutput(piece, settings.json)
+  else if (settings.json) printJson(await runDetails(mesh, runId, signal))
+  else print(await jobText(mesh, runId, options.timeline, signal))
+}
+
+/** The report of a job, query or run, as far as it is known now. */
 export async function jobText(
   mesh: MeshOperations,
   jobId: string,
   withTimeline: boolean,
   signal: AbortSignal,
 ): Promise<string> {
-  if (isQueryId(jobId)) {
-    const query = await queryDetails(mesh, jobId, signal)
-    const parts = [describeQuery(query, Date.now())]
-    if (withTimeline) for (const job of query.jobs) parts.push(await jobText(mesh, job.jobId, true, signal))
+  if (isQueryId(jobId) || isRunId(jobId)) {
+    const details = await (isRunId(jobId) ? runDetails : queryDetails)(mesh, jobId, signal)
+    const parts = [
+      'output' in details ? describeRun(details, await peerNames(mesh, signal), Date.now()) : describeQuery(details, Date.now()),
+    ]
+    if (withTimeline) for (const job of details.jobs) parts.push(await jobText(mesh, job.jobId, true, signal))
     return parts.join('\n\n')
   }
   const [history, nameOf] = await Promise.all([mesh.jobHistory(jobId, { signal }), peerNames(mesh, signal)])
@@ -68,24 +94,26 @@ export async function jobText(
   return report(view, nameOf, history.silent, withTimeline)
 }
 
-/** The id of the latest job, or of its query. @throws JOB_UNKNOWN if the job history is empty */
-export async function latestJob(mesh: MeshOperations, signal: AbortSignal, orQuery = true): Promise<string> {
-  const last = (await mesh.jobs({ signal })).at(-1)
-  if (last !== undefined) return (orQuery ? last.query?.id : undefined) ?? last.jobId
+/** The id of the latest job, or of its run or query. @throws JOB_UNKNOWN if the job history is empty */
+export async function latestJob(mesh: MeshOperations, signal: AbortSignal, orParent = true): Promise<string> {
+  const jobs = await mesh.jobs({ signal })
+  const last = jobs.findLast(({ jobId }) => orParent || !isRunId(jobId)) ?? jobs.at(-1)
+  const run = jobs.find(({ jobId }) => jobId === last?.startedBy?.runId)
+  if (last !== undefined) return (orParent ? (run?.jobId ?? last.query?.id) : undefined) ?? last.jobId
   throw new ShoalError('JOB_UNKNOWN', { job: '' }, 'the job history is empty')
 }
 
-/** `--follow` and `--events` of a query go through its jobs in the order of their starts. */
-async function showJobsOfQuery(
+/** `--follow` and `--events` of a query, and `--events` of a run, go through its jobs in the order of their starts. */
+async function showEachJob(
   mesh: MeshOperations,
-  queryId: string,
+  id: string,
   options: ShowJobOptions,
   settings: Settings,
   signal: AbortSignal,
 ): Promise<void> {
   const shown = new Set<string>()
   for (;;) {
-    const { jobs, status } = await listedQuery(mesh, queryId, signal)
+    const { jobs, status } = await (isRunId(id) ? listedRun : listedQuery)(mesh, id, signal)
     for (const { jobId } of jobs.filter(job => !shown.has(job.jobId))) {
       shown.add(jobId)
       if (options.follow) await followJob(mesh, jobId, options, settings, signal)
@@ -94,7 +122,7 @@ async function showJobsOfQuery(
     if (!options.follow || status !== 'running') break
     await delay(NEXT_JOB_MS, undefined, { signal })
   }
-  if (!options.events && !settings.json) print(`\n${await jobText(mesh, queryId, false, signal)}`)
+  if (!options.events && !settings.json) print(`\n${await jobText(mesh, id, false, signal)}`)
 }
 
 async function followJob(

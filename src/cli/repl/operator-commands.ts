@@ -1,4 +1,4 @@
-import type { MeshOperations } from '../../node/control.ts'
+import { isRunId, type MeshOperations } from '../../node/control.ts'
 import { jobsText } from '../mesh/mesh-jobs.ts'
 import { jobText, latestJob } from '../mesh/show-job.ts'
 import { fsckText } from '../files/fsck.ts'
@@ -29,7 +29,7 @@ export const OPERATOR_COMMANDS: Readonly<Record<string, OperatorCommand>> = {
     help: 'Show the history of a job: .job, .job 1f0c9a2b3d4e/7; without its id, the latest',
     run: async (mesh, argument, signal) => {
       const jobId = argument === '' ? await latestJob(mesh, signal) : argument
-      return await jobText(mesh, jobId, true, signal)
+      return await jobText(mesh, jobId, !isRunId(jobId), signal)
     },
   },
   fsck: {

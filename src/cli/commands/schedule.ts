@@ -1,0 +1,47 @@
+import { Command } from 'commander'
+import { settingsOf, shared } from '../settings.ts'
+
+const CHANGES = {
+  pause: 'Pause a schedule. A run that has started goes on.',
+  resume: 'Resume a paused schedule. Due times during the pause are not made up.',
+  remove: 'Remove a schedule. A run that has started goes on.',
+} as const
+
+export function scheduleCommand(): Command {
+  const command = new Command('schedule')
+    .description('List, pause, trigger or remove schedules. `shoal submit --schedule` adds one.')
+    .addCommand(listing(new Command('list').description('List the schedules, with their next and last runs.')))
+    .addCommand(triggerCommand())
+  for (const change of ['pause', 'resume', 'remove'] as const) command.addCommand(changeCommand(change))
+  return listing(command, 'shoal schedule', 'shoal schedule trigger nightly --wait')
+}
+
+function listing(command: Command, example = 'shoal schedule list --json', ...more: string[]): Command {
+  return shared(command, example, ...more).action(async (_options: unknown, self: Command) => {
+    const { showSchedules } = await import('../mesh/schedules.ts')
+    await showSchedules(settingsOf(self))
+  })
+}
+
+function changeCommand(change: keyof typeof CHANGES): Command {
+  const command = new Command(change).description(CHANGES[change]).argument('<name>', 'name of the schedule')
+  return shared(command, `shoal schedule ${change} nightly`).action(
+    async (name: string, _options: unknown, self: Command) => {
+      const { changeSchedule } = await import('../mesh/schedules.ts')
+      await changeSchedule(name, change, settingsOf(self))
+    },
+  )
+}
+
+function triggerCommand(): Command {
+  const command = new Command('trigger')
+    .description('Start a run of a schedule now, and print its id. The schedule may be paused.')
+    .argument('<name>', 'name of the schedule')
+    .option('--wait', "print the run's output until it ends, and exit with its exit code")
+  return shared(command, 'shoal schedule trigger nightly --wait').action(
+    async (name: string, { wait = false }: { wait?: boolean }, self: Command) => {
+      const { triggerSchedule } = await import('../mesh/schedules.ts')
+      await triggerSchedule(name, wait, settingsOf(self))
+    },
+  )
+}
