@@ -41,3 +41,33 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full or has failed.
           action: Empty the trash with `shoal fs expunge`, add a peer, or replace the disk.
+
+      # It fires until a later run of the schedule ends otherwise.
+      - alert: ShoalScheduledRunFailed
+        expr: max by (job, schedule) (shoal_schedule_failed and on (job, instance) shoal_is_leader == 1) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: The last run of {{ $labels.schedule }} failed.
+          action: '`shoal schedule` names the run, `shoal job ID` shows why it failed, and `shoal schedule trigger` starts another.'
+
+      - alert: ShoalRunFailed
+        expr: time() - max by (job) (shoal_run_last_failure_time_seconds) < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: A submitted program failed in the last hour.
+          action: Find it with `shoal jobs`. `shoal job ID` shows why it failed.
+
+      # A peer that is cut off sees no run start, so the lowest value counts.
+      - alert: ShoalScheduleOverdue
+        expr: min by (job, schedule) (shoal_schedule_overdue_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.schedule }} has been due for more than 15 minutes.'
+          action: Its previous run has not ended, or there is no leader. See `shoal schedule` and `shoal status`.
+
+      - alert: ShoalScheduleMissed
+        expr: time() - max by (job, schedule) (shoal_schedule_last_miss_time_seconds) < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.schedule }} skipped a due time in the last hour.'
+          action: Only the latest due time is made up. Submit the program for the earlier ones, if they matter.

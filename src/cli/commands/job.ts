@@ -7,7 +7,10 @@ export function jobCommand(): Command {
       'Show the history or result of a job. The history has its stages, peers, slowest tasks, failures and skew. A query shows its text and steps, and a run its attempts, jobs and output.',
     )
     .argument('[job]', 'job, query or run id from `shoal jobs` (default: the latest)')
-    .option('--follow', 'print events as they happen, until the job ends; for a run, print its output and exit with its exit code')
+    .option(
+      '--follow',
+      'print events as they happen, until the job ends; for a run, print its output and exit with its exit code',
+    )
     .option('--output', 'print all that a run has printed so far')
     .option('--timeline', 'draw a timeline of tasks by peer')
     .option('--events', 'print the raw job events as JSON lines (docs/job-events.md)')

@@ -10,7 +10,9 @@ const CHANGES = {
 export function scheduleCommand(): Command {
   const command = new Command('schedule')
     .description('List, pause, trigger or remove schedules. `shoal submit --schedule` adds one.')
-    .addCommand(listing(new Command('list').description('List the schedules, with their next and last runs.')))
+    .addCommand(
+      listing(new Command('list').description('List the schedules, with their next and last runs.')),
+    )
     .addCommand(triggerCommand())
   for (const change of ['pause', 'resume', 'remove'] as const) command.addCommand(changeCommand(change))
   return listing(command, 'shoal schedule', 'shoal schedule trigger nightly --wait')

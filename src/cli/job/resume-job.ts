@@ -8,7 +8,11 @@ import { note, print, printJson } from '../terminal/terminal.ts'
 export async function resumeJob(jobId: string, settings: Settings): Promise<void> {
   if (isRunId(jobId)) {
     const reason = 'a run starts from the top: use `shoal submit` or `shoal schedule trigger` for a new one'
-    throw new ShoalError('RESUME_REFUSED', { job: jobId, reason }, `${jobId} cannot be resumed, because ${reason}`)
+    throw new ShoalError(
+      'RESUME_REFUSED',
+      { job: jobId, reason },
+      `${jobId} cannot be resumed, because ${reason}`,
+    )
   }
   await attachedToCompute(settings, async (mesh, signal) => {
     const job = mesh.detachedJob(jobId)

@@ -28,7 +28,9 @@ export async function showJobs(settings: Settings): Promise<void> {
 /** The job history as a table, with the progress of running jobs. */
 export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
   const jobs = await mesh.jobs({ signal })
-  const running = jobs.filter(({ status, jobId }) => status === 'running' && !isRunId(jobId)).slice(-PROGRESS_JOBS_MAX)
+  const running = jobs
+    .filter(({ status, jobId }) => status === 'running' && !isRunId(jobId))
+    .slice(-PROGRESS_JOBS_MAX)
   const views = await Promise.all(
     running.map(async ({ jobId }) => {
       // The job may have ended and left the history meanwhile.
@@ -52,16 +54,11 @@ export async function cancelRunning(
   })
 }
 
-/**
- * The jobs of a query are one row.
- * @param views the progress of running jobs, from their events
- * @param origin what the jobs of a run are marked with
- */
+/** The jobs of a query are one row. @param views the progress of running jobs, from their events */
 export function jobTable(
   jobs: readonly JobListing[],
   nowMs: number,
   views: readonly Pick<JobView, 'jobId' | 'stages'>[] = [],
-  origin: 'run' | 'attempt' = 'run',
 ): string {
   const progress = new Map(views.map(view => [view.jobId, progressOf(view)]))
   const entries = groupJobs(jobs, nowMs).map(entry => {
@@ -84,7 +81,8 @@ export function jobTable(
       tasks === undefined ? '' : String(tasks),
       retried === undefined || retried === 0 ? '' : String(retried),
       (reason === undefined ? name : `${name}: ${reason.replace(`job ${jobId} was cancelled: `, '')}`) +
-        detachedNote(rest, nowMs) + runNote(rest, origin),
+        detachedNote(rest, nowMs) +
+        runNote(rest),
     ]
   })
   const columns: Column[] = [
@@ -135,10 +133,11 @@ function detachedNote(
 }
 
 /** Marks runs, and the jobs that they have started. */
-function runNote({ submitted, startedBy }: Pick<JobListing, 'submitted' | 'startedBy'>, origin: 'run' | 'attempt'): string {
-  if (startedBy !== undefined)
-    return colors.dim(origin === 'run' ? ` (in run ${startedBy.runId})` : ` (attempt ${startedBy.attempt})`)
+function runNote({ submitted, startedBy }: Pick<JobListing, 'submitted' | 'startedBy'>): string {
+  if (startedBy !== undefined) return colors.dim(` (attempt ${startedBy.attempt} of run ${startedBy.runId})`)
   if (submitted === undefined) return ''
-  const { isScheduled, attempts } = submitted
-  return colors.dim(` (${isScheduled ? 'scheduled run' : 'run'}${attempts.length > 1 ? `, attempt ${attempts.length}` : ''})`)
+  const { length } = submitted.attempts
+  return colors.dim(
+    ` (${submitted.isScheduled ? 'scheduled ' : ''}run${length > 1 ? `, attempt ${length}` : ''})`,
+  )
 }

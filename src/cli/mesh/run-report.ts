@@ -31,13 +31,19 @@ export async function listedRun(
 }
 
 /** Only the output needs a leader, so the rest is reported without it. @throws JOB_UNKNOWN */
-export async function runDetails(mesh: MeshOperations, runId: string, signal: AbortSignal): Promise<RunDetails> {
+export async function runDetails(
+  mesh: MeshOperations,
+  runId: string,
+  signal: AbortSignal,
+): Promise<RunDetails> {
   const run = await listedRun(mesh, runId, signal)
+  const output: RunOutput[] = []
   try {
-    return { ...run, output: await Array.fromAsync(mesh.runOutput(runId, { signal })) }
+    for await (const piece of mesh.runOutput(runId, { signal })) output.push(piece)
+    return { ...run, output }
   } catch (error) {
     signal.throwIfAborted()
-    return { ...run, output: [], outputError: error instanceof Error ? error.message : String(error) }
+    return { ...run, output, outputError: error instanceof Error ? error.message : String(error) }
   }
 }
 
@@ -56,7 +62,7 @@ export function describeRun(run: RunDetails, nameOf: (peer: string) => string, n
   return [
     head.join('\n'),
     ...(attempts.length === 0 ? [] : [attemptTable(run, nameOf, nowMs)]),
-    ...(jobs.length === 0 ? [] : [jobTable(jobs, nowMs, [], 'attempt')]),
+    ...(jobs.length === 0 ? [] : [jobTable(jobs, nowMs)]),
     outputText(run),
   ].join('\n\n')
 }
@@ -89,7 +95,9 @@ function outputText({ jobId, output, outputError }: RunDetails): string {
   if (outputError !== undefined) return `its output cannot be read now: ${outputError}`
   if (output.length === 0) return colors.dim('no output')
   const last = output.filter(({ attempt }) => attempt === output.at(-1)?.attempt)
-  const lines = stripVTControlCharacters(last.map(({ text }) => text).join('')).trimEnd().split('\n')
+  const lines = stripVTControlCharacters(last.map(({ text }) => text).join(''))
+    .trimEnd()
+    .split('\n')
   const isWhole = last.length === output.length && lines.length <= TAIL_LINES
   const title = isWhole ? 'output' : `end of the output (\`shoal job ${jobId} --output\` prints all)`
   return `${colors.dim(title)}\n${indented(lines.slice(-TAIL_LINES).join('\n'))}`

@@ -21,14 +21,19 @@ export function scheduleTable(schedules: readonly Schedule[], nowMs: number): st
     printable(name),
     printable(cron),
     timeZone,
-    nextMs === undefined ? colors.yellow('paused') : `${humanTime(nextMs)}${nextMs < nowMs ? ' (overdue)' : ''}`,
+    nextMs === undefined
+      ? colors.yellow('paused')
+      : `${humanTime(nextMs)}${nextMs < nowMs ? ' (overdue)' : ''}`,
     running ?? '',
     last === undefined ? '' : `${last.jobId} ${STATUS_COLORS[last.status](last.status)}`,
     missed === 0 ? '' : String(missed),
     printable(program.file),
   ])
   const titles = ['NAME', 'SCHEDULE', 'TIME ZONE', 'NEXT', 'CURRENT RUN', 'LAST RUN', 'MISSED', 'FILE']
-  return compactTable(titles.map(title => ({ title })), rows)
+  return compactTable(
+    titles.map(title => ({ title })),
+    rows,
+  )
 }
 
 /** `shoal schedule pause`, `resume` and `remove`. @throws NOT_FOUND */

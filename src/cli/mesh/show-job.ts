@@ -84,7 +84,9 @@ export async function jobText(
   if (isQueryId(jobId) || isRunId(jobId)) {
     const details = await (isRunId(jobId) ? runDetails : queryDetails)(mesh, jobId, signal)
     const parts = [
-      'output' in details ? describeRun(details, await peerNames(mesh, signal), Date.now()) : describeQuery(details, Date.now()),
+      'output' in details
+        ? describeRun(details, await peerNames(mesh, signal), Date.now())
+        : describeQuery(details, Date.now()),
     ]
     if (withTimeline) for (const job of details.jobs) parts.push(await jobText(mesh, job.jobId, true, signal))
     return parts.join('\n\n')

@@ -75,6 +75,8 @@ export const scheduleRecord = timetable.extend({
   succeededMs: z.number().exactOptional(),
   /** Due times that started no run, because a later one had come by the time that they could. */
   missed: z.int().nonnegative(),
+  /** When `missed` last grew. */
+  missedMs: z.number().exactOptional(),
 })
 export type ScheduleRecord = z.infer<typeof scheduleRecord>
 

@@ -9,6 +9,7 @@ import type { EventLog } from '../jobs/events/event-log.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { vitals, type PeerVitals } from '../messages/report-messages.ts'
+import type { RunRecord, ScheduleRecord } from '../messages/run-messages.ts'
 import type { PeerTransport, RequestWatcher } from '../../net/index.ts'
 
 /** A snapshot of one peer's local metrics. */
@@ -19,6 +20,8 @@ export interface MeterReading {
   folderBytes: { log: number; events: number; outputs: number }
   commitIndex: number
   runningJobs: number
+  runs: RunRecord[]
+  schedules: ScheduleRecord[]
   tasks: Executor['tally']
   workers: Executor['workerUsage']
 }
@@ -64,6 +67,8 @@ export class PeerMeter {
       connections,
       folderBytes,
       runningJobs: meshLog.state.jobs.list().filter(({ status }) => status === 'running').length,
+      runs: meshLog.state.runs.list(),
+      schedules: meshLog.state.runs.schedules(),
       tasks: executor.tally,
       workers: executor.workerUsage,
     }

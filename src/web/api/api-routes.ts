@@ -15,6 +15,7 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
       placementOf(mesh, searchParams.has('path') ? searchParams.getAll('path') : ['/'], signal),
     ),
     route('jobs', ({ signal }) => mesh.jobs({ signal })),
+    route('schedules', ({ signal }) => mesh.schedules({ signal })),
     ...fileRoutes(mesh),
     ...jobRoutes(mesh),
     {

@@ -6,6 +6,7 @@ import type {
   MeshReport,
   PeerStatus,
   HealthWarning,
+  Schedule,
 } from '../../node/control.ts'
 import type { CachedDataset, MeshHistory, Placement } from '../../node/index.ts'
 
@@ -18,6 +19,8 @@ export type {
   PeerVitals,
   QueryPlan,
   QueryStep,
+  RunOutput,
+  Schedule,
   Skew,
   Span,
   StageView,
@@ -86,6 +89,7 @@ export interface ApiResponses {
   history: MeshHistory
   placement: Placement
   jobs: JobListing[]
+  schedules: Schedule[]
   cached: CachedDataset[]
   files: Listing
   'files/locate': Located

@@ -20,6 +20,7 @@ export class JobOutlines {
     for (const jobId of this.#read.keys()) if (!listed.has(jobId)) this.#read.delete(jobId)
     const wanted = jobs
       .filter(({ startedMs, endedMs = Date.now() }) => endedMs - startedMs >= PAGE.outlineMinMs)
+      .filter(({ submitted }) => submitted === undefined)
       .reverse()
       .sort((a, b) => Number(b.status === 'running') - Number(a.status === 'running'))
     for (const { jobId, status } of wanted.slice(0, PAGE.outlinesMax)) {

@@ -8,6 +8,7 @@ import { PAGE } from './config.ts'
 
 /** Job ids contain a slash, so these routes parse the rest of the path themselves. */
 const PATH = '/api/v1/jobs/*'
+const NDJSON = { 'content-type': 'application/x-ndjson; charset=utf-8' }
 
 export function jobRoutes(mesh: Mesh): Route[] {
   return [
@@ -18,7 +19,7 @@ export function jobRoutes(mesh: Mesh): Route[] {
       handle: async context => {
         const jobId = idIn(context, 'events', 'the events of a job are at /api/v1/jobs/ID/events')
         const { events } = await mesh.jobHistory(jobId, { signal: context.signal })
-        return { headers: { 'content-type': 'application/x-ndjson; charset=utf-8' }, body: jsonLines(events) }
+        return { headers: NDJSON, body: jsonLines(events) }
       },
     },
     {
@@ -28,6 +29,19 @@ export function jobRoutes(mesh: Mesh): Route[] {
         const jobId = idIn(context, 'cancel', 'a job is cancelled at /api/v1/jobs/ID/cancel')
         await fromLeader(context, signal => cancel(mesh, jobId, signal))
         return json({ jobId, cancelled: true })
+      },
+    },
+    {
+      method: 'GET',
+      path: '/api/v1/runs/*',
+      scope: 'read',
+      isEndless: true,
+      handle: async context => {
+        const runId = idIn(context, 'output', 'the output of a run is at /api/v1/runs/ID/output')
+        const jobs = await mesh.jobs({ signal: context.signal })
+        if (!jobs.some(({ jobId, submitted }) => jobId === runId && submitted !== undefined))
+          throw new ShoalError('JOB_UNKNOWN', { job: runId }, `run ${runId} is not known`)
+        return { headers: { ...NDJSON, 'x-accel-buffering': 'no' }, body: outputLines(mesh, runId, context) }
       },
     },
     {
@@ -65,6 +79,20 @@ async function cancel(mesh: Mesh, jobId: string, signal: AbortSignal): Promise<v
     throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `job ${jobId} ${why}`)
   }
   await mesh.cancelJob(jobId, 'cancelled in the web UI', { signal })
+}
+
+async function* outputLines(
+  mesh: Mesh,
+  runId: string,
+  { url, grant, signal }: RequestContext,
+): AsyncGenerator<string> {
+  const scope = grant()?.scope
+  const follow = url.searchParams.get('follow') === 'true'
+  for await (const piece of mesh.runOutput(runId, { follow, signal })) {
+    if (grant()?.scope !== scope)
+      throw new ShoalError('CANCELLED', { what: 'the output' }, 'the token is no longer valid')
+    yield `${JSON.stringify(piece)}\n`
+  }
 }
 
 async function* jsonLines(events: readonly JobEvent[]): AsyncGenerator<string> {

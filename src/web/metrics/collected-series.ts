@@ -1,3 +1,4 @@
+import { statusOf } from '../../node/control.ts'
 import type { MeterReading, PeerStatus } from '../../node/index.ts'
 
 /** A metric that is collected at scrape time. It is a counter if its name ends in `_total`, and otherwise a gauge. */
@@ -16,6 +17,15 @@ function by(
   read: (reading: MeterReading) => Readonly<Record<string, number>>,
 ): CollectedSeries {
   return { help, label, read }
+}
+
+function bySchedule(
+  help: string,
+  read: (schedule: MeterReading['schedules'][number]) => number,
+): CollectedSeries {
+  return by('schedule', help, ({ schedules }) =>
+    Object.fromEntries(schedules.map(each => [each.name, read(each)])),
+  )
 }
 
 const PEER = {
@@ -112,6 +122,36 @@ const MESH = {
   shoal_jobs_running: one('Jobs that run in the mesh.', ({ runningJobs }) => runningJobs),
 }
 
+/** These follow from the replicated log, so a failure is still reported after a restart or an election. */
+const RUNS = {
+  shoal_runs: by('state', 'Runs of submitted programs that have not ended.', ({ runs }) => ({
+    waiting: runs.filter(run => statusOf({ ...run, submitted: run }) === 'waiting').length,
+    running: runs.filter(run => statusOf({ ...run, submitted: run }) === 'running').length,
+  })),
+  shoal_run_last_failure_time_seconds: one(
+    'When a run without a schedule last failed, since 1970.',
+    ({ runs }) => {
+      const failed = runs.filter(({ status, isScheduled }) => status === 'failed' && !isScheduled)
+      return Math.max(0, ...failed.map(({ endedMs = 0 }) => endedMs / 1000))
+    },
+  ),
+  shoal_schedule_failed: bySchedule('1 when the last run of the schedule failed.', ({ last }) =>
+    Number(last?.status === 'failed'),
+  ),
+  shoal_schedule_overdue_seconds: bySchedule(
+    'Time since a due time that has not started its run.',
+    ({ nextMs = Infinity }) => Math.max(0, Date.now() - nextMs) / 1000,
+  ),
+  shoal_schedule_last_miss_time_seconds: bySchedule(
+    'When the schedule last skipped a due time, since 1970.',
+    ({ missedMs = 0 }) => missedMs / 1000,
+  ),
+  shoal_schedule_last_success_time_seconds: bySchedule(
+    'When a run of the schedule last succeeded, since 1970.',
+    ({ succeededMs = 0 }) => succeededMs / 1000,
+  ),
+}
+
 const EXECUTOR = {
   shoal_workers: one('Tasks that this peer can run at a time.', ({ vitals }) => vitals.workers),
   shoal_worker_restarts_total: one(
@@ -150,7 +190,12 @@ const EXECUTOR = {
   })),
 }
 
-export const COLLECTED_SERIES: Readonly<Record<string, CollectedSeries>> = { ...PEER, ...MESH, ...EXECUTOR }
+export const COLLECTED_SERIES: Readonly<Record<string, CollectedSeries>> = {
+  ...PEER,
+  ...MESH,
+  ...RUNS,
+  ...EXECUTOR,
+}
 
 /** Uses gossip's liveness too, which detects a failure even while no leader can commit it. */
 function membersByState({ members }: PeerStatus): Record<string, number> {

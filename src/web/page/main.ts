@@ -15,6 +15,7 @@ import { JobsView } from './views/jobs-view.ts'
 import { MeshView } from './views/mesh-view.ts'
 import { Announcer, Banner } from './views/banner.ts'
 import { QueryView } from './views/query-view.ts'
+import { RunView } from './views/run-view.ts'
 import { TopBar, VIEW_NAMES } from './views/top-bar.ts'
 import type { ViewProps } from './views/view-props.ts'
 import { WithReplay } from './views/with-replay.ts'
@@ -67,9 +68,11 @@ function viewOf(props: ViewProps): Child {
     address: { view, rest },
     history,
   } = props
+  const job = props.jobs.find(({ jobId }) => jobId === rest)
   switch (view) {
     case 'jobs':
       if (isQueryId(rest)) return h(QueryView, props)
+      if (job?.submitted !== undefined) return h(RunView, { ...props, run: job, details: job.submitted })
       return rest === '' ? h(JobsView, props) : h(WithReplay, { ...props, view: JobView })
     case 'how':
       return rest === '' ? h(HowChoice, props) : h(WithReplay, { ...props, view: HowView })

@@ -102,7 +102,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
   }
 
   /** A paused schedule stays paused, and one with the same times keeps a due time that it has yet to make up. */
-  #setSchedule({ type: _, nextMs, ...given }: CommandOf<'schedule'>): ShoalError | undefined {
+  #setSchedule({ type: _type, nextMs, ...given }: CommandOf<'schedule'>): ShoalError | undefined {
     const known = this.#schedules.get(given.name)
     if (known === undefined && this.#schedules.size >= RUN_LIMITS.schedulesMax)
       return tooMany('schedules', RUN_LIMITS.schedulesMax, 'remove some with `shoal schedule remove`')
@@ -130,6 +130,7 @@ export class Runs implements SubMachine<RunsCommand, RunsResult> {
     if (refusal === undefined && command.type === 'due') {
       schedule.nextMs = command.nextMs
       schedule.missed += command.missed
+      if (command.missed > 0) schedule.missedMs = timeMs
     }
     return refusal
   }

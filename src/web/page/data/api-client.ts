@@ -41,6 +41,19 @@ export async function getJson<Path extends keyof ApiResponses>(
   return await response.json()
 }
 
+/** Reads a response of JSON lines in batches, for as long as it lasts. @throws ApiError, and what `fetch` throws */
+export async function* getLines<Line>(path: string, signal: AbortSignal): AsyncGenerator<Line[]> {
+  const response = await fetch(`/api/v1/${path}`, { signal })
+  if (!response.ok || response.body === null) throw new ApiError(response.status, await response.text())
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+  let rest = ''
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = (rest + chunk.value).split('\n')
+    rest = lines.pop() ?? ''
+    yield lines.map((line): Line => JSON.parse(line))
+  }
+}
+
 export interface SendOptions {
   json?: unknown
   /** @default application/json */

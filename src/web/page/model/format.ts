@@ -60,3 +60,10 @@ export function shortName(name: string, max: number): string {
   const own = name.length <= max ? name : name.replace(/\.\D.*/, '')
   return own.length <= max ? own : `…${own.slice(1 - max)}`
 }
+
+const COLORS = new RegExp(`${String.fromCodePoint(0x1b)}\\[[\\d;]*m`, 'g')
+
+/** Removes the escape sequences with which programs colour their output. */
+export function withoutColors(text: string): string {
+  return text.replaceAll(COLORS, '')
+}

@@ -3,7 +3,7 @@ import { JobViewer } from '../../../rdd/events/job-view.ts'
 import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
 import { lanesOf } from './lanes.ts'
 import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, Failover } from './replay.ts'
-import { plural } from './format.ts'
+import { plural, withoutColors } from './format.ts'
 
 /** Inputs to a replay that are not in the job's events. */
 export interface ReplayContext {
@@ -107,9 +107,6 @@ export class JobRecorder {
   }
 }
 
-/** The escape sequences with which programs colour their output. */
-const COLORS = new RegExp(`${String.fromCodePoint(0x1b)}\\[[\\d;]*m`, 'g')
-
 function outputOf(
   events: readonly JobEventOf<'task-output'>[],
   { outputLines, outputSuppressed }: JobView,
@@ -121,7 +118,7 @@ function outputOf(
     const source = { atMs: since(timeMs), stage, partition, attempt, peer: nameOf(peer) }
     for (const line of printed) {
       if ('suppressed' in line) suppressed += line.suppressed
-      else output.push({ ...source, level: line.level, text: line.text.replace(COLORS, '') })
+      else output.push({ ...source, level: line.level, text: withoutColors(line.text) })
     }
   }
   return { output, unstoredLines: Math.max(suppressed, outputLines + outputSuppressed - output.length) }

@@ -1,5 +1,4 @@
 import type { LogLine } from '../model/event-log.ts'
-import type { Replay } from '../model/replay.ts'
 import type { Level } from '../model/health-summary.ts'
 import { classes, el, stageColor, type Child } from './el.ts'
 
@@ -52,9 +51,9 @@ export function loading(): Child {
   )
 }
 
-const SIGNS = { running: '◐', done: '●', failed: '✕', cancelled: '○' }
+const SIGNS = { waiting: '◌', lost: '↻', running: '◐', done: '●', failed: '✕', cancelled: '○' }
 
-export function statusPill(status: Replay['status'], more = ''): Child {
+export function statusPill(status: keyof typeof SIGNS, more = ''): Child {
   return el('span.pill', { class: status }, sign(SIGNS[status]), `${status}${more}`)
 }
 

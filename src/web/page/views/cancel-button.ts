@@ -5,15 +5,22 @@ import { openDialog } from '../parts/dialog.ts'
 import { el, type Child } from '../parts/el.ts'
 import { mayChange } from './view-props.ts'
 
-/** Cancels a job or a query after a confirmation. Readers who may not change the mesh get no button. */
-export function cancelButton({ id, name }: { id: string; name: string }, live: LiveState): Child {
+/** Cancels a job, query or run after a confirmation. Readers who may not change the mesh get no button. */
+export function cancelButton(
+  { id, name, kind = 'job' }: { id: string; name: string; kind?: 'job' | 'run' },
+  live: LiveState,
+): Child {
   if (!mayChange(live)) return false
   const shown = shorten(name || id, 80)
+  const effect =
+    kind === 'run'
+      ? 'with its jobs, and does not start again'
+      : 'and the program that started it gets an error'
   const onClick = (): void =>
     void openDialog({
-      title: 'Cancel this job?',
-      text: [el('b', shown), ' stops, and the program that started it gets an error.'],
-      action: 'Cancel job',
+      title: `Cancel this ${kind}?`,
+      text: [el('b', shown), ` stops, ${effect}.`],
+      action: `Cancel ${kind}`,
       dismiss: 'Keep running',
       isDestructive: true,
       run: () => cancel(id),

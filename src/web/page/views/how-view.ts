@@ -20,7 +20,10 @@ import type { ViewProps } from './view-props.ts'
 export function HowChoice({ jobs }: ViewProps): Child {
   const worth = ({ status, retried = 0, tasks = 0 }: ListedJob): number =>
     status === 'running' ? 4 : status === 'done' ? 1 + Number(retried > 0) + Number(tasks > 3) : 0
-  const best = jobs.toSorted((a, b) => worth(a) - worth(b)).at(-1)?.jobId
+  const best = jobs
+    .filter(({ submitted }) => submitted === undefined)
+    .toSorted((a, b) => worth(a) - worth(b))
+    .at(-1)?.jobId
   useEffect(() => {
     if (best !== undefined) navigate(linkTo('how', best), 'replaceState')
   }, [best])
@@ -41,6 +44,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
   const legend = useMemo(() => legendOf(replay, id => [swatch(id), `stage ${id}`]), [replay])
   const choice = useMemo(() => {
     const options = jobs
+      .filter(({ submitted }) => submitted === undefined)
       .toReversed()
       .map(job =>
         el(

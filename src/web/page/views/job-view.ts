@@ -12,6 +12,7 @@ import { eventList, headline, panel, statusPill, swatch } from '../parts/frames.
 import { useQueryParam } from '../parts/hooks.ts'
 import { usePlayer } from '../parts/player.ts'
 import { cancelButton } from './cancel-button.ts'
+import { runCrumb } from './jobs-view.ts'
 import { longestTasks, stageTable, timeSpent } from './job-figures.ts'
 import { TaskOutput } from './job-output.ts'
 import { jobProblems } from './job-problems.ts'
@@ -106,6 +107,7 @@ function jobHeadline(replay: Replay, props: ViewProps, fixed: { summary: string;
     {
       crumbs: [
         el('a', { href: '/jobs' }, 'Jobs'),
+        runCrumb(listed),
         listed?.query !== undefined && [' / ', el('a', { href: linkTo('jobs', listed.query.id) }, 'Query')],
         ` / ${jobId} · `,
         listed?.callSite !== undefined && `${listed.callSite} · `,

@@ -1,4 +1,5 @@
 import { h } from 'preact'
+import { statusOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import type { LiveState } from '../data/connection.ts'
@@ -9,6 +10,7 @@ import { empty, headline, statusPill } from '../parts/frames.ts'
 import { table, type Column } from '../parts/table.ts'
 import { CachedPanel } from './cached-panel.ts'
 import { cancelButton } from './cancel-button.ts'
+import { SchedulesPanel } from './schedules-panel.ts'
 import type { ViewProps } from './view-props.ts'
 
 /** Stage bars wrap around after this many rows. */
@@ -24,6 +26,7 @@ export function JobsView(props: ViewProps): Child {
     headline({ head: 'Jobs', text }),
     // It comes first, because it would be overlooked below 200 jobs.
     h(CachedPanel, { mesh, nowMs }),
+    h(SchedulesPanel, { nowMs }),
     el('div.panel', jobTable(jobs.toReversed(), nowMs, 'whole', props)),
   ]
 }
@@ -33,6 +36,11 @@ export function noJobs(): Child {
     'No job has run yet. Start one in the REPL, and it appears here.',
     'shoal repl\nawait mesh.range(0, 1e6).map(n => [n % 7, n]).reduceByKey((a, b) => a + b).collect()',
   )
+}
+
+/** The breadcrumb of the run that has started a job or query, if one has. */
+export function runCrumb(job: ListedJob | undefined): Child {
+  return job?.startedBy && [' / ', el('a', { href: linkTo('jobs', job.startedBy.runId) }, 'Run')]
 }
 
 /** All stage bars share one time scale. @param live if given, running jobs can be cancelled */
@@ -55,11 +63,14 @@ export function jobTable(
   return table(jobs, columns, { kind: 'jobs', keyOf: ({ jobId }) => jobId })
 }
 
-function nameCell(
-  { jobId, name, status, reason, outline, callSite, jobs }: ListedEntry,
-  live: LiveState | undefined,
-): Child {
-  const origin = [jobs !== undefined && `query of ${plural(jobs.length, 'job')}`, callSite]
+function nameCell(entry: ListedEntry, live: LiveState | undefined): Child {
+  const { jobId, name, status, reason, outline, callSite, jobs, submitted, startedBy } = entry
+  const origin = [
+    jobs !== undefined && `query of ${plural(jobs.length, 'job')}`,
+    submitted && `${submitted.isScheduled ? 'scheduled run' : 'run'} of ${submitted.program.file}`,
+    callSite,
+    startedBy && `attempt ${startedBy.attempt} of run ${startedBy.runId}`,
+  ]
     .filter(Boolean)
     .join(' · ')
   const lost = outline?.peersLost ?? 0
@@ -70,8 +81,10 @@ function nameCell(
       shorten(name || jobId, 80),
     ),
     ' ',
-    statusPill(status),
-    status === 'running' && live !== undefined && cancelButton({ id: jobId, name }, live),
+    statusPill(statusOf(entry)),
+    status === 'running' &&
+      live !== undefined &&
+      cancelButton({ id: jobId, name, kind: submitted ? 'run' : 'job' }, live),
     origin !== '' && el('small.origin', origin),
     lost > 0 && el('small', `${spelled(lost, 'peer was', 'peers were')} lost meanwhile`),
     reason !== undefined && el('small', { class: status }, shorten(reason, 120)),

@@ -9,7 +9,7 @@ import { el, percent, type Child } from '../parts/el.ts'
 import { headline, panel, statusPill } from '../parts/frames.ts'
 import { scrolling } from '../parts/table.ts'
 import { cancelButton } from './cancel-button.ts'
-import { jobTable } from './jobs-view.ts'
+import { jobTable, runCrumb } from './jobs-view.ts'
 import type { ViewProps } from './view-props.ts'
 
 const EXPLAIN =
@@ -82,7 +82,12 @@ function queryHeadline(entry: ListedEntry, props: ViewProps): Child {
   const done = outline?.done ?? 0
   return headline(
     {
-      crumbs: [el('a', { href: '/jobs' }, 'Jobs'), ` / ${jobId}`, callSite !== undefined && ` · ${callSite}`],
+      crumbs: [
+        el('a', { href: '/jobs' }, 'Jobs'),
+        runCrumb(entry),
+        ` / ${jobId}`,
+        callSite !== undefined && ` · ${callSite}`,
+      ],
       head: ['Query ', statusPill(status, ` ${word} ${took(Math.max(0, endedMs - startedMs))}`)],
       text: sentences(
         `${plural(jobs.length, 'job')} with ${plural(tasks, 'task')}${soFar}.`,
