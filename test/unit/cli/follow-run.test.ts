@@ -2,8 +2,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { bodyOf, ShoalError } from '../../../src/base/index.ts'
 import { followRun, type ListedRun } from '../../../src/cli/job/follow-run.ts'
 import type { RunOutput } from '../../../src/node/control.ts'
-import { RUN_OUTPUT } from '../../../src/node/jobs/runs/config.ts'
 import { readRunOutput } from '../../../src/node/jobs/runs/run-output.ts'
+import { RUN_OUTPUT } from '../../../src/node/run-config.ts'
 import { attemptOn, listedRun, RUN_ID } from '../../support/cli/listed-runs.ts'
 
 const { signal } = new AbortController()

@@ -52,10 +52,11 @@ export function jobTable(
 ): Child {
   if (jobs.length === 0) return noJobs()
   const lengthOf = ({ startedMs, endedMs = nowMs }: ListedJob): number => Math.max(1, endedMs - startedMs)
-  const longestMs = Math.max(1, ...jobs.map(lengthOf))
+  // A run has no stages, and may last so long that the bars of jobs would vanish.
+  const longestMs = Math.max(1, ...jobs.filter(({ submitted }) => submitted === undefined).map(lengthOf))
   const columns: Column<ListedEntry>[] = [
     ['Job', job => nameCell(job, live)],
-    ['Stages', job => strip(job, lengthOf(job), longestMs), 'stages wide'],
+    ['Stages', job => job.submitted === undefined && strip(job, lengthOf(job), longestMs), 'stages wide'],
     ['Took', job => took(lengthOf(job)), 'num'],
     ['Tasks', tasksCell, 'num'],
   ]
