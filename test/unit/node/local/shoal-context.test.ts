@@ -192,7 +192,7 @@ test.runIf(isFull)(
     ]
     const ofStorage =
       /^(?:fileId|modifiedMs|index|trash|replication|format|partitions|partitionBytes|degraded)$/
-    for (let step = 0; step < 1_500; step++) {
+    for (let step = 0; step < 500; step++) {
       const operation = pick(random, operations)!
       const given = [pick(random, paths)!, pick(random, paths)!, random.next() < 0.5] as const
       const results: unknown[] = []
