@@ -53,9 +53,10 @@ export function describeRun(run: RunDetails, nameOf: (peer: string) => string, n
   const { program, isScheduled, scheduledMs, attempts } = run.submitted
   const status = statusOf(run)
   const took = `${run.status === 'running' ? 'for' : 'in'} ${humanMs(Math.max(0, endedMs - startedMs))}`
+  const what = name === program.file ? name : `${name}: ${program.file}`
   const head = [
     `run ${colors.bold(jobId)}  ${STATUS_COLORS[status](status)} ${took}`,
-    indented(`${name}: ${program.file}, with at most ${humanBytes(program.memoryBytes)} of memory`),
+    indented(`${what}, with at most ${humanBytes(program.memoryBytes)} of memory`),
     `  ${isScheduled ? 'scheduled for' : 'submitted'} ${humanTime(scheduledMs)}`,
     ...(reason === undefined ? [] : [indented(reason)]),
   ]

@@ -111,5 +111,6 @@ test.runIf(promtool(['--version']).status === 0)(
       content,
     )
     expect(promtool(['check', 'rules', 'examples/monitoring/alerts.yml'])).toEqual(content)
+    expect(promtool(['test', 'rules', 'test/fixtures/alerts-test.yml'])).toEqual(content)
   },
 )
