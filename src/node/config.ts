@@ -162,6 +162,18 @@ export const SESSION_FILES = {
   sweepsMin: 3,
 } as const
 
+/** The snapshots that `shoal fs sync` reads from. */
+export const SNAPSHOT_LEASES = {
+  /** Each lease is a directory below this one. */
+  folder: '/.leases',
+  /** How often the command renews its lease. */
+  renewEveryMs: 20_000,
+  /** The leader deletes a snapshot whose lease has not been renewed for this long. */
+  leaseMs: 300_000,
+  /** The timeout for deleting one. After that, the leader's next sweep tries again. */
+  releaseTimeoutMs: 10_000,
+} as const
+
 /** The job events on a leader's disk. */
 export const EVENT_LOG = {
   /** The flush interval. A job's first events wait for two intervals. A killed leader loses unflushed events. */

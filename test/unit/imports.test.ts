@@ -43,6 +43,7 @@ const LAYERS: Record<string, Record<string, string>[]> = {
     { terminal: '*' },
   ],
   'src/cli/commands': [{ fs: '*' }],
+  'src/cli/files': [{ sync: 'sync' }],
   'src/cli/notebook': [
     { help: 'code-assist' },
     { cell: 'cell cell-runner cell-source dot-commands traceback' },

@@ -1,8 +1,8 @@
+import { hash } from 'node:crypto'
 import { posix } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
-import { TRASH_NAME } from '../../dht/client.ts'
-import type { FileEntry } from '../../dht/index.ts'
-import { counted, isPerFileError } from '../../node/files/download.ts'
+import { TRASH_NAME, type FileClient, type Located } from '../../dht/client.ts'
+import { counted, isPerFileError, type TreeDownloadOptions } from '../../node/files/download.ts'
 import { walkTree } from '../../node/files/tree.ts'
 import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import { attached } from '../attached.ts'
@@ -13,6 +13,11 @@ import { consistency, expandAll } from './paths.ts'
 import { inParallel } from '../../base/index.ts'
 
 const FILES_AT_ONCE = 8
+
+interface S3Copy {
+  path: string
+  key: string
+}
 
 /** `shoal fs get` with an `s3://` target. Each object appears atomically. */
 export async function getToS3(
@@ -36,42 +41,73 @@ export async function getToS3(
     const reading = { signal, ...consistency(settings) }
     const entries = await expandAll(mesh, paths, signal, settings)
     const isInto = entries.length > 1 || (await target.isDirectory())
-    const files: { file: FileEntry; key: string }[] = []
+    const files: (S3Copy & { sizeBytes: number })[] = []
     for (const entry of entries) {
       const root = isInto ? under(target.key, entry.name || 'root') : target.key
-      if (entry.type === 'file') files.push({ file: entry, key: root })
+      if (entry.type === 'file') files.push({ ...entry, key: root })
       for await (const file of walkTree(mesh.fs, entry.path, reading)) {
         const isTrash = entry.path === '/' && file.path.startsWith(`/${TRASH_NAME}/`)
         if (file.type === 'file' && !isTrash)
-          files.push({ file, key: under(root, posix.relative(entry.path, file.path)) })
+          files.push({ ...file, key: under(root, posix.relative(entry.path, file.path)) })
       }
     }
     refuseDuplicateKeys(files)
     using progress = new ByteProgress({
       label: entries[0]?.name ?? '',
-      totalBytes: files.reduce((sum, { file }) => sum + file.sizeBytes, 0),
+      totalBytes: files.reduce((sum, file) => sum + file.sizeBytes, 0),
       totalFiles: files.length,
       quiet,
     })
     const summary = new TransferSummary()
-    await inParallel(files, parallel, signal, async ({ file, key }, stop) => {
-      let bytes = 0
-      const content = counted(mesh.fs.get(file.path, { ...reading, signal: stop }), more => {
-        bytes += more
-        progress.add(more)
-      })
-      try {
-        await target.put(key, content, { overwrite, signal: stop })
-        summary.add({ bytes })
-      } catch (error) {
-        if (files.length === 1 || !isPerFileError(error)) throw error
-        summary.fail(file.path, error)
-      }
-      progress.fileDone()
+    await copyToS3(mesh.fs, target, files, {
+      ...reading,
+      overwrite,
+      parallel,
+      onBytes: bytes => progress.add(bytes),
+      onFile: file => {
+        progress.fileDone()
+        summary.add(file)
+      },
+      onFailed: (path, error) => {
+        if (files.length === 1) throw error
+        progress.fileDone()
+        summary.fail(path, error)
+      },
     })
     progress[Symbol.dispose]()
     summary.report(to, performance.now() - startedMs, settings)
   })
+}
+
+/** Copies files of the mesh to objects, which get the fingerprints of their content. */
+export async function copyToS3(
+  fs: FileClient,
+  target: S3Target,
+  files: readonly S3Copy[],
+  options: TreeDownloadOptions &
+    Required<Pick<TreeDownloadOptions, 'overwrite' | 'onBytes' | 'onFile' | 'onFailed'>>,
+): Promise<void> {
+  const { overwrite, parallel = FILES_AT_ONCE, onBytes, onFile, onFailed, ...reading } = options
+  await inParallel(files, parallel, reading.signal, async ({ path, key }, signal) => {
+    try {
+      const file = await fs.locate(path, { ...reading, signal })
+      const content = fs.get(path, { ...reading, fileId: file.fileId, end: file.sizeBytes, signal })
+      await target.put(key, counted(content, onBytes), {
+        overwrite,
+        fingerprint: fingerprintOf(file),
+        signal,
+      })
+      onFile({ path, local: key, bytes: file.sizeBytes })
+    } catch (error) {
+      if (!isPerFileError(error)) throw error
+      onFailed(path, error)
+    }
+  })
+}
+
+/** Files with equal fingerprints have equal content. It comes from the metadata, so nothing is read. */
+export function fingerprintOf({ partitions }: Located): string {
+  return hash('sha256', partitions.map(({ sha256 }) => sha256).join())
 }
 
 function under(prefix: string, name: string): string {
@@ -79,11 +115,11 @@ function under(prefix: string, name: string): string {
 }
 
 /** Uploads run concurrently, so the existence check would miss two files with the same key. */
-function refuseDuplicateKeys(files: readonly { file: FileEntry; key: string }[]): void {
+function refuseDuplicateKeys(files: readonly S3Copy[]): void {
   for (const [key, [first, ...others]] of Map.groupBy(files, ({ key }) => key)) {
-    const other = others.find(({ file }) => file.path !== first?.file.path)
+    const other = others.find(({ path }) => path !== first?.path)
     if (other === undefined) continue
-    const text = `${first?.file.path} and ${other.file.path} would both be copied to ${key}`
+    const text = `${first?.path} and ${other.path} would both be copied to ${key}`
     throw new ShoalError('ALREADY_EXISTS', { path: key }, text)
   }
 }

@@ -81,7 +81,8 @@ export async function getFiles(
     }
     const onFile = (file: Downloaded): void => {
       progress.fileDone()
-      summary.add(file)
+      if (file.unchanged) summary.count('unchanged')
+      else summary.add(file)
     }
     const files: DownloadItem[] = []
     // In order, because two of them may have the same name.
@@ -106,7 +107,8 @@ export async function getFiles(
   })
 }
 
-function resumeNote({ resumedAt = 0 }: { resumedAt?: number }): string {
+function resumeNote({ resumedAt = 0, unchanged }: Downloaded): string {
+  if (unchanged) return ' (was here already with the same bytes)'
   return resumedAt > 0 ? ` (${humanBytes(resumedAt)} of it was here before)` : ''
 }
 

@@ -8,6 +8,9 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 /** The part of a reply that reports under-replicated partitions. */
 type Degraded = Pick<Partial<PutReply>, 'degraded' | 'fullDisks'>
 
+/** Files that were not transferred. */
+type Counts = Partial<Record<'unchanged' | 'deleted', number>>
+
 /** Totals of the files that one command transferred, skipped or failed on. */
 export class TransferSummary {
   #files = 0
@@ -17,9 +20,19 @@ export class TransferSummary {
   readonly #fullDisks = new Set<string>()
   readonly #skipped: readonly { local: string; what: string }[]
   readonly #failed: { path: string; error: unknown }[] = []
+  readonly #counts: Counts
 
-  constructor(skipped: readonly { local: string; what: string }[] = []) {
+  constructor(skipped: readonly { local: string; what: string }[] = [], counts: Counts = {}) {
     this.#skipped = skipped
+    this.#counts = counts
+  }
+
+  get hasFailed(): boolean {
+    return this.#failed.length > 0
+  }
+
+  count(what: keyof Counts): void {
+    this.#counts[what] = (this.#counts[what] ?? 0) + 1
   }
 
   add({
@@ -39,17 +52,24 @@ export class TransferSummary {
     this.#failed.push({ path, error })
   }
 
+  /** Prints each skipped or failed file. Any failure sets the exit code. */
+  reportProblems(): void {
+    if (this.hasFailed) process.exitCode = EXIT_FAILED
+    for (const { local, what } of this.#skipped) note(`left out ${local}: ${what}, not a file`)
+    for (const { error } of this.#failed) note(describeError(error))
+  }
+
   /** Prints the totals and each skipped or failed file. Any failure sets the exit code. */
   report(target: string, tookMs: number, settings: Settings): void {
     if (this.#failed.length > 0) process.exitCode = EXIT_FAILED
     if (settings.json) printJson({ path: target, ...this.#asJson() })
     else {
-      for (const { local, what } of this.#skipped) note(`left out ${local}: ${what}, not a file`)
-      for (const { error } of this.#failed) note(describeError(error))
+      this.reportProblems()
+      const counts = Object.entries(this.#counts).map(([what, count]) => `; ${count} ${what}`)
       const speed = tookMs > 0 ? `, ${Math.round((this.#files * 1_000) / tookMs)} files/s` : ''
       const others = this.#failed.length > 0 ? `; ${counted(this.#failed.length, 'file')} failed` : ''
       const sum = `${counted(this.#files, 'file')}, ${humanBytes(this.#bytes)}`
-      print(`${target}: ${sum}, ${humanMs(tookMs)}${speed}${others}`)
+      print(`${target}: ${sum}, ${humanMs(tookMs)}${speed}${counts.join('')}${others}`)
       noteDegraded({ degraded: this.#degraded, fullDisks: [...this.#fullDisks] }, settings)
     }
   }
@@ -58,6 +78,7 @@ export class TransferSummary {
     return {
       files: this.#files,
       bytes: this.#bytes,
+      ...this.#counts,
       partitions: this.#partitions,
       degraded: this.#degraded,
       ...(this.#fullDisks.size > 0 && { fullDisks: [...this.#fullDisks] }),

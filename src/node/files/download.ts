@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { mkdir, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError, inParallel } from '../../base/index.ts'
@@ -21,7 +22,7 @@ export interface DownloadOptions extends ReadOptions {
   overwrite?: boolean
   /**
    * Keep an interrupted download as `<name>.<version>.part`, and resume it next time after verifying it against the
-   * partition checksums. @default false
+   * partition checksums. A local file that has the same content already is left alone. @default false
    */
   resume?: boolean
   /** Reports progress. `before` is true for bytes from an earlier attempt. */
@@ -34,6 +35,8 @@ export interface Downloaded {
   bytes: number
   /** Bytes reused from an earlier attempt. */
   resumedAt?: number
+  /** True if the local file already had the same content, so nothing was written. */
+  unchanged?: true
 }
 
 /** Downloads a file. The local file appears atomically. */
@@ -48,8 +51,12 @@ export async function downloadFile(
     const bytes = await writeLocal(local, counted(files.get(path, reading), onBytes), { overwrite })
     return { path, local, bytes }
   }
-  await refuseExisting(local, { overwrite })
   const { fileId, sizeBytes, partitions } = await files.locate(path, reading)
+  if (await hasContent(local, partitions)) {
+    onBytes(sizeBytes, true)
+    return { path, local, bytes: sizeBytes, unchanged: true }
+  }
+  await refuseExisting(local, { overwrite })
   const draft = draftOf(local, fileId.slice(0, 8))
   const resumedAt = await truncateToVerified(draft, partitions)
   onBytes(resumedAt, true)
@@ -65,6 +72,21 @@ export async function downloadFile(
   }
   await commitDraft(draft, local, { overwrite })
   return resumedAt > 0 ? { path, local, bytes: sizeBytes, resumedAt } : { path, local, bytes: sizeBytes }
+}
+
+/** Whether a local file consists of these partitions. False if it cannot be read. */
+export async function hasContent(
+  local: string,
+  partitions: readonly { bytes: number; sha256: string }[],
+): Promise<boolean> {
+  const sizeBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0)
+  try {
+    const found = await stat(local)
+    if (!found.isFile() || found.size !== sizeBytes) return false
+    return (await matchingBytes((await readLocal(local)).bytes, partitions)) === sizeBytes
+  } catch {
+    return false
+  }
 }
 
 /** Truncates a partial download to its whole, verified partitions. @returns the remaining size */
@@ -177,7 +199,9 @@ export async function downloadFiles(
     const read = FileClient.readSmall(files, paths, { signal: stop, ...(consistency && { consistency }) })
     for (const { path, local } of batch) {
       stop.throwIfAborted()
-      const { value: small } = await read.next()
+      const { value: fetched } = await read.next()
+      // `downloadFile` compares a file that exists.
+      const small = resume && existsSync(local) ? undefined : fetched
       try {
         if (small) {
           // Reuse the partial file of an interrupted attempt, so that it is not left behind.

@@ -62,7 +62,7 @@ export async function localVersion(path: string): Promise<LocalVersion> {
 }
 
 /** Strips the `file:` scheme, and percent-decodes a `file://` URL. */
-function onThisMachine(path: string): string {
+export function onThisMachine(path: string): string {
   const rest = path.slice('file:'.length)
   if (!rest.startsWith('//')) return rest
   const local = rest.slice(2).replace(/^localhost(?=\/)/i, '')

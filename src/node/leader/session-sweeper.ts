@@ -9,10 +9,12 @@ export interface SessionSweeperParts {
   }
   /** True when a program renews that session's lease with this leader; undefined while this peer does not lead. */
   knows: (session: string) => boolean | undefined
+  /** Deletes the snapshots of processes that are gone. */
+  releaseSnapshots: () => Promise<void>
   log: Logger
 }
 
-/** Removes the files of sessions whose processes are gone, while this peer leads. */
+/** Removes the files and snapshots of sessions whose processes are gone, while this peer leads. */
 export class SessionSweeper {
   readonly #parts: SessionSweeperParts
   /** Session → the number of consecutive sweeps in which it was unknown. */
@@ -35,7 +37,7 @@ export class SessionSweeper {
 
   /** Removes the directories of sessions that were unknown in `sweepsMin` consecutive sweeps. */
   async sweep(): Promise<void> {
-    const { files, knows, log } = this.#parts
+    const { files, knows, releaseSnapshots, log } = this.#parts
     if (this.#busy) return
     this.#busy = true
     try {
@@ -43,6 +45,9 @@ export class SessionSweeper {
         this.#unknown.clear()
         return
       }
+      await releaseSnapshots().catch((error: unknown) =>
+        log.debug({ error: toWire(error) }, 'could not delete snapshots'),
+      )
       const folders = await files.ls(SESSION_FILES.folder)
       const seen = new Set(folders.map(({ name }) => name))
       for (const session of this.#unknown.keys()) if (!seen.has(session)) this.#unknown.delete(session)

@@ -32,6 +32,7 @@ import { advertisable } from '../../net/client.ts'
 import type { PeerTransport } from '../../net/index.ts'
 import { serveOutputCommits } from '../log/output-commits.ts'
 import { BundleSweeper } from '../packages/bundle-sweeper.ts'
+import { releaseExpiredSnapshots } from '../files/leased-snapshot.ts'
 import { SessionSweeper } from '../leader/session-sweeper.ts'
 import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
@@ -201,6 +202,7 @@ class RunningPeer implements Peer {
     this.#sessions = new SessionSweeper({
       files: this.mesh.fs,
       knows: session => this.#jobs.leading?.knowsSession(session),
+      releaseSnapshots: () => releaseExpiredSnapshots(this.mesh.fs, Date.now()),
       log,
     })
   }

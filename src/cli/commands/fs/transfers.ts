@@ -6,9 +6,9 @@ import { requireTarget, withAction, splitTarget } from './action.ts'
 
 const FORMATS: readonly FileFormat[] = ['lines', 'csv', 'binary']
 
-/** put, append, get, getmerge, cp. */
+/** put, append, get, sync, getmerge, cp. */
 export function transferCommands(): Command[] {
-  return [put(), append(), get(), getmerge(), cp()]
+  return [put(), append(), get(), sync(), getmerge(), cp()]
 }
 
 /** Tunes the garbage collector, which must wait until the command's modules are loaded. */
@@ -90,7 +90,7 @@ function get(): Command {
       'mesh paths; then a local file, directory, s3:// URL, or - (default: the working directory)',
     )
     .option('--overwrite', 'replace local files')
-    .option('--resume', 'keep an interrupted download, and continue it on the next run')
+    .option('--resume', 'skip files that are here already, and continue interrupted ones')
     .option('--parallel <n>', 'concurrent files (default: 8)', wholeNumber('--parallel', 1, 256))
     .option('-q, --quiet', 'do not show progress')
   const examples = [
@@ -105,6 +105,22 @@ function get(): Command {
     // A single argument is downloaded to the working directory. Of several, the last is the target.
     const { sources, target } = args.length === 1 ? { sources: args, target: undefined } : splitTarget(args)
     await getFiles(sources, target, options, settings)
+  })
+}
+
+function sync(): Command {
+  const command = new Command('sync')
+    .description('Copy what has changed between the mesh and a local folder or S3.')
+    .argument('<source>', '/path in the mesh, file:FOLDER or s3://BUCKET/PREFIX')
+    .argument('<target>', 'the directory that gets the contents of the source')
+    .option('--delete', 'also delete what the source does not have')
+    .option('--dry-run', 'list the copies and deletions, and change nothing')
+    .option('-q, --quiet', 'do not show progress')
+  const examples = ['shoal fs sync /tables s3://backup/tables --delete', 'shoal fs sync file:logs /logs']
+  return withAction(command, examples, async ([source = '', target = ''], options, settings) => {
+    const { syncFiles } = await import('../../files/sync/sync.ts')
+    await prepareStreams()
+    await syncFiles(source, target, options, settings)
   })
 }
 

@@ -9,6 +9,8 @@ import type { S3Client } from './s3-client.ts'
 
 export interface S3Object extends RemoteObject {
   key: string
+  /** Only in listings. */
+  modifiedMs?: number | undefined
 }
 
 export interface Listing {
@@ -104,8 +106,8 @@ export class Bucket {
       const page = await this.#client.send(path, this.#options, (s3, how) =>
         s3.listObjectsV2({ ...request, ContinuationToken }, how),
       )
-      for (const { Key = '', ETag, Size } of page.Contents ?? [])
-        listing.objects.push(this.#object(Key, ETag, Size))
+      for (const { Key = '', ETag, Size, LastModified } of page.Contents ?? [])
+        listing.objects.push({ ...this.#object(Key, ETag, Size), modifiedMs: LastModified?.getTime() })
       for (const folder of page.CommonPrefixes ?? []) listing.folders.push(folder.Prefix ?? '')
       const count = listing.objects.length + listing.folders.length
       if (count > REMOTE.objectsMax) throw tooMany(path)

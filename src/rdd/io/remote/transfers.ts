@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
@@ -13,12 +12,13 @@ import { matchesOf } from './s3-matches.ts'
 import { abortUploads, stageObjects } from './s3-uploads.ts'
 import { openWebFile } from './web-source.ts'
 
-/** Whole objects as streams, for `shoal fs put` and `get`. */
+/** Whole objects as streams, for `shoal fs put`, `get` and `sync`. */
 
 export interface RemoteSource {
   /** Its path, without secrets. */
   label: string
   sizeBytes?: number
+  modifiedMs?: number
   /** Undefined when it can be read only once. */
   openAt: ((start: number) => AsyncIterable<Uint8Array>) | undefined
   bytes: AsyncIterable<Uint8Array>
@@ -92,15 +92,17 @@ async function* once(path: string, chunks: AsyncIterable<Uint8Array>): AsyncGene
 export class S3Target {
   readonly key: string
   readonly #bucket: Bucket
+  readonly #options: AbortOptions
 
-  private constructor({ bucket, key }: { bucket: Bucket; key: string }) {
+  private constructor({ bucket, key }: { bucket: Bucket; key: string }, options: AbortOptions) {
+    this.#options = options
     this.#bucket = bucket
     this.key = key
   }
 
   static async of(path: string, options: AbortOptions): Promise<S3Target> {
     if (!isS3Path(path)) throw invalidPath(shownPath(path), 'a web address can only be read')
-    return new S3Target(bucketOf(await S3Client.own(), path, options))
+    return new S3Target(bucketOf(await S3Client.own(), path, options), options)
   }
 
   /** Whether the path ends with a slash, or has objects below it. */
@@ -109,11 +111,35 @@ export class S3Target {
     return (await this.#bucket.list(`${this.key}/`, { limit: 1 })).objects.length > 0
   }
 
-  /** The object appears whole or not at all. @throws ALREADY_EXISTS, REMOTE_FILE */
+  /** The objects whose keys begin with this one, by the rest of their keys. */
+  async list(): Promise<Map<string, RemoteSource>> {
+    const { objects } = await this.#bucket.list(this.key)
+    return new Map(
+      objects.map(({ modifiedMs, ...object }) => [
+        object.key.slice(this.key.length),
+        { ...sourceOf(object, object.path, this.#options), ...(modifiedMs !== undefined && { modifiedMs }) },
+      ]),
+    )
+  }
+
+  /** The one that the object got from `put`. */
+  async fingerprint(key: string): Promise<string | undefined> {
+    return (await this.#bucket.head(key))?.writer
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#bucket.delete(key)
+  }
+
+  /**
+   * The object appears whole or not at all.
+   * @param options.fingerprint Identifies the content. It is stored in the object's metadata.
+   * @throws ALREADY_EXISTS, REMOTE_FILE
+   */
   async put(
     key: string,
     bytes: AsyncIterable<Uint8Array>,
-    { overwrite, signal }: AbortOptions & { overwrite: boolean },
+    { overwrite, fingerprint, signal }: AbortOptions & { overwrite: boolean; fingerprint: string },
   ): Promise<void> {
     const bucket = this.#bucket.withSignal({ signal })
     const path = bucket.pathOf(key)
@@ -123,7 +149,7 @@ export class S3Target {
       yield { file: key }
       yield* bytes
     }
-    const staged = await stageObjects(bucket, '', pieces(), randomUUID())
+    const staged = await stageObjects(bucket, '', pieces(), fingerprint)
     try {
       for (const object of staged) await bucket.completeUpload(object, object.tags, object.writer)
     } catch (error) {

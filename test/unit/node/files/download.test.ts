@@ -68,6 +68,19 @@ it('uses up the draft of an interrupted attempt', async () => {
   expect(await contentOf(folder.path)).toEqual(FILES)
 })
 
+it('leaves equal files alone when it resumes, and replaces no other', async () => {
+  await using folder = await tempFolder('download')
+  await downloadTree(client().files, '/in', folder.path)
+  await writeFile(join(folder.path, 'd'), 'FOURTH')
+  const outcomes: Record<string, unknown> = {}
+  await downloadTree(client().files, '/in', folder.path, {
+    resume: true,
+    onFile: ({ path, unchanged }) => (outcomes[path] = unchanged),
+    onFailed: path => (outcomes[path] = 'failed'),
+  })
+  expect(outcomes).toEqual({ '/in/a': true, '/in/b': true, '/in/c': true, '/in/d': 'failed', '/in/e': true })
+})
+
 it('keeps the order where asked to, and names a file that is gone since the listing', async () => {
   await using folder = await tempFolder('download')
   const sizes = { a: 5, gone: 1, c: FILES.c.length, d: 6, e: 5 }

@@ -10,6 +10,7 @@ function sweeperOf(folders: Set<string>, known: Set<string>, leads: () => boolea
       rm: async path => folders.delete(path.slice(SESSION_FILES.folder.length + 1)),
     },
     knows: session => (leads() ? known.has(session) : undefined),
+    releaseSnapshots: () => Promise.resolve(),
     log: silentLogger,
   })
 }

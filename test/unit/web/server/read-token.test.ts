@@ -92,8 +92,12 @@ describe.runIf(isFull)('SQL with a read token', () => {
   })
 
   test('changes nothing', async () => {
-    const files = async (): Promise<unknown[]> =>
-      (await Array.fromAsync(mesh.fs.walk('/'))).filter(({ path }) => !path.startsWith('/.sessions'))
+    const files = async (): Promise<unknown[]> => {
+      const entries = []
+      for await (const entry of mesh.fs.walk('/'))
+        if (!entry.path.startsWith('/.sessions')) entries.push(entry)
+      return entries
+    }
     const before = await files()
     for (const statement of [
       'create table u as from t',

@@ -1,0 +1,101 @@
+import { mkdir, rm, rmdir } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import type { FileClient, Located } from '../../../dht/client.ts'
+import { downloadFiles, hasContent, type DownloadItem } from '../../../node/files/download.ts'
+import { localFailure, type LocalSource } from '../../../node/files/local-file.ts'
+import { scanLocal } from '../../../node/files/local-tree.ts'
+import { unlessMissing, walkTree } from '../../../node/files/tree.ts'
+import type { Listing } from './sync-plan.ts'
+
+/** A directory that a sync reads or writes. Names are relative to it. */
+export interface Side {
+  /** Undefined if the directory does not exist. */
+  listing: Listing | undefined
+  pathOf(name: string): string
+  mkdir(name: string): Promise<unknown>
+  /** Removes a file or an empty directory. */
+  remove(name: string): Promise<unknown>
+}
+
+export interface CopyEvents {
+  onBytes: (bytes: number, before?: boolean) => void
+  /** `path` is the one in the mesh. */
+  onFile: (file: { path: string; bytes: number }) => void
+  onFailed: (path: string, error: unknown) => void
+}
+
+/** The side outside the mesh. */
+export interface OuterSide extends Side {
+  /** Entries that cannot be copied, such as links. */
+  skipped: { local: string; what: string }[]
+  /** @param file A file of the mesh with the same size. */
+  isEqual(name: string, file: Located & { modifiedMs: number }): Promise<boolean>
+  /** Copies files of the mesh to their `local` paths, which are those of `pathOf`. */
+  download(files: DownloadItem[], events: CopyEvents): Promise<void>
+  /** For a file that is not on this machine. Its copy in the mesh gets its modification time. */
+  sourceOf?(name: string): LocalSource
+}
+
+export async function meshSide(
+  fs: FileClient,
+  root: string,
+  signal: AbortSignal,
+): Promise<Side & { modifiedMs: Map<string, number> }> {
+  const pathOf = (name: string): string => posix.join(root, name)
+  const isThere = (await unlessMissing(fs.stat(root, { signal }))) !== undefined
+  const listing: Listing = new Map()
+  const modifiedMs = new Map<string, number>()
+  if (isThere) {
+    for await (const entry of walkTree(fs, root, { signal })) {
+      const name = entry.path.slice(root === '/' ? 1 : root.length + 1)
+      listing.set(name, entry.type === 'file' ? entry.sizeBytes : 'directory')
+      modifiedMs.set(name, entry.modifiedMs)
+    }
+    // The walk ends quietly if its snapshot is deleted, and `--delete` must not act on half a listing.
+    if ((await fs.stat(root, { signal })).type === 'file') throw notADirectory(root)
+  }
+  return {
+    listing: isThere ? listing : undefined,
+    modifiedMs,
+    pathOf,
+    mkdir: name => fs.mkdir(pathOf(name), { parents: true, signal }),
+    remove: name => unlessMissing(fs.rm(pathOf(name), { signal })),
+  }
+}
+
+/** @param isSource Only a target may be missing, or have directories that cannot be read. */
+export async function localSide(
+  fs: FileClient,
+  root: string,
+  isSource: boolean,
+  signal: AbortSignal,
+): Promise<OuterSide> {
+  const pathOf = (name: string): string => join(root, name)
+  const tree = await scanLocal(root, { signal }).catch((error: unknown) => {
+    if (isSource || !hasCode(error, 'LOCAL_FILE')) throw error
+  })
+  if (tree?.isFolder === false) throw notADirectory(root)
+  if (isSource && tree?.failed[0] !== undefined) throw tree.failed[0].error
+  const listing: Listing = new Map()
+  const nameOf = (relative: string): string => relative.slice(relative.indexOf('/') + 1)
+  for (const { relative } of tree?.folders.slice(1) ?? []) listing.set(nameOf(relative), 'directory')
+  for (const { relative, sizeBytes } of tree?.files ?? []) listing.set(nameOf(relative), sizeBytes)
+  const change = (name: string, work: (path: string) => Promise<unknown>): Promise<unknown> =>
+    work(pathOf(name)).catch((error: unknown) => Promise.reject(localFailure(pathOf(name), 'write', error)))
+  return {
+    listing: tree ? listing : undefined,
+    skipped: tree?.skipped ?? [],
+    pathOf,
+    mkdir: name => change(name, path => mkdir(path, { recursive: true })),
+    remove: name =>
+      change(name, path => (listing.get(name) === 'directory' ? rmdir(path) : rm(path, { force: true }))),
+    isEqual: (name, file) => hasContent(pathOf(name), file.partitions),
+    download: (files, events) =>
+      downloadFiles(fs, files, { ...events, overwrite: true, resume: true, signal }),
+  }
+}
+
+function notADirectory(path: string): ShoalError {
+  return new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is a file, and sync takes directories`)
+}
