@@ -171,10 +171,12 @@ test('each scope opens exactly its routes, as a token and as a cookie', async ()
   // The queries that are let in get status 429, and start no process.
   lower(SQL_API, { runningMax: 0, waitingMax: 0 })
   await using queries = new QueryPool()
-  await using open = await openAnother({ open: 'read' })
+  // `fetch` refuses port 4045, which is among the default ones.
+  await using closed = await openAnother({ at: { port: 0 } })
+  await using open = await openAnother({ at: { port: 0 }, open: 'read' })
   const parts = { ticket: () => '', queries, addresses: () => [], meshKey: () => KEY, log: silentLogger }
   const routes = allRoutes({ mesh: mesh.peers[0]!.mesh, ...parts })
-  const opened = async (headers: Record<string, string>, { url } = server): Promise<string[]> => {
+  const opened = async (headers: Record<string, string>, { url } = closed): Promise<string[]> => {
     const names = []
     for (const { method, path } of routes) {
       const { status, body } = await fetch(new URL(path.replaceAll(/\*|:\w+/g, 'x'), url), {
@@ -230,7 +232,7 @@ test('the scope and expiry of a token cannot be edited, and an expired one says 
 
 test("a reader's cookie and ticket keep its scope and expiry, and a new key ends its stream", async () => {
   let key = KEY
-  await using other = await openAnother({ meshKey: () => key })
+  await using other = await openAnother({ at: { port: 0 }, meshKey: () => key })
   const token = accessToken(KEY, { scope: 'read', expiresMs: Date.now() + 3_600_000 })
   const cookie = await logIn(token)
   expect(cookie?.split('=')[1]).toBe(token)
