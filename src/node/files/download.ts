@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { mkdir, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ShoalError, inParallel } from '../../base/index.ts'
+import { bodyOf, ShoalError, inParallel } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
 import {
@@ -10,6 +10,7 @@ import {
   draftOf,
   localFailure,
   readLocal,
+  readSmallLocal,
   refuseExisting,
   commitDraft,
   writeLocal,
@@ -81,9 +82,12 @@ export async function hasContent(
 ): Promise<boolean> {
   const sizeBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0)
   try {
-    const found = await stat(local)
+    const found = statSync(local)
     if (!found.isFile() || found.size !== sizeBytes) return false
-    return (await matchingBytes((await readLocal(local)).bytes, partitions)) === sizeBytes
+    const small = sizeBytes <= SMALL_BLOCK_BYTES ? readSmallLocal(local, sizeBytes) : undefined
+    return (
+      (await matchingBytes(small ? bodyOf(small) : (await readLocal(local)).bytes, partitions)) === sizeBytes
+    )
   } catch {
     return false
   }
