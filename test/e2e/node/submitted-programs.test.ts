@@ -15,6 +15,8 @@ const WRITER = `
   import { currentRun } from 'shoal'
   export default async (mesh, [folder]) => {
     const { attempt } = currentRun()
+    // With its first job, a client learns the addresses of the other peers.
+    await mesh.range(1).count()
     console.log('attempt', attempt, 'pid', process.pid)
     for (; !(await mesh.fs.stat(folder + '/stop').catch(() => false)); await sleep(100)) {
       await mesh.fs.put(folder + '/attempt', String(attempt), { overwrite: true, parents: true }).catch(async error => {
