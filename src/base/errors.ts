@@ -1,3 +1,5 @@
+import { decodeThrown } from './thrown-value.ts'
+
 /**
  * The details of each error code. Every error that crosses a process or API boundary has both. Branch on `code`, never
  * on the message. Codes are part of the wire protocol: add, do not rename.
@@ -75,6 +77,7 @@ export interface ErrorDetails {
   PLAN_INVALID: { reason: string }
   EMPTY_RDD: { action: string }
   ZIP_LENGTHS: { left: number; right: number; partition?: number }
+  /** The error's `cause` is a copy of what the task threw. */
   TASK_FAILED: {
     message: string
     peer: string
@@ -156,6 +159,9 @@ export function hasCode<Code extends ErrorCode>(error: unknown, code: Code): err
   return error instanceof ShoalError && error.code === code
 }
 
+/** The encoded causes of task errors. They travel in `details.thrown`, which older peers pass on. */
+const thrownTexts = new WeakMap<ShoalError, string>()
+
 /** Serializes any thrown value. Anything but a ShoalError becomes INTERNAL, with its message and stack. */
 export function toWire(error: unknown): WireError {
   if (error instanceof ShoalError) {
@@ -164,6 +170,7 @@ export function toWire(error: unknown): WireError {
       message: error.message,
       details: error.details as Record<string, unknown>,
     }
+    if (thrownTexts.has(error)) wire.details = { ...wire.details, thrown: thrownTexts.get(error) }
     if (error.cause instanceof ShoalError) wire.cause = toWire(error.cause)
     return wire
   }
@@ -176,8 +183,12 @@ export function toWire(error: unknown): WireError {
 }
 
 export function fromWire(wire: WireError): ShoalError {
-  const options = wire.cause === undefined ? undefined : { cause: fromWire(wire.cause) }
-  return new ShoalError(wire.code, wire.details as ErrorDetails[ErrorCode], wire.message, options)
+  const { thrown, ...details } = wire.details
+  const cause = typeof thrown === 'string' ? decodeThrown(thrown) : wire.cause && fromWire(wire.cause)
+  const options = cause === undefined ? undefined : { cause }
+  const error = new ShoalError(wire.code, details as ErrorDetails[ErrorCode], wire.message, options)
+  if (typeof thrown === 'string') thrownTexts.set(error, thrown)
+  return error
 }
 
 /** A broken invariant is a bug in Shoal. The peer stops rather than continue with corrupt state. */

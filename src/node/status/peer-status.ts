@@ -35,7 +35,9 @@ export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(listJobs, async () => {
     await catchUp(parts.meshLog)
     const { jobs, runs } = parts.meshLog.state
-    const listed = jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job)
+    const listed = jobs
+      .list()
+      .map(({ variablesKey: _key, shuffles: _shuffles, thrown: _thrown, ...job }) => job)
     return { jobs: withRuns(listed, runs.list()) }
   })
   serveRuns(parts.transport, parts.meshLog, () => catchUp(parts.meshLog))

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { badContent } from '../../base/content/bad-content.ts'
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
+import { encodeThrown } from '../../base/thrown-value.ts'
 import { withoutHelperNames } from '../../closure/index.ts'
 import { GENERATED_FILE } from '../../rows/codec/generated-function.ts'
 import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
@@ -25,6 +26,8 @@ const OWN_FRAMES = [
 const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href
 /** The maximum length of a reported chain of causes. */
 const CAUSES_MAX = 4
+/** The encoded error must stay below the length at which executors truncate the strings of a report. */
+const THROWN_CHARS_MAX = 8_000
 
 /**
  * Classifies what an attempt threw: a fetch failure, an engine error with its code, or a user error.
@@ -65,30 +68,35 @@ function userError(thrown: unknown, { id }: TaskInput, line: LineLocation | unde
       : failed === undefined
         ? ''
         : `, element ${abbreviate(failed.element)}`
-  return toWire(
+  const error = toWire(
     new ShoalError(
       'TASK_FAILED',
       { message, peer: '', stage, partition, attempt, ...(stack !== '' && { stack }), ...line },
       `${message}${place === undefined ? '' : `, ${place}`} (stage ${stage}, partition ${partition}${of})`,
     ),
   )
+  error.details['thrown'] = encodeThrown(thrown, THROWN_CHARS_MAX, withoutOwnFrames)
+  return error
 }
 
 function headline(thrown: unknown): string {
   return thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : `thrown value ${inspect(thrown)}`
 }
 
-/** Joins the stacks of an error and its causes. It leaves out the frames of the engine where others remain. */
+/** Joins the stacks of an error and its causes. */
 function userStack(thrown: unknown): string {
   const stacks: string[] = []
-  for (let error = thrown, i = 0; error instanceof Error && i < CAUSES_MAX; error = error.cause, i++) {
-    const lines = (error.stack ?? headline(error)).split('\n')
-    const userLines = lines.filter(line => !isOwn(line))
-    const shown =
-      userLines.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false ? userLines : lines
-    stacks.push(shown.join('\n'))
-  }
+  for (let error = thrown, i = 0; error instanceof Error && i < CAUSES_MAX; error = error.cause, i++)
+    stacks.push(withoutOwnFrames(error.stack ?? headline(error)))
   return stacks.join('\ncaused by: ')
+}
+
+/** Leaves out the frames of the engine where others remain. */
+function withoutOwnFrames(stack: string): string {
+  const lines = stack.split('\n')
+  const userLines = lines.filter(line => !isOwn(line))
+  const isOfUser = userLines.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false
+  return isOfUser ? userLines.join('\n') : stack
 }
 
 function isOwn(line: string): boolean {

@@ -60,6 +60,7 @@ export const detachedStatus = message({
     endedMs: z.number().exactOptional(),
     reason: z.string().exactOptional(),
     code: z.custom<ErrorCode>(value => typeof value === 'string').exactOptional(),
+    thrown: z.string().exactOptional(),
     keptUntilMs: z.number().exactOptional(),
     detached: detachedTerms,
     partsDone: count,

@@ -27,6 +27,8 @@ const jobEnd = z.object({
   status: z.enum(['done', 'failed', 'cancelled']),
   reason: z.string().max(REASON_MAX).exactOptional(),
   code: z.custom<ErrorCode>(value => typeof value === 'string' && value.length <= NAME_MAX).exactOptional(),
+  /** What the failed task of a detached job threw, from `encodeThrown`. */
+  thrown: z.string().max(REASON_MAX).exactOptional(),
   /** As in `job-start`. @default 0 */
   agoMs: count.exactOptional(),
   tasks: count.exactOptional(),

@@ -30,6 +30,8 @@ export interface JobRecord {
   reason?: string
   /** Code of the error that it failed with. */
   code?: ErrorCode
+  /** What the failed task of a detached job threw. Never listed. */
+  thrown?: string
   tasks?: number
   retried?: number
   /** The query whose step it runs. */
@@ -119,7 +121,15 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     const refused =
       whyNotResumable(job) ?? (hasMixedParts && !startsOver ? resumeRefused(jobId, MIXED) : undefined)
     if (refused !== undefined) return refusal(refused)
-    const { endedMs: _ended, reason: _reason, code: _code, keptUntilMs: _kept, shuffles, ...rest } = unmixed
+    const {
+      endedMs: _ended,
+      reason: _reason,
+      code: _code,
+      thrown: _thrown,
+      keptUntilMs: _kept,
+      shuffles,
+      ...rest
+    } = unmixed
     const next = (job.run ?? 0) + 1
     this.#jobs.set(jobId, {
       ...rest,

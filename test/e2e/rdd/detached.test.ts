@@ -171,7 +171,7 @@ test('a failure, a cancellation and an existing output are reported to any clien
   const broken = await mesh!
     .range(0, 4, 1, 2)
     .map(each => {
-      if (each === 3) throw new RangeError('not three')
+      if (each === 3) throw Object.assign(new RangeError('not three'), { code: 'E3', body: 'x'.repeat(1e5) })
       return each
     })
     .detached()
@@ -179,6 +179,7 @@ test('a failure, a cancellation and an existing output are reported to any clien
   await expect(broken.result()).rejects.toMatchObject({
     code: 'TASK_FAILED',
     message: expect.stringContaining('not three') as string,
+    cause: { name: 'RangeError', message: 'not three', code: 'E3' },
   })
   const endless = await mesh!
     .range(0, 3, 1, 3)

@@ -270,15 +270,15 @@ function adviceOf(record: StatusReply): string | undefined {
 }
 
 function failureOf(record: StatusReply): ShoalError {
-  const { jobId, status, reason = status, code } = record
+  const { jobId, status, reason = status, code, thrown } = record
   if (status === 'cancelled' || code === undefined) {
     const text = `detached job ${jobId} was cancelled: ${reason}`
     return new ShoalError('JOB_CANCELLED', { job: jobId, reason }, text)
   }
   const advice = adviceOf(record)
   const message = advice === undefined ? reason : `${reason}\n${advice}`
-  // The log has only the code and the message of the error.
-  return fromWire({ code, message, details: { job: jobId } })
+  // The log has no other details of the error.
+  return fromWire({ code, message, details: { job: jobId, ...(code === 'TASK_FAILED' && { thrown }) } })
 }
 
 function gone(jobId: string): ShoalError<'RESULT_GONE'> {

@@ -10,6 +10,7 @@ import {
   type StallTimeout,
   type WireError,
 } from '../../../base/index.ts'
+import { decodeThrown, encodeThrown } from '../../../base/thrown-value.ts'
 import {
   DETACHED_ROOT,
   detachedDirectory,
@@ -174,14 +175,16 @@ export class DetachedDriver {
 
   #fail(
     runId: string,
-    { code, message }: WireError,
+    { code, message, details }: WireError,
     more: Pick<JobEnd, 'tasks' | 'hasMixedParts'> = {},
   ): void {
     const job = this.#jobs.jobOf(runId)
     if (job === undefined || this.#pendingEnds.has(runId)) return
     const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
     const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
-    this.#pendingEnds.set(runId, endOf(job, { status, reason, code, ...more }))
+    const { thrown } = details
+    const cause = typeof thrown === 'string' && { thrown: encodeThrown(decodeThrown(thrown), REASON_MAX) }
+    this.#pendingEnds.set(runId, endOf(job, { status, reason, code, ...cause, ...more }))
     this.reconcile()
   }
 

@@ -46,7 +46,7 @@ export function serveDetachedStatus(parts: {
       const text = `${jobId} is not a known detached job`
       throw new ShoalError('JOB_UNKNOWN', { job: jobId }, text)
     }
-    const { name, status, startedMs, endedMs, reason, code, keptUntilMs, detached, run } = job
+    const { name, status, startedMs, endedMs, reason, code, thrown, keptUntilMs, detached, run } = job
     return {
       jobId,
       name,
@@ -57,6 +57,7 @@ export function serveDetachedStatus(parts: {
       ...(endedMs !== undefined && { endedMs }),
       ...(reason !== undefined && { reason }),
       ...(code !== undefined && { code }),
+      ...(thrown !== undefined && { thrown }),
       ...(keptUntilMs !== undefined && { keptUntilMs }),
       ...(run !== undefined && { run }),
     }
