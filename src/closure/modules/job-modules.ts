@@ -19,7 +19,7 @@ import { CaptureGroup, recordJobSources, type FunctionToCapture } from './captur
 import { everywhereCalls, type EverywhereCall } from './everywhere.ts'
 import { copyWarnings, environmentReadsOf, nondeterminismWarnings, unsentChanges } from './module-warnings.ts'
 import { Reachability } from './reachability.ts'
-import { settingsOf } from './settings.ts'
+import { isOrdinaryCall, settingsOf } from './settings.ts'
 import { shipmentOf } from './shipping.ts'
 import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
 import type { PackageDependency } from '../package-dependency.ts'
@@ -166,9 +166,10 @@ class ModulePlanner {
     this.#indexScopes()
     const canRun = isRunnable(module)
     if (canRun) this.#configuring.add(module)
-    for (const { mention, package: name } of settings) {
+    for (const setting of settings) {
+      const { mention, package: name } = setting
       if (canRun) this.#settings.run(module, mention.statement)
-      else
+      else if (!isOrdinaryCall(setting))
         this.#warnings.push(
           `${module.placeOf(mention.start)}: workers do not run this line, which may configure ${name.package}; ` +
             'if it does, put it into everywhere(() => …)',

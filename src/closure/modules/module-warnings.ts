@@ -4,6 +4,7 @@ import { valueOf } from '../program/scope-index.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopLevelVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
+import { isHarmless } from './harmless-uses.ts'
 import { propertyChanges } from './property-changes.ts'
 import type { ModuleMention, Reachability } from './reachability.ts'
 import { isInJob } from './settings.ts'
@@ -30,7 +31,7 @@ export function unsentChanges(
   { reaches, settings, running, roots }: Watched,
 ): string[] {
   const all = [...reaches, settings]
-  // Any use may change a value with hidden state. For other values, only visible mutations count.
+  // Most uses may change a value with hidden state. For other values, only visible mutations count.
   const hidden = new Set(
     reaches.flatMap(({ imported }) => [...imported].filter(({ code }) => code === undefined)),
   )
@@ -45,7 +46,10 @@ export function unsentChanges(
   if (watched.size === 0) return ofProperties
   const mayChange = (variable: TopLevelVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
-    if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
+    if (hidden.has(variable)) {
+      const value = valueOf(variable)?.is
+      return !(mention.isArgument && roots.has(value)) && !isHarmless(value, members, mention)
+    }
     return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
   }
   const warnings = new Map<TopLevelVariable, string>()

@@ -37,6 +37,11 @@ function findSettings(module: OwnModule): Setting[] {
     )
 }
 
+/** Whether the statement validates or iterates, as `z.string().parse(name)` and `_.forEach(rows, print)` do. */
+export function isOrdinaryCall({ effect }: Setting): boolean {
+  return /^(parse|parseAsync|assert|forEach|each|forOwn|times)$/.test(effect.mention.calls.at(-1) ?? '')
+}
+
 /** Whether the reference is inside a function that is sent to workers. */
 export function isInJob({ module, mention }: ModuleMention): boolean {
   return mention.functions.some(({ start, end }) =>

@@ -298,8 +298,6 @@ describe.runIf(isFull)('the rest', () => {
       'imports-the-entry',
     ])
     expect(withOutcome('noisy')).toEqual([
-      'schema-as-argument',
-      'logger-used-in-entry',
       'server-beside-setting',
       'server-beside-idle-setting',
       'request-beside-setting',

@@ -9,7 +9,7 @@ import { PackageFolder } from './package-folder.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const PACKAGES =
-  'ajv cheerio date-fns dayjs decimal.js lodash lru-cache luxon marked p-limit pino turndown vitest xxhash-wasm zod'
+  'ajv cheerio date-fns dayjs decimal.js lodash lru-cache luxon marked p-limit pg pino turndown vitest xxhash-wasm zod'
 
 export const IDIOMS = readdirSync(join(ROOT, 'test/fixtures/idioms')).filter(name => name.endsWith('.ts'))
 

@@ -97,6 +97,56 @@ test('a call that may change a constant warns, unless all importers run', async 
   expect((await run(f, { runtimeEnv: { modules: 'import' } })).warnings).toEqual([])
 })
 
+describe('a constant that the program and its tasks use', () => {
+  const POOL = [`import pg from 'pg'`, 'new pg.Pool()']
+  const CACHE = [`import { LRUCache } from 'lru-cache'`, 'new LRUCache({ max: 1 })']
+  const SCHEMA = [`import { z } from 'zod'`, 'z.number()']
+  let modules = 0
+
+  async function warningsOf([head, made]: string[], use: string): Promise<string[]> {
+    const { f } = await project.program<Exports>(
+      `shared-${modules++}.mjs`,
+      `${head}\nconst shared = ${made}\nexport const f = () => [shared].length\nexport function use(other) { ${use} }`,
+    )
+    return (await run(f)).warnings
+  }
+
+  test.each([
+    ['shared.parse(1); other(shared.optional(), shared)', SCHEMA],
+    ['shared.Row.parse(1)', [SCHEMA[0]!, '{ Row: z.number() }']],
+    [`shared.query('select 1'); other(shared); shared.end()`, POOL],
+    ['other(shared.get(1), shared.size)', CACHE],
+    ['shared(1)', [`import _ from 'lodash'`, '_.memoize(n => n)']],
+  ])('gives no warning for %s', async (use, constant) => {
+    expect(await warningsOf(constant, use)).toEqual([])
+  })
+
+  test.each([
+    ['shared.parse = other', SCHEMA],
+    [`shared.on('connect', other)`, POOL],
+    ['other(shared.set(1, 2))', CACHE],
+    ['other(shared)', CACHE],
+    [`shared.query('insert')`, ['', 'new (class Database { #rows = []; query() {} })()']],
+  ])('warns about %s', async (use, constant) => {
+    expect(await warningsOf(constant, use)).toEqual([
+      expect.stringContaining('workers make their own shared'),
+    ])
+  })
+})
+
+test('an entry file that validates with a package does not count as configuring it', async () => {
+  project.install('checks', {}, { 'index.js': 'exports.parse = n => n; exports.use = () => {}' })
+  const entry = (name: string, call: string): Promise<Exports> =>
+    project.program(
+      name,
+      `import 'vitest'\nimport checks from 'checks'\n${call}\nexport const f = n => checks.parse(n)`,
+    )
+  expect((await run((await entry('parses.mjs', 'checks.parse(1)')).f)).warnings).toEqual([])
+  expect((await run((await entry('uses.mjs', 'checks.use(1)')).f)).warnings).toEqual([
+    expect.stringContaining('may configure checks'),
+  ])
+})
+
 test('a persisted RDD warns when a variable of its module has changed', async () => {
   const { f, set } = await project.program<Exports>(
     'persisted.mjs',
