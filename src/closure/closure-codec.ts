@@ -29,6 +29,9 @@ import type { SymbolValue } from './value-shape.ts'
  */
 const VERSION = 3
 
+/** A function's source map is written as a last captured variable of this name, which peers of 0.3.0 declare and ignore. */
+const SOURCE_MAP = '$shoalSourceMap'
+
 const PROPERTY = { stringKey: 1, hidden: 2, accessor: 4 } as const
 
 const VALUE_TAGS = [
@@ -75,7 +78,7 @@ export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderR
   writer.byte(version)
   writer.count(closure.nodes.length)
   writeValue(writer, closure.root)
-  for (const node of closure.nodes) writeNode(writer, node)
+  for (const node of closure.nodes) writeNode(writer, withPlaces ? withMapCaptured(node) : node)
   if (version > 1) writer.list(variables, link => link.forEach(count => writer.count(count)))
   if (version > 2)
     writer.list(places, ([id, root, name]) => {
@@ -84,6 +87,19 @@ export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderR
       writer.string(name)
     })
   return writer.copy()
+}
+
+function withMapCaptured(node: Node): Node {
+  if (node.kind !== 'function' || node.sourceMap === undefined) return node
+  const value = { kind: 'primitive', value: node.sourceMap } as const
+  return { ...node, captures: [...node.captures, { name: SOURCE_MAP, value, assigned: false, early: false }] }
+}
+
+function withMapExtracted(node: Node): Node {
+  if (node.kind !== 'function') return node
+  const last = node.captures.at(-1)
+  if (last?.name !== SOURCE_MAP || last.value.kind !== 'primitive') return node
+  return { ...node, captures: node.captures.slice(0, -1), sourceMap: String(last.value.value) }
 }
 
 /** @param name For a package node, the file relative to `root`; for a function, the package that it imports. */
@@ -128,7 +144,7 @@ export function decodeClosure(bytes: Uint8Array): ClosureGraph {
     const count = reader.count()
     const root = readValue(reader, count)
     const nodes: Node[] = []
-    for (let i = 0; i < count; i++) nodes.push(readNode(reader, count))
+    for (let i = 0; i < count; i++) nodes.push(withMapExtracted(readNode(reader, count)))
     const link = (): ClosureLinks['variables'][number] => [reader.count(), reader.count(), reader.count()]
     const variables = version > 1 ? reader.list(link) : []
     if (version > 2) reader.list(() => readPlace(reader, nodes))

@@ -134,6 +134,8 @@ export interface FunctionNode {
   roots?: Map<string, string>
   /** Where the text starts in the user's file. */
   location: SourceLocation | undefined
+  /** The original positions of a compiled function, from `functionMap`. */
+  sourceMap?: string
 }
 
 export interface SourceLocation {

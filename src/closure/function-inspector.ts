@@ -28,6 +28,8 @@ export interface InspectedLocation {
   /** Zero-based. This is V8's [[FunctionLocation]], not the function's first character. */
   line: number
   column: number
+  /** What the script's `sourceMappingURL` comment says, or ''. */
+  sourceMapUrl: string
 }
 
 export interface InspectedScript {
@@ -71,7 +73,10 @@ class FunctionInspector {
   readonly #exchange: Exchange = { given: undefined, taken: undefined }
   readonly #exchangeId: string
   /** The loaded scripts as of the last refresh, by id. */
-  readonly #scripts = new Map<string, Omit<InspectedScript, 'source'> & { loaded: LoadedScript }>()
+  readonly #scripts = new Map<
+    string,
+    Omit<InspectedScript, 'source'> & { loaded: LoadedScript; sourceMapUrl: string }
+  >()
   /** Inspections since the debugger was enabled; undefined while it is disabled. */
   #inspections: number | undefined
   #isCapturing = false
@@ -88,7 +93,7 @@ class FunctionInspector {
     this.#session.on(
       'Debugger.scriptParsed',
       ({ params }: InspectorNotification<Debugger.ScriptParsedEventDataType>) => {
-        const { scriptId, url, startLine, startColumn } = params
+        const { scriptId, url, startLine, startColumn, sourceMapURL: sourceMapUrl = '' } = params
         const name =
           'embedderName' in params && typeof params.embedderName === 'string' ? params.embedderName : ''
         const loaded = {
@@ -96,7 +101,7 @@ class FunctionInspector {
           url: name.startsWith('file:') ? name : url,
           isModule: params.isModule === true,
         }
-        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded })
+        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded, sourceMapUrl })
       },
     )
   }
@@ -237,6 +242,7 @@ class FunctionInspector {
       url: this.#scripts.get(place.scriptId)?.url ?? '',
       line: place.lineNumber,
       column: place.columnNumber ?? 0,
+      sourceMapUrl: this.#scripts.get(place.scriptId)?.sourceMapUrl ?? '',
     }
   }
 

@@ -1,8 +1,20 @@
 import { memberAt } from './packages/packages.ts'
+import { isNamespace } from './value-shape.ts'
 import type { ImportedName } from './worker-modules.ts'
 
 /** In a worker: the variables of each module that has run, and the results of each `everywhere`. */
 export const topLevels = new Map<string, object>()
+
+/**
+ * In the program: the exports of CommonJS modules that a captured function assigns, as tsc compiles `export let`. They are
+ * copied as one object, which the functions of a stage share.
+ */
+export const assignedExports = new Set<object>()
+
+/** Whether a closure gets only the exports that it uses. */
+export function isCopiedByMember(variable: string, value: unknown): value is object {
+  return isNamespace(variable, value) && !assignedExports.has(value)
+}
 
 /** In the program: the values that closures refer to by name, so that local tasks need not rerun modules. */
 const named = new Map<string, unknown>()

@@ -42,14 +42,15 @@ export function isRow(value: object): boolean {
 }
 
 /**
- * Whether a value is a module namespace, or what Vite or tsx puts in its place.
+ * Whether a value is a module namespace, or what Vite, tsx or tsc puts in its place.
  */
 export function isNamespace(variable: string, value: unknown): value is object {
   if (!isObject(value)) return false
   if (types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)) return true
-  // As esbuild compiles an import to CommonJS.
+  // In CommonJS, compilers mark exports with one of these. A frozen object only looks like that.
   const isFixed = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
-  return variable.startsWith('import_') && !types.isProxy(value) && ['__esModule', 'default'].some(isFixed)
+  if (types.isProxy(value) || !['__esModule', 'default'].some(isFixed)) return false
+  return variable.startsWith('import_') || (typeof value === 'object' && Object.isExtensible(value))
 }
 
 /** Returns a view's built-in type name, such as "Float64Array", even for a subclass. */

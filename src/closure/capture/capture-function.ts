@@ -6,11 +6,12 @@ import type { CaptureCursor } from './capture-cursor.ts'
 import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
 import { inspectFunction, type InspectedFunction } from '../function-inspector.ts'
-import { locationOf, sourceLocation } from './function-location.ts'
+import { framePositions, locationOf } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
 import { changesCopy } from '../syntax/mutations.ts'
 import { variablesRead } from './environment-reads.ts'
+import { assignedExports, isCopiedByMember } from '../imported-values.ts'
 import { withNativeImports } from '../program/vite-imports.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
@@ -28,13 +29,19 @@ export interface CaptureGraph {
   globals: object | undefined
   value(value: unknown, isOnlyCalled?: boolean): Value
   properties(holder: object, keys: readonly (string | symbol)[], isPrototype?: boolean): Property[]
-  /** Captures these exports of a module as a plain object. */
-  exports(namespace: object, members: ReadonlySet<string>): Value
+  /** Captures the exports at these paths as a plain object. */
+  exports(namespace: object, paths: readonly string[][]): Value
   read(holder: object, key: string): unknown
   packaged(name: PackageReference, value: object): Node
   /** Captures a value outside this graph, to test whether it is serializable. */
   probe: (value: unknown) => unknown
 }
+
+const MOCK_ADVICE =
+  'it is a mock, and tasks run on copies, whose calls it could not record; use a plain function such as `() => 2`, ' +
+  'also in the factory of vi.mock(), and count calls with an accumulator'
+const COMPILED_IMPORT_ADVICE =
+  'tsc has compiled its import() to require(); import at the top of the file, or set "module": "nodenext" in tsconfig.json'
 
 /** The order in which functions were first captured, which is the order of the operator calls. */
 const orders = new WeakMap<Function, number>()
@@ -78,6 +85,7 @@ export class FunctionCapturer {
       }
     }
     if (types.isProxy(fn)) this.#refuse('it is a Proxy; capture the function behind it')
+    if (Object.hasOwn(fn, '_isMockFunction')) this.#refuse(MOCK_ADVICE)
     if (isNativeText(text)) {
       this.#refuse(
         `it is the native function ${fn.name || '(anonymous)'}, which has no name that other peers know`,
@@ -88,15 +96,15 @@ export class FunctionCapturer {
     if (packaged !== undefined) return this.#graph.packaged(packaged, fn)
     this.#trace.functions.push(fn)
     const source = this.#origins.parse(fn, withNativeImports(text, this.#viteFolders))
-    const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
-    if (!this.#cursor.atStart) this.#cursor.place = place
-    return { ...this.#functionNode(fn, source, inspected), location: place }
+    if (!this.#cursor.atStart) this.#cursor.place = locationOf(fn, location)
+    return { ...this.#functionNode(fn, source, inspected), ...framePositions(location, source) }
   }
 
   #functionNode(fn: Function, source: FunctionSource, { scopes, location }: InspectedFunction): FunctionNode {
     const { uses } = source.free
     const obstacle = uses.has('__vite_ssr_import_meta__') ? 'import.meta' : source.free.obstacle
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
+    if (uses.has('require') && uses.has('__importStar')) this.#refuse(COMPILED_IMPORT_ADVICE)
     this.#cursor.charge(source.text.length + (this.#cursor.place?.file.length ?? 0))
     const roots = new Map<string, string>()
     for (const { specifier } of source.free.dynamicImports) this.#import(specifier, roots)
@@ -135,7 +143,13 @@ export class FunctionCapturer {
           scopes: at < 0 ? [] : scopes.slice(at),
           refuse: this.#cursor.refusalHere(),
         }
-        if (isNamespace(name, value)) {
+        if (
+          name === 'exports' &&
+          use.mutations.some(({ path }) => path.length === 0) &&
+          isNamespace(name, value)
+        )
+          assignedExports.add(value)
+        if (isCopiedByMember(name, value)) {
           for (const member of [...use.members].filter(each => each in value))
             this.#trace.variables.push({
               ...site,
@@ -242,7 +256,7 @@ export class FunctionCapturer {
         `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
       )
     }
-    const shipped = isNamespace(name, value)
+    const shipped = isCopiedByMember(name, value)
       ? this.#module(value, use)
       : this.#graph.value(value, use.onlyCalled)
     return { name, value: shipped, assigned: use.assigned, early: use.early }
@@ -253,7 +267,7 @@ export class FunctionCapturer {
     const module = types.isProxy(namespace) ? undefined : this.#builtinModule(namespace)
     if (module !== undefined || use.whole) return module ?? this.#graph.value(namespace)
     // Each function gets its own object, because another may use other members.
-    return this.#graph.exports(namespace, use.members)
+    return this.#graph.exports(namespace, use.paths)
   }
 
   /** `import * as fs from 'node:fs'`: the namespace object's default is the module itself. */

@@ -6,6 +6,7 @@ import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
 import { CaptureCursor, type Position } from './capture-cursor.ts'
 import type { CapturedClosure, Node, ObjectParts, Primitive, Property, Value } from '../closure-graph.ts'
 import { closureLimits } from '../config.ts'
+import { isCopiedByMember } from '../imported-values.ts'
 import { CaptureTrace, linkClosures } from './link-closures.ts'
 import { rebuildable, describeUnserializable } from '../native-objects.ts'
 import {
@@ -143,7 +144,7 @@ class Capturer {
       globals: options.globals,
       value: this.#value.bind(this),
       properties: this.#properties.bind(this),
-      exports: (namespace, members) => this.#node({}, () => this.#namespace(namespace, members)),
+      exports: this.#exports.bind(this),
       read: this.#read.bind(this),
       packaged: this.#packaged.bind(this),
       probe: value => captureValue(value, {}),
@@ -270,7 +271,7 @@ class Capturer {
   #object(value: object): Node {
     const bad = describeUnserializable(value)
     if (bad !== undefined) this.#refuse(`it is ${bad.what}; ${bad.advice}`)
-    if (types.isModuleNamespaceObject(value)) return this.#namespace(value, undefined)
+    if (types.isModuleNamespaceObject(value)) return this.#namespace(value)
     const constructor = ownConstructor(value)
     if (constructor !== undefined) {
       return {
@@ -414,13 +415,24 @@ class Capturer {
     return this.#within('.__proto__', () => this.#value(proto))
   }
 
-  #namespace(namespace: object, members: ReadonlySet<string> | undefined): Node {
+  #exports(namespace: object, paths: readonly string[][]): Value {
+    return this.#node({}, () => this.#namespace(namespace, paths))
+  }
+
+  #namespace(namespace: object, paths: readonly string[][] = Object.keys(namespace).map(key => [key])): Node {
     const properties: Property[] = []
-    for (const key of members ?? Object.keys(namespace)) {
+    for (const [key, ofKey] of Map.groupBy(paths, path => path[0]!)) {
       if (!(key in namespace)) continue
-      properties.push(
-        this.#within(`.${key}`, () => ({ key, value: this.#value(this.#read(namespace, key)) })),
-      )
+      this.#within(`.${key}`, () => {
+        const member = this.#read(namespace, key)
+        const rest = ofKey.map(path => path.slice(1))
+        // In CommonJS, an imported namespace is itself a member: `z.string()` becomes `zod_1.z.string()`.
+        const isNested =
+          isCopiedByMember('', member) &&
+          Object.hasOwn(member, '__esModule') &&
+          rest.every(path => path.length > 0)
+        properties.push({ key, value: isNested ? this.#exports(member, rest) : this.#value(member) })
+      })
     }
     return { kind: 'object', properties }
   }

@@ -2,6 +2,7 @@ import vm from 'node:vm'
 import type { Capture, FunctionNode } from '../closure-graph.ts'
 import { functionSource } from '../syntax/function-source.ts'
 import { threadPackages } from '../packages/packages.ts'
+import { registerFunctionMap } from '../source-maps.ts'
 import { isObject } from '../value-shape.ts'
 
 /** Sets a captured variable whose value was not ready when the function was built. */
@@ -68,7 +69,10 @@ export function buildFunction(
   const [before, after] = wrapping(node, self)
   const text = `${prefix}${before}${source}${after}${setters}]})`
   const place = node.location && {
-    filename: node.location.file,
+    filename:
+      node.sourceMap === undefined
+        ? node.location.file
+        : registerFunctionMap(node.location.file, node.sourceMap),
     lineOffset: node.location.line - 1,
     columnOffset: node.location.column - 1 - prefix.length - before.length,
   }

@@ -8,7 +8,7 @@ import {
 import { withAdvice } from '../capture/refusal.ts'
 import { closureLimits } from '../config.ts'
 import { inspectFunction, locateFunction, sharingScripts } from '../function-inspector.ts'
-import { recordImportedValue } from '../imported-values.ts'
+import { assignedExports, recordImportedValue } from '../imported-values.ts'
 import type { PackageReference } from '../packages/package-exports.ts'
 import {
   constantOf,
@@ -37,6 +37,10 @@ const SEARCH_FACTOR = 16
 const ENTRY_ADVICE =
   'Workers never run an entry file or a cell: make the value with everywhere(() => …), or export it from another module'
 
+const BUNDLE_ADVICE =
+  'A bundle is a single entry file: there, use everywhere() in the module that makes the value, and keep packages out of the ' +
+  'bundle (esbuild --packages=external)'
+
 /** The sources of functions that have used values from modules. They count as job code, wherever they are defined. */
 export const jobSources = new Set<string>()
 
@@ -57,7 +61,7 @@ export class CaptureGroup {
   /** @throws CLOSURE_REFUSED */
   captureAll(functions: readonly FunctionToCapture[]): TracedClosure[] {
     for (;;) {
-      const before = this.reach.version
+      const [before, assignedBefore] = [this.reach.version, assignedExports.size]
       const closures = functions.map(({ fn, options, captured }) => {
         const isValid = before === 0 && captured?.nodes.every(({ kind }) => kind !== 'imported') === true
         return isValid ? captured : this.#capture(fn, options)
@@ -67,7 +71,7 @@ export class CaptureGroup {
         const closure = this.#capture(valueOf(variable)?.is, functions[0]!.options, variable)
         if (this.reach.copied.has(variable)) this.copies.set(variable, closure)
       }
-      if (this.reach.version !== before) continue
+      if (this.reach.version !== before || assignedExports.size !== assignedBefore) continue
       if (before > 0) recordJobSources([...closures, ...this.copies.values()])
       return closures
     }
@@ -201,10 +205,13 @@ function advised(
       `That is in ${copied.name} (${place}), which a value from its module reads and the program assigns`,
     )
   }
-  const isOfEntry = chain
+  const entry = chain
     .map(({ value }) => constantOf(value))
-    .some(each => each?.code === undefined && each?.module.isEntry)
+    .find(each => each?.code === undefined && each?.module.isEntry)?.module
+  // Bundlers write JavaScript, and leave no reliable mark in it.
+  if (entry !== undefined && /\.[cm]?js$/.test(entry.file))
+    return withAdvice(error, `${ENTRY_ADVICE}. ${BUNDLE_ADVICE}`)
   const url = root && locateFunction(root)?.url
   const isOfCell = chain.length > 1 && cellsSoFar().some(({ file }) => file === url)
-  return isOfEntry || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
+  return entry !== undefined || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
 }

@@ -58,9 +58,9 @@ function propertyOf({ module, mention }: ModuleMention): Property | undefined {
     const key = name === 'globalThis' || name === 'global' ? members[0] : name
     return key === undefined || isStandardGlobal(key) ? undefined : { holder: 'globalThis', key }
   }
-  // A mutation inside an exported variable is reported for that variable.
+  // A mutation inside an exported variable is reported for that variable. TypeScript forbids assigning to an import.
   const isInside = origin?.kind === 'variable' && (origin.members.length > 0 || members.length === 0)
-  if (isInside && mention.isChanged) return undefined
+  if ((isInside && mention.isChanged) || module.syntax.isTscOutput) return undefined
   const imported = module.syntax.imports.get(name)
   const target = imported && module.target(imported.specifier)
   if (imported === undefined || target?.kind !== 'own' || target.module.format !== 'commonjs')

@@ -2,6 +2,7 @@ import { pathToFileURL } from 'node:url'
 import { invariant } from '../../base/index.ts'
 import { dependenciesOf } from '../packages/packages.ts'
 import type { OwnModule } from '../program/own-modules.ts'
+import { withInlineMap } from '../source-maps.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 import { namedFiles, sizeOf } from '../program/named-files.ts'
 import type { PackageDependency } from '../package-dependency.ts'
@@ -34,7 +35,7 @@ export function shipmentOf(module: OwnModule): Shipment {
     target.kind === 'package' ? dependenciesOf(target.name) : [],
   )
   return {
-    module: { url, format, text: withAccessors(module), targets: [...targets] },
+    module: { url, format, text: withInlineMap(module.file, withAccessors(module)), targets: [...targets] },
     packages,
     files: [...files, ...named.files],
     warnings: named.warnings,
@@ -52,7 +53,7 @@ function withAccessors({ url, text, syntax }: OwnModule): string {
   const accessors = [...syntax.variables.keys()].map(name =>
     name === 'default'
       ? 'get default(){return $shoalSelf.default}'
-      : `get ${name}(){return ${name}},set ${name}($shoalValue){${name}=$shoalValue}`,
+      : `get "${name}"(){return ${name}},set "${name}"($shoalValue){${name}=$shoalValue}`,
   )
   const self = syntax.variables.has('default') ? `import * as $shoalSelf from ${JSON.stringify(url)};` : ''
   const register = `\n;${self}globalThis[${JSON.stringify(REGISTER)}](${JSON.stringify(url)},{${accessors.join()}});\n`

@@ -6,7 +6,7 @@ import { scriptFile, scriptSources, type InspectedLocation } from '../function-i
 import { libraryModule } from '../own-library.ts'
 import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
 import { realPath } from '../packages/package-files.ts'
-import { placeIn } from '../source-lines.ts'
+import { placeIn } from '../source-maps.ts'
 import { ModuleSyntax, type VariableSyntax } from '../syntax/module-syntax.ts'
 import type { ModuleFormat } from '../worker-modules.ts'
 import { LoadWatch } from './load-watch.ts'
@@ -97,7 +97,7 @@ export class OwnModule {
   /** "lib.ts:3" */
   placeOf(offset: number): string {
     const lines = this.text.slice(0, offset).split('\n')
-    return placeIn(this.file, this.text, lines.length - 1, lines.at(-1)!.length)
+    return placeIn(this.text, { file: this.file, line: lines.length, column: lines.at(-1)!.length + 1 })
   }
 
   #resolve(specifier: string): Target | undefined {

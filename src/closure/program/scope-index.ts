@@ -6,6 +6,7 @@ import {
   type Index,
   type PackageReference,
 } from '../packages/package-exports.ts'
+import { EXPORT_PREFIX } from '../syntax/tsc-exports.ts'
 import { isObject } from '../value-shape.ts'
 import { exportOrigin, originOf, type Origin } from './origins.ts'
 import {
@@ -58,7 +59,8 @@ export function indexScopesOf(functions: Iterable<Function>): void {
 
 /** Indexes the scopes on the call stack. No captured function exposes a value that was passed as an argument. */
 export function indexCallerScopes(): void {
-  ownModules()
+  for (const module of ownModules())
+    if (module.format === 'commonjs') recordNamespace(module, requiredModule(module.file)?.exports)
   for (const { url, exports } of viteModules()) {
     const target = targetOf(url)
     if (target !== undefined) record({ ...target, members: [] }, () => exports)
@@ -96,6 +98,8 @@ function valueIn(
   scopes: readonly ClosureScope[],
   name: string,
 ): { is: unknown } | undefined {
+  if (name.startsWith(EXPORT_PREFIX))
+    return { is: exportOf(Object(requiredModule(module.file)?.exports), name.slice(EXPORT_PREFIX.length)) }
   const isTopLevel = ({ type }: ClosureScope): boolean =>
     module.format === 'module'
       ? type === 'Module'

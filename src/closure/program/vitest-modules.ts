@@ -3,6 +3,7 @@ import { isAbsolute, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { existsSync } from 'node:fs'
 import { realPath } from '../packages/package-files.ts'
+import { withSourceMap } from '../source-maps.ts'
 
 /** Vitest's default runner evaluates modules itself, so V8 does not know them as modules. Its worker's state does. */
 
@@ -38,14 +39,18 @@ export function vitestFile(): string | undefined {
 
 /** File-backed modules in request order, without mocks and virtual modules. */
 export function viteModules(): ViteModule[] {
-  return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap(({ id, meta, exports }) => {
-    const url = urlOf(id)
-    if (url === undefined || meta === undefined) return []
-    const { code, sourceMap } = meta
-    return [
-      { url, exports, read: typeof code === 'string' ? () => withSourceMap(code, sourceMap) : undefined },
-    ]
-  })
+  return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap<ViteModule>(
+    ({ id, meta, exports }) => {
+      const url = urlOf(id)
+      if (url === undefined || meta === undefined) return []
+      const { code, sourceMap } = meta
+      if (typeof code !== 'string') return [{ url, exports, read: undefined }]
+      // Vitest 5 keeps the map apart; earlier versions have it in the code.
+      return [
+        { url, exports, read: () => (typeof sourceMap === 'string' ? withSourceMap(code, sourceMap) : code) },
+      ]
+    },
+  )
 }
 
 /** The URL for a specifier in a module that Vite has rewritten; undefined for one that Vite has left as it was. */
@@ -57,12 +62,6 @@ export function resolveInVite(specifier: string): string | undefined {
   const paths = [join(state()?.config?.root ?? '.', specifier), specifier.replace(/^\/@fs\//, '/')]
   const path = paths.find(each => existsSync(each))
   return path && pathToFileURL(realPath(path)).href
-}
-
-/** Vitest 5 keeps the map apart; earlier versions have it in the code. */
-function withSourceMap(code: string, map: unknown): string {
-  if (typeof map !== 'string') return code
-  return `${code}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString('base64')}`
 }
 
 function urlOf(id: string): string | undefined {

@@ -1,12 +1,14 @@
 import type { AnyNode, Class, Expression, Identifier, Program } from 'acorn'
 import { mutationsBy, type Mutation } from './mutations.ts'
 import { scopesOf, type Reference } from './scopes.ts'
-import { childrenOf } from './simple-syntax.ts'
+import { childrenOf, memberName } from './simple-syntax.ts'
 
 /** How a function uses a variable that it does not declare. */
 export interface VariableUse {
   /** The properties that are read by name, as in `lib.tax(x)`. */
   members: Set<string>
+  /** Each such read with the names that follow it: `['rates', 'tax']` for `lib.rates.tax(x)`. */
+  paths: string[][]
   /** The variable is used other than by `.member`. */
   whole: boolean
   assigned: boolean
@@ -97,10 +99,17 @@ class Walker {
       case 'Identifier':
         this.#mention(node, context, 'value')
         return
-      case 'MemberExpression':
-        if (node.computed || node.object.type !== 'Identifier' || node.property.type !== 'Identifier') break
-        this.#mention(node.object, context, 'member')?.members.add(node.property.name)
+      case 'MemberExpression': {
+        const path: string[] = []
+        let root: AnyNode = node
+        for (; root.type === 'MemberExpression' && memberName(root) !== ''; root = root.object)
+          path.unshift(memberName(root))
+        if (root.type !== 'Identifier') break
+        const use = this.#mention(root, context, 'member')
+        use?.members.add(path[0]!)
+        use?.paths.push(path)
         return
+      }
       case 'UnaryExpression':
         if (node.operator !== 'typeof' || node.argument.type !== 'Identifier') break
         this.#mention(node.argument, context, 'typeof')
@@ -200,6 +209,7 @@ class Walker {
     }
     const use = this.result.uses.get(name) ?? {
       members: new Set(),
+      paths: [],
       whole: false,
       assigned: false,
       typeofOnly: true,

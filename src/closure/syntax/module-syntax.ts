@@ -2,6 +2,7 @@ import { parse, type AnyNode, type Program, type VariableDeclaration } from 'aco
 import { dataFileIn } from './data-files.ts'
 import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
 import { childrenOf, memberName } from './simple-syntax.ts'
+import { declareExports, EXPORT_PREFIX, isTscOutput } from './tsc-exports.ts'
 
 /** A value of another module: `path` leads to it from the module's exports. */
 export interface Imported {
@@ -43,7 +44,7 @@ const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
 const WRAPPERS = /^(__name|__toESM|__importDefault|__importStar)$/
 
 /**
- * The imports, declarations, exports and references of a module: ES, CommonJS, or the output of tsx or Vite. The syntax
+ * The imports, declarations, exports and references of a module: ES, CommonJS, or the output of tsc, tsx or Vite. The syntax
  * tree is not retained.
  */
 export class ModuleSyntax {
@@ -63,6 +64,8 @@ export class ModuleSyntax {
   readonly constKeywords: number[] = []
   /** The offset at which a statement can be added to the top level. */
   readonly end: number
+  /** It is an ES module that tsc has compiled to CommonJS. */
+  readonly isTscOutput: boolean
   readonly #exportRanges: Range[] = []
   /** How many `try` statements and `.catch` calls surround the node that `#loads` visits. */
   #guards = 0
@@ -70,6 +73,8 @@ export class ModuleSyntax {
   /** A text that cannot be parsed counts as empty. */
   constructor(text: string) {
     const program = topLevelOf(text)
+    this.isTscOutput = isTscOutput(text)
+    if (this.isTscOutput) declareExports(program)
     const mentions = mentionsIn(program)
     const used = new Set(mentions.map(({ name }) => name))
     this.end = program.end
@@ -131,7 +136,7 @@ export class ModuleSyntax {
     else this.#declare(node)
   }
 
-  /** Exports as CommonJS, esbuild and Vite write them. */
+  /** Exports as CommonJS, tsc, esbuild and Vite write them. */
   #compiledExports(node: AnyNode): void {
     if (node.type === 'AssignmentExpression') {
       const target = localOf(node.left)
@@ -142,8 +147,21 @@ export class ModuleSyntax {
       if (module !== 'module' || exports !== 'exports') return
       if (!this.#export(name ?? 'default', node.right) && name === undefined) this.#exportAll(node.right)
     }
-    if (node.type !== 'CallExpression' || node.callee.type !== 'Identifier') return
-    const [first, second] = node.arguments
+    if (node.type !== 'CallExpression') return
+    const [first, second, third] = node.arguments
+    if (
+      memberName(node.callee) === 'defineProperty' &&
+      first &&
+      nameOf(first) === 'exports' &&
+      second &&
+      third
+    ) {
+      const getter = childrenOf(third).find(each => each.type === 'Property' && nameOf(each.key) === 'get')
+      if (getter) this.#export(nameOf(second), resultIn(getter))
+    }
+    if (node.callee.type !== 'Identifier') return
+    const required = node.callee.name === '__exportStar' && first && specifierOf(first)
+    if (required) this.stars.push(required)
     if (node.callee.name === '__export' && second) this.#exportAll(second)
     if (node.callee.name === '__vite_ssr_exportName__' && first && second)
       this.#export(nameOf(first), resultIn(second))
@@ -186,6 +204,10 @@ export class ModuleSyntax {
       const { id, init } = declarator
       const [imported, alias] = init ? [importedBy(init), localOf(init)] : []
       return bindingsOf(id, []).map(([name, path]) => {
+        if (name.startsWith(EXPORT_PREFIX)) {
+          this.exports.set(name.slice(EXPORT_PREFIX.length), { name, members: [] })
+          if (init?.type === 'Identifier') this.#exportRanges.push({ start: init.start, end: init.end })
+        }
         if (imported && path) this.imports.set(name, { ...imported, path: [...imported.path, ...path] })
         else {
           const variable = this.#variable(name, declarator, id.type === 'Identifier' ? init : undefined)
@@ -273,19 +295,20 @@ function unwrapped(node: AnyNode): AnyNode {
 /** What a getter of an export returns. Vite has it in a `try`. */
 function resultIn(node: AnyNode): AnyNode {
   if (node.type === 'Identifier' || node.type === 'MemberExpression') return node
-  const [inner] =
-    node.type === 'ArrowFunctionExpression'
-      ? [node.body]
-      : node.type.endsWith('Statement')
-        ? childrenOf(node)
-        : []
+  if (node.type === 'Property') return resultIn(node.value)
+  if (node.type === 'ArrowFunctionExpression' || node.type === 'FunctionExpression')
+    return resultIn(node.body)
+  const [inner] = node.type.endsWith('Statement') ? childrenOf(node) : []
   return inner === undefined ? node : resultIn(inner)
 }
 
 function localOf(node: AnyNode): Local | undefined {
   if (node.type === 'Identifier') return { name: node.name, members: [] }
   if (node.type !== 'MemberExpression') return undefined
-  const [object, key] = [localOf(node.object), keyOf(node.property, node.computed)]
+  const [object, key] = [
+    localOf(node.object.type === 'CallExpression' ? unwrapped(node.object) : node.object),
+    keyOf(node.property, node.computed),
+  ]
   return object && key !== undefined ? { name: object.name, members: [...object.members, key] } : undefined
 }
 

@@ -1,11 +1,12 @@
 import { createRequire, registerHooks, type LoadHookSync, type ResolveHookSync } from 'node:module'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { MESH_OPENERS } from '../forbidden-effects.ts'
 import { topLevels } from '../imported-values.ts'
 import { libraryUrl } from '../own-library.ts'
 import { threadPackages } from '../packages/packages.ts'
-import { placeIn } from '../source-lines.ts'
+import { placeIn, sourceMapIn } from '../source-maps.ts'
+import { frameLocation, registerPositions } from '../stack-frames.ts'
 import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
 import { forbid } from './load-guards.ts'
 import { ViteRunner } from './vite-runner.ts'
@@ -21,6 +22,8 @@ type Everywhere = (url: string, make: () => unknown) => unknown
 export class ModuleLoader {
   /** By their URLs in this worker. */
   readonly #modules = new Map<string, ShippedModule>()
+  /** The files that source maps have put into stack frames. */
+  readonly #originals = new Set<string>()
   readonly #vite = new ViteRunner(
     (url, specifier) => this.#urlOf(url, specifier),
     url => this.#modules.get(url),
@@ -53,12 +56,26 @@ export class ModuleLoader {
 
   /** "lib.ts:3" for a stack frame in an own module, which may carry its name in the program or here. */
   placeOf(frame: string): string | undefined {
-    const [, name = '', line, column] = /(?:\(|at (?:async )?)([^()]+):(\d+):(\d+)\)?$/.exec(frame) ?? []
-    const url = name.startsWith('/') ? pathToFileURL(name).href : name
+    const at = frameLocation(frame)
+    if (at === undefined) return undefined
+    if (this.#originals.has(at.file)) return `${basename(at.file)}:${at.line}`
+    const url = at.file.startsWith('/') ? pathToFileURL(at.file).href : at.file
     const module = url.startsWith('file:')
       ? (this.#modules.get(url) ?? this.#modules.get(workerUrl(url)))
       : undefined
-    return module && placeIn(fileURLToPath(module.url), module.text, Number(line) - 1, Number(column) - 1)
+    return module && placeIn(module.text, { ...at, file: fileURLToPath(module.url) })
+  }
+
+  #followSourceMap(url: string, module: ShippedModule): void {
+    const map = sourceMapIn(fileURLToPath(module.url), module.text)
+    if (map === undefined) return
+    // The frames of CommonJS have a path.
+    for (const name of [url, fileURLToPath(url)])
+      registerPositions(name, (line, column) => {
+        const original = map(line, column)
+        if (original !== undefined) this.#originals.add(original.file)
+        return original
+      })
   }
 
   /** Undefined for a specifier that Node resolves by itself. */
@@ -80,7 +97,10 @@ export class ModuleLoader {
 
   readonly #load: LoadHookSync = (url, context, next) => {
     const module = this.#modules.get(url)
-    if (module !== undefined) return { format: module.format, source: module.text, shortCircuit: true }
+    if (module !== undefined) {
+      this.#followSourceMap(url, module)
+      return { format: module.format, source: module.text, shortCircuit: true }
+    }
     if (!url.startsWith(LIBRARY)) return next(url, context)
     const index = JSON.stringify(libraryUrl('index'))
     const importer = JSON.stringify(decodeURIComponent(url.slice(LIBRARY.length)))

@@ -1,0 +1,62 @@
+import type { SourceLocation } from './closure-graph.ts'
+
+/**
+ * Compiled code runs at other positions than the user wrote, and so does a cell, which has code inserted into its lines.
+ * Stack traces get the original positions.
+ */
+
+/** Lines and columns count from 1. */
+export type ColumnOf = (line: number, column: number) => number
+export type PositionMap = (line: number, column: number) => SourceLocation | undefined
+
+const FRAME = /^(\s+at (?:.*? \(|async )?)(.+):(\d+):(\d+)(?=\)?$)/
+/** Beyond this number, the script that was registered first keeps its compiled positions. */
+const SCRIPTS_MAX = 10_000
+
+const cells = new Map<string, ColumnOf>()
+const scripts = new Map<string, PositionMap>()
+
+/** @param script The name that its frames have. */
+export function registerPositions(script: string, map: PositionMap): void {
+  if (scripts.size === 0) correctStacks()
+  scripts.delete(script)
+  scripts.set(script, map)
+  if (scripts.size > SCRIPTS_MAX) scripts.delete(scripts.keys().next().value ?? '')
+}
+
+export function registerColumnMap(file: string, columnOf: ColumnOf): void {
+  cells.set(file, columnOf)
+  registerPositions(file, (line, column) => ({ file, line, column: columnOf(line, column) }))
+}
+
+export function originalColumn(file: string, line: number, column: number): number {
+  return cells.get(file)?.(line, column) ?? column
+}
+
+/** The script and the position of a line of a stack trace. */
+export function frameLocation(frame: string): SourceLocation | undefined {
+  const [, , file, line, column] = FRAME.exec(frame) ?? []
+  return file === undefined ? undefined : { file, line: Number(line), column: Number(column) }
+}
+
+function correctStacks(): void {
+  const format: unknown = Reflect.get(Error, 'prepareStackTrace')
+  if (typeof format !== 'function') return
+  Error.prepareStackTrace = (error, sites): unknown => {
+    const stack: unknown = format(error, sites)
+    if (typeof stack !== 'string') return stack
+    const lines = stack.split('\n')
+    // The message may quote a stack that has been corrected already.
+    return lines.map((line, at) => (at < lines.length - sites.length ? line : corrected(line))).join('\n')
+  }
+}
+
+function corrected(frame: string): string {
+  const at = frameLocation(frame)
+  const original = at && scripts.get(at.file)?.(at.line, at.column)
+  if (original === undefined) return frame
+  return frame.replace(
+    FRAME,
+    (_, lead: string) => `${lead}${original.file}:${original.line}:${original.column}`,
+  )
+}

@@ -1,0 +1,65 @@
+import type { AnyNode, AssignmentExpression, Program, VariableDeclarator } from 'acorn'
+import { childrenOf, memberName } from './simple-syntax.ts'
+
+/**
+ * When tsc compiles a module to CommonJS, an exported variable `a` becomes the property `exports.a`. The analysis turns it
+ * back into a top-level variable, with that expression as its name.
+ */
+
+export const EXPORT_PREFIX = 'exports.'
+
+export function isTscOutput(text: string): boolean {
+  return /^Object\.defineProperty\(exports, "__esModule", \{ value: true \}\);/m.test(text)
+}
+
+/** Rewrites the tree in place. The first top-level assignment of an export becomes its declaration. */
+export function declareExports(program: Program): void {
+  const undeclared = new Set(renameExports(program))
+  program.body = program.body.flatMap((statement): Program['body'] => {
+    if (statement.type !== 'ExpressionStatement') return [statement]
+    const { expression } = statement
+    const parts = expression.type === 'SequenceExpression' ? expression.expressions : [expression]
+    if (!parts.every(isBinding)) return [statement]
+    if (parts.every(isPreamble)) return []
+    const declared = parts.flatMap(({ left }) => namesIn(left)).filter(name => undeclared.delete(name))
+    if (declared.length === 0) return [statement]
+    const declarations = parts.map(({ start, end, left, right }): VariableDeclarator => {
+      return { type: 'VariableDeclarator', start, end, id: left, init: right }
+    })
+    return [
+      { type: 'VariableDeclaration', kind: 'var', start: statement.start, end: statement.end, declarations },
+    ]
+  })
+  // As `export let a`, which only functions assign.
+  const nowhere = { start: 0, end: 0 }
+  const declarations = [...undeclared].map((name): VariableDeclarator => {
+    return { type: 'VariableDeclarator', ...nowhere, id: { type: 'Identifier', ...nowhere, name } }
+  })
+  program.body.unshift({ type: 'VariableDeclaration', kind: 'var', ...nowhere, declarations })
+}
+
+/** @returns the new names */
+function renameExports(node: AnyNode): string[] {
+  const isOfExports =
+    node.type === 'MemberExpression' && node.object.type === 'Identifier' && node.object.name === 'exports'
+  if (!isOfExports || memberName(node) === '') return childrenOf(node).flatMap(renameExports)
+  const name = EXPORT_PREFIX + memberName(node)
+  Object.assign(node, { type: 'Identifier', name, object: undefined, property: undefined })
+  return [name]
+}
+
+function isBinding(node: AnyNode): node is AssignmentExpression {
+  return (
+    node.type === 'AssignmentExpression' && node.operator === '=' && node.left.type !== 'MemberExpression'
+  )
+}
+
+/** `exports.a = exports.b = void 0` */
+function isPreamble(node: AnyNode): boolean {
+  if (!isBinding(node)) return node.type === 'UnaryExpression' && node.operator === 'void'
+  return isPreamble(node.right)
+}
+
+function namesIn(node: AnyNode): string[] {
+  return node.type === 'Identifier' ? [node.name] : childrenOf(node).flatMap(namesIn)
+}
