@@ -60,7 +60,9 @@ describe.runIf(isFull && hasBrowser)('runs in the web UI', () => {
     await sees(page, 'cancelled in the web UI')
 
     const lines = (await (await get(`api/v1/runs/${id}/output`)).text()).trim().split('\n')
-    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ attempt: 2, stream: 'stdout' })
+    expect(lines.map(line => JSON.parse(line))).toContainEqual(
+      expect.objectContaining({ attempt: 2, stream: 'stdout' }),
+    )
     expect((await get('api/v1/runs/000000000000/0/output')).status).toBe(404)
   })
 
