@@ -135,12 +135,15 @@ function createHandler(options: HttpServerOptions, queries: QueryPool): RequestH
   return new RequestHandler(access, router, log)
 }
 
+/** Browsers and `fetch` refuse to connect to it. */
+const BLOCKED_PORT = 4045
+
 /** The ports to try, in order. A requested port repeats forever. */
 function* ports(requested: number | undefined, preferred: number | undefined): Generator<number> {
   if (requested !== undefined) for (;;) yield requested
   if (preferred !== undefined) yield preferred
   for (let port: number = HTTP_SERVER.port; port < HTTP_SERVER.port + HTTP_SERVER.portTries; port++)
-    yield port
+    if (port !== BLOCKED_PORT) yield port
   yield 0
 }
 
