@@ -225,7 +225,8 @@ describe.runIf(hasS3)('with S3', () => {
     const table = `${await s3.bucket()}/t`
     await mesh.execute('create table t as select 0 as n')
     await syncS3('/tables/t', table)
-    // VACUUM removes the data of the version that the target has.
+    // VACUUM removes the data of the version that the target has, and of one that it has yet to get.
+    await mesh.execute('create or replace table t as select 7 as n')
     await mesh.execute('create or replace table t as select 1 as n; vacuum t retain 0 hours')
     await mesh.execute('insert into t values (2)')
     const seen: string[] = []

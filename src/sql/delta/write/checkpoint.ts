@@ -48,14 +48,24 @@ export async function checkpointIfDue(
   const isDue = ({ checkpointVersion = 0 }: Snapshot): boolean =>
     version - checkpointVersion >= CHECKPOINT_VERSIONS
   if (version % TRY_EVERY_VERSIONS !== 0 || !isDue(base)) return
-  const { path } = base
-  const snapshot = await loadSnapshot(files, path, options)
-  if (snapshot === undefined || !isDue(snapshot) || !mayCheckpoint(snapshot)) return
+  const snapshot = await loadSnapshot(files, base.path, options)
+  if (snapshot !== undefined && isDue(snapshot)) await writeCheckpoint(files, snapshot, folder, options)
+}
+
+/** Does nothing for a table whose checkpoints Shoal cannot write. @param folder Any data folder of the table. */
+export async function writeCheckpoint(
+  files: FileResolver,
+  snapshot: Snapshot,
+  folder: string,
+  options: AbortOptions,
+): Promise<void> {
+  if (!mayCheckpoint(snapshot)) return
+  const { path } = snapshot
   // A newer protocol may have actions that the snapshot has dropped.
   checkWriterProtocol(snapshot)
   const actions = stateOf(snapshot)
   const publish = async (name: string, content: Uint8Array, overwrite: boolean): Promise<void> => {
-    const temporary = `${path}/${folder}/_checkpoint`
+    const temporary = `${path}/${folder}/_checkpoint-${crypto.randomUUID()}`
     await files.store.put(temporary, content, options)
     try {
       await files.store.rename(temporary, `${path}/${LOG_FOLDER}/${name}`, { ...options, overwrite })

@@ -8,6 +8,7 @@ import { checkpointAt, commitName, listingOf, LOG_FOLDER, paddedVersion } from '
 import { LogReplay, pathsOf, type Snapshot } from '../log/snapshot.ts'
 import { inBatches } from '../log/table-files.ts'
 import { loadSnapshot } from '../log/table-log.ts'
+import { writeCheckpoint } from './checkpoint.ts'
 import { DAY_MS, logRetentionMs, RETENTION_PROPERTY, retentionMs } from './retention.ts'
 import { DATA_FOLDER, PENDING_COMMIT } from './staged-write.ts'
 import { noTable } from './table-write.ts'
@@ -84,6 +85,10 @@ export async function vacuum(
   )
   const single = garbage.filter(({ path }) => writeFolderOf(path) === '' || inUse.has(writeFolderOf(path)))
   const expired = await expiredLogFiles(files, before, unfinished, expiredMs, options)
+  // A copy of the table can begin its log at the checkpoint, and so never shows a version whose data is gone.
+  const folder = [...live].map(writeFolderOf).find(name => name !== '')
+  const isDue = garbage.length > 0 && snapshot.checkpointVersion !== snapshot.version
+  if (!dryRun && isDue && folder !== undefined) await writeCheckpoint(files, snapshot, folder, options)
   if (!dryRun)
     await inBatches([...folders, ...single, ...expired], ({ path }) =>
       store.remove(`${root}/${path}`, options),

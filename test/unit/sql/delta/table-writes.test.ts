@@ -484,6 +484,6 @@ describe('vacuum', () => {
       await rename()
     })
     await expect(save(`(2, 'a')`)).rejects.toMatchObject(CONFLICT)
-    expect(files.list(T)).toHaveLength(2)
+    expect(files.list(T).filter(path => !path.includes('checkpoint'))).toHaveLength(2)
   })
 })
