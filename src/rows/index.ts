@@ -6,7 +6,7 @@
  */
 
 export { ByteWriter } from './codec/byte-writer.ts'
-export { classOf, declareClass, declaredPrototype, isDeclared } from './codec/declared-classes.ts'
+export { classOf, declareClass, declaredPrototype, isDeclared, useClasses } from './codec/declared-classes.ts'
 export { isForOlderReaders, writeForOlderReaders } from './codec/extra-properties.ts'
 export { estimateBytes } from './codec/estimate-bytes.ts'
 export { recordBuilder, type RecordBuilder } from './codec/row-builder.ts'

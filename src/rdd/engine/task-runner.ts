@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { deserializeClosure, type DeserializeContext } from '../../closure/index.ts'
-import { declareClass, isDeclared, writeForOlderReaders } from '../../rows/index.ts'
+import { declareClass, isDeclared, useClasses, writeForOlderReaders } from '../../rows/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
@@ -111,6 +111,7 @@ export class TaskRunner {
   }
 
   #jobOf(jobKey: string, plan: Plan): Job {
+    useClasses(plan.classes ?? [])
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
       const shared = new SharedVariables(plan)

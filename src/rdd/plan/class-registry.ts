@@ -6,7 +6,7 @@ import {
   type CaptureOptions,
   type PackageDependency,
 } from '../../closure/index.ts'
-import { declareClass } from '../../rows/index.ts'
+import { declareClass, useClasses } from '../../rows/index.ts'
 
 /** A registered class, serialized for plans. */
 export interface DeclaredClass {
@@ -40,5 +40,6 @@ export class ClassRegistry {
     this.classes.push({ id, closure })
     this.ids.set(type, id)
     declareClass(id, type)
+    useClasses(this.classes)
   }
 }

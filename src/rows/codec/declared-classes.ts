@@ -4,6 +4,8 @@
  */
 const ids = new WeakMap<object, string>()
 const prototypes = new Map<string, object>()
+/** The ids of the current program's classes, by the name that an id begins with. */
+let idsByName = new Map<string, string[]>()
 
 /** Registers a class. Instances of an earlier class with this id can still be encoded, but decode as the new one. */
 export function declareClass(id: string, type: Function): void {
@@ -26,6 +28,27 @@ export function declaredId(prototype: object): string | undefined {
 /** Undefined if the class is not registered in this thread, where its instances then decode as plain objects. */
 export function declaredPrototype(id: string): object | undefined {
   return prototypes.get(id)
+}
+
+/** Says which of the registered classes belong to the program that this thread now works for. */
+export function useClasses(classes: readonly { id: string }[]): void {
+  idsByName = Map.groupBy(
+    classes.map(({ id }) => id),
+    nameOf,
+  )
+}
+
+/**
+ * The prototype for a decoded row. An id changes with the text, the folder and the compiler of its class, so a stored row
+ * falls back to the program's only class of the same name.
+ */
+export function rowPrototype(id: string): object | undefined {
+  const [current = id, other] = prototypes.has(id) ? [] : (idsByName.get(nameOf(id)) ?? [])
+  return prototypes.get(other === undefined ? current : id)
+}
+
+function nameOf(id: string): string {
+  return id.slice(0, id.lastIndexOf('#'))
 }
 
 /** The id of a value's registered class. A subclass of a registered class does not count. */

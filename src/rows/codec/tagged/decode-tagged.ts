@@ -1,6 +1,6 @@
 import type { BatchReader } from '../batch-reader.ts'
 import { malformed } from '../batch-format.ts'
-import { declaredPrototype } from '../declared-classes.ts'
+import { rowPrototype } from '../declared-classes.ts'
 import { ERROR_HAS, ERROR_NAMES, TAG, VIEW_NAMES, type ViewName } from './tagged-format.ts'
 
 /** Reads `count` values of mixed types. @throws BAD_MESSAGE for malformed input */
@@ -153,7 +153,7 @@ class TaggedDecoder {
     if (index > this.#classes.length) throw malformed(`class ${index} of ${this.#classes.length}`)
     const id = (this.#classes[index] ??= this.#reader.prefixedText())
     if (this.#reader.byte() !== TAG.record) throw malformed('an instance without fields')
-    return this.#record(declaredPrototype(id))
+    return this.#record(rowPrototype(id))
   }
 
   #record(prototype?: object | null): object {

@@ -37,6 +37,17 @@ class Labelled extends Vector {
 }
 
 describe('declared classes', () => {
+  test('a row that another build of a class has stored gets the only registered class of its name', () => {
+    const registry = new ClassRegistry()
+    registry.add(Vector, {})
+    const [{ id }] = registry.classes
+    const stored = Buffer.from(encodeRows([new Vector(1)]))
+    stored.write('Vector#0123456789abcdef', stored.indexOf(id))
+    expect(decodeRows(new Uint8Array(stored))[0]).toBeInstanceOf(Vector)
+    registry.add(class Vector {}, {})
+    expect(decodeRows(new Uint8Array(stored))).toStrictEqual([{ x: 1, next: undefined }])
+  })
+
   test('are what to do about a method that is missing in a row', async () => {
     const sums = createLocal()
       .range(0, 6, 1, 2)
