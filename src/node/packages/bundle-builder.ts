@@ -17,6 +17,8 @@ export interface BundleBuilderOptions {
   packages: readonly string[]
   files: readonly string[]
   cwd: string
+  /** Packages are also looked up from this file. @default the main module */
+  entry?: string
   onProgress: ((progress: LocalProgress) => void) | undefined
 }
 
@@ -93,8 +95,7 @@ export class BundleBuilder {
   #installedFor({ imported }: BundleNeeds): InstalledPackages {
     const key = JSON.stringify([...imported].sort(([a], [b]) => (a < b ? -1 : 1)))
     if (this.#installed?.imported === key) return this.#installed.found
-    const { cwd, packages: named } = this.#options
-    const entry = process.argv[1]
+    const { cwd, packages: named, entry = process.argv[1] } = this.#options
     const found = installedPackages({
       imported,
       named,

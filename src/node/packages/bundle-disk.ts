@@ -96,7 +96,7 @@ export class BundleDisk {
     let slot = 0
     while (this.#copies.has(slot)) slot += 1
     const folder = join(this.#directory, String(slot).padStart(12, '0'))
-    const copying = this.#prepare(manifest, fitted, folder)
+    const copying = this.#prepare(manifest, fitted, folder, manifest.files)
     this.#copies.set(slot, copying)
     const dispose = (): void => {
       this.#remove([Promise.resolve(folder)])
@@ -106,10 +106,12 @@ export class BundleDisk {
     return { ...(await copying), [Symbol.dispose]: dispose }
   }
 
+  /** @param writable Archives whose files are copied, so that a change reaches no other bundle. */
   async #prepare(
     { cwd, shoal }: Manifest,
     { archives, links, ownCopies }: FittedBundle,
     folder: string,
+    writable: readonly Archive[] = [],
   ): Promise<UnpackedBundle & { folder: string }> {
     const bytes = archives.reduce((sum, { diskBytes }) => sum + diskBytes, 0)
     const timeoutMs = BUNDLE_CACHE.unpackTimeoutMs + Math.ceil(bytes / BUNDLE_CACHE.bytesPerMsMin)
@@ -126,7 +128,7 @@ export class BundleDisk {
     const failure = await thread.run({
       type: 'lay-out',
       folder,
-      archives: archives.map((archive, index) => [top + archive.folder, unpacked[index]!]),
+      archives: archives.map((each, index) => [top + each.folder, unpacked[index]!, writable.includes(each)]),
       folders: [top + (cwd ?? '')],
       links: [
         ...own.map((path, depth): [string, string] => [`${'r/'.repeat(depth)}node_modules`, path]),

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import {
+  chmodSync,
   closeSync,
   constants,
   copyFileSync,
@@ -8,6 +9,7 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -31,8 +33,8 @@ export interface Extraction {
 export interface Layout {
   /** Must not exist. All first paths below are relative to it. */
   folder: string
-  /** Where each unpacked archive appears. */
-  archives: [path: string, unpacked: string][]
+  /** Where each unpacked archive appears. The files of a writable one are copies. */
+  archives: [path: string, unpacked: string, isWritable?: boolean][]
   folders: string[]
   links: [path: string, target: string][]
 }
@@ -74,13 +76,14 @@ export async function extract({ file, hash, bytesMax, folder }: Extraction): Pro
 /** Files are hard links. With a symbolic link to an unpacked package, Node would look for its dependencies beside the target. */
 export function layOut({ folder, archives, folders, links }: Layout): void {
   const makeFolder = folderMaker(folder)
-  for (const [path, unpacked] of archives) {
+  for (const [path, unpacked, isWritable = false] of archives) {
+    const place = isWritable ? copyWritable : linkOrCopy
     const top = inside(folder, path)
     for (const entry of readdirSync(unpacked, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue
       const parent = top + entry.parentPath.slice(unpacked.length)
       makeFolder(parent)
-      linkOrCopy(join(entry.parentPath, entry.name), join(parent, entry.name))
+      place(join(entry.parentPath, entry.name), join(parent, entry.name))
     }
   }
   for (const path of folders) makeFolder(inside(folder, path))
@@ -102,6 +105,11 @@ function folderMaker(top: string): (folder: string) => void {
     if (!made.has(folder)) mkdirSync(folder, { recursive: true })
     made.add(folder)
   }
+}
+
+function copyWritable(from: string, to: string): void {
+  copyFileSync(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
+  chmodSync(to, statSync(to).mode | 0o200)
 }
 
 function linkOrCopy(from: string, to: string): void {

@@ -63,6 +63,7 @@ export async function submitProgram(
   const builder = new BundleBuilder(files, {
     ...named,
     cwd: process.cwd(),
+    entry,
     onProgress: submission.onProgress,
   })
   const built = await builder.build({ ...submission, needsCwd: true }, signal)
