@@ -103,6 +103,23 @@ test('a program runs beside the only worker, with its modules, packages, files a
   await expect.poll(() => readdirSync(unpacked)).not.toContain('000000000000')
 })
 
+test('a program outside the working directory finds its packages, and changes only its own copy of a file', async () => {
+  using folder = project({
+    'my app/count.txt': '0',
+    'my app/node_modules/one/package.json': '{ "name": "one", "version": "1.0.0" }',
+    'my app/node_modules/one/index.js': 'module.exports = 1',
+    'my app/job.mjs': `import { appendFileSync, readFileSync } from 'node:fs'
+      const [name, file] = ['one', new URL('count.txt', import.meta.url)]
+      appendFileSync(file, String((await import(name)).default))
+      throw new Error(readFileSync(file, 'utf8') + ' in ' + import.meta.dirname)`,
+  })
+  await using mesh = await cluster().connect()
+  for (let n = 0; n < 2; n++) {
+    const { reason } = await endOf(mesh, await folder.submit('my app/job.mjs', '--packages', 'one'))
+    expect(reason).toBe(`01 in ${join(folder.directory, 'my app')}`)
+  }
+})
+
 test('a project with tsx, and one in CommonJS', async () => {
   using folder = project({
     'base.json': '{ "compilerOptions": { "paths": { "@/*": ["./app/lib/*"] } } }',

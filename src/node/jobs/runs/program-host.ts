@@ -79,12 +79,12 @@ export class ProgramHost {
     if (await this.#report({ type: 'begin', jobId, attempt, token: this.#token }, signal)) {
       log.info({ run: jobId, name: run.name, attempt }, 'starting a submitted program')
       const output = new OutputWriter({ runId: jobId, attempt }, files, log)
-      const end = await this.#execute(run, attempt, output, over).catch((error: unknown): AttemptEnd => {
+      const end = await this.#execute(run, attempt, output, over).catch(async (error: unknown) => {
         const { code, message } = toWire(error)
-        return {
-          outcome: PERMANENT.includes(code) ? 'failed' : 'lost',
-          reason: `it could not start: ${message}`,
-        }
+        const outcome = PERMANENT.includes(code) ? 'failed' : 'lost'
+        // Otherwise all restarts are used up before the holders of its files are back.
+        if (outcome === 'lost') await sleep(RUN_LIMITS.retryMs * attempt, { signal }).catch(() => undefined)
+        return { outcome, reason: `it could not start: ${message}` } satisfies AttemptEnd
       })
       end.reason &&= end.reason.slice(0, RUN_LIMITS.reasonMax)
       await output.close(this.#stopped.signal)
@@ -115,7 +115,7 @@ export class ProgramHost {
       ...runVariables({ id, attempt, scheduledAt: new Date(scheduledMs) }, meshId),
     }
     const { address, keyFile } = this.#parts.location()
-    return await runProgramProcess({
+    const end = await runProgramProcess({
       file: join(copy.root, file),
       args,
       cwd: copy.cwd ?? copy.root,
@@ -134,6 +134,8 @@ export class ProgramHost {
       cancelled: over,
       stopped,
     })
+    end.reason &&= end.reason.replaceAll(copy.root, '')
+    return end
   }
 
   /** Repeats the proposal until the log answers. @returns false if the log refuses it, or the signal aborts */

@@ -46,6 +46,8 @@ export async function runProgramProcess(options: ProgramProcessOptions): Promise
     detached: process.platform !== 'win32',
     windowsHide: true,
   })
+  // Without free file descriptors there are no pipes, and only an event tells why.
+  if (child.pid === undefined) await once(child, 'spawn')
   const closed = Promise.withResolvers<void>()
   child.once('close', () => closed.resolve())
   const exited = once(child, 'exit')

@@ -89,7 +89,9 @@ function lostAttempts(view: RunsView, open: readonly RunRecord[]): RunsCommand[]
 
 /** Only the oldest waiting run is placed, so that each placement sees the load that the previous one has added. */
 function nextAttempt(view: RunsView, open: readonly RunRecord[]): RunsCommand[] {
-  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= view.nowMs)
+  // The leader commits the output of a detached job, which no fence stops. So the old jobs are cancelled first.
+  const withJobs = new Set(view.jobs.map(jobId => attemptOf(jobId)?.runId))
+  const run = open.find(each => (startsAtMs(each) ?? Infinity) <= view.nowMs && !withJobs.has(each.jobId))
   if (run === undefined) return []
   const load = loadOf(open)
   const runsOn = (peer: string): number => load.get(peer) ?? 0

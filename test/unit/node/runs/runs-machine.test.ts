@@ -174,6 +174,17 @@ test('the jobs of an attempt that was cut off are cancelled; those of a run that
   ])
 })
 
+test('the next attempt waits until the jobs of the previous one are cancelled, and holds up no other run', () => {
+  const world = new World()
+  const run = world.submit()
+  world.jobs = [idOf(run, 1)]
+  world.end(run, 'lost')
+  expect([run, world.submit()].map(({ attempts }) => attempts.length)).toEqual([1, 1])
+  world.jobs = []
+  world.settle()
+  expect(run.attempts).toHaveLength(2)
+})
+
 test('each due time starts at most one run, with proposals of old leaders that arrive late or twice', () => {
   const kinds = fc.constantFrom(
     'time',

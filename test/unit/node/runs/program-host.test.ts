@@ -1,0 +1,49 @@
+import childProcess from 'node:child_process'
+import { EventEmitter } from 'node:events'
+import { syncBuiltinESMExports } from 'node:module'
+import { afterEach, expect, test, vi } from 'vitest'
+import { ShoalError, silentLogger } from '../../../../src/base/index.ts'
+import { ProgramHost } from '../../../../src/node/jobs/runs/program-host.ts'
+import { runProgramProcess } from '../../../../src/node/jobs/runs/program-process.ts'
+import { RUN_LIMITS } from '../../../../src/node/run-config.ts'
+
+afterEach(() => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+  syncBuiltinESMExports()
+})
+
+test('a process that cannot be spawned for lack of file descriptors is an error, and no unhandled one', async () => {
+  // As in Node: the child has neither a pid nor pipes, and the error follows.
+  const child = new EventEmitter()
+  vi.spyOn(childProcess, 'spawn').mockReturnValue(child)
+  syncBuiltinESMExports()
+  const { signal } = new AbortController()
+  const options = { file: 'job.ts', args: [], cwd: '.', variables: {}, memoryBytes: 1, onOutput() {} }
+  const ended = runProgramProcess({ ...options, cancelled: signal, stopped: signal })
+  child.emit('error', new Error('spawn EMFILE'))
+  await expect(ended).rejects.toThrow('spawn EMFILE')
+})
+
+test('an attempt whose files are unavailable ends only after a pause', async () => {
+  vi.useFakeTimers()
+  const attempts = [{ peer: 'other', end: { outcome: 'lost' } }, { peer: 'self' }]
+  const run = { jobId: '1f0c9a2b3d4e/0', program: { id: '2f0c9a2b3d4e/0' }, attempts }
+  const proposed = []
+  const meshLog = {
+    state: { runs: { list: () => [run] } },
+    onApplied() {},
+    onRestored() {},
+    proposeRuns: async command => ({ ok: proposed.push(command) > 0 }),
+  }
+  const files = {
+    get: () => ReadableStream.from([Promise.reject(new ShoalError('NO_QUORUM', {}, 'no leader'))]),
+  }
+  const host = new ProgramHost({ self: 'self', meshLog, files, log: silentLogger })
+  host.start()
+  await vi.advanceTimersByTimeAsync(2 * RUN_LIMITS.retryMs - 1)
+  expect(proposed).toMatchObject([{ type: 'begin' }])
+  await vi.advanceTimersByTimeAsync(1)
+  expect(proposed[1].end).toEqual({ outcome: 'lost', reason: 'it could not start: no leader' })
+  await host.stop()
+})
