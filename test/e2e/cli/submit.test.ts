@@ -23,7 +23,7 @@ test('what cannot run is refused, and leaves nothing behind', async () => {
     'lib/broken.cjs': '\n\nexports.a = = 1',
     'enum.ts': 'export enum A { B }',
   })
-  const refusals = [
+  const refusals: [string[], number, string][] = [
     [['none.ts'], 1, 'none.ts'],
     [['syntax.ts'], 1, 'SYNTAX_ERROR: broken.ts:2'],
     [['package.ts'], 1, "Cannot find package 'not-installed'"],

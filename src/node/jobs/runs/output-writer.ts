@@ -81,7 +81,7 @@ export class OutputWriter {
   async #storeChanges(): Promise<void> {
     const pathOf = (number: number): string => segmentPath(this.#id.runId, this.#id.attempt, number)
     using signal = withDeadline('storing the output of a run', RUNS.requestTimeoutMs, this.#abandoned.signal)
-    for (const [number, pieces] of [...this.#changed]) {
+    for (const [number, pieces] of new Map(this.#changed)) {
       const count = pieces.length
       if (number === this.#current.number) this.#sealed = count
       this.#stored.add(number)
