@@ -15,7 +15,11 @@ import { silentLogger } from '../../../../src/base/index.ts'
 import type { FileSystem } from '../../../../src/node/files/file-system.ts'
 import { BundleCache } from '../../../../src/node/packages/bundle-cache.ts'
 import { BundleSweeper } from '../../../../src/node/packages/bundle-sweeper.ts'
-import { BundleUploader, type BundleUploaderOptions } from '../../../../src/node/packages/bundle-uploader.ts'
+import {
+  BundleUploader,
+  pinBundle,
+  type BundleUploaderOptions,
+} from '../../../../src/node/packages/bundle-uploader.ts'
 import { BUNDLES } from '../../../../src/node/packages/config.ts'
 import { Packages, type Bundle, type Plan } from '../../../../src/rdd/index.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
@@ -224,7 +228,7 @@ test('the leader removes old bundles, except those of running and detached jobs'
   ]
   for (const { path } of [old, used, running, detached]) await fs.touch(path, { modifiedMs: 1 })
   await bundleOf('used')
-  const pinned = await program().pin(detached, '/.jobs/job-1', {})
+  const pinned = await pinBundle(fs, detached, '/.jobs/job-1', {})
   const sweeper = new BundleSweeper({ files: fs, running: () => [running.path], log: silentLogger })
   await sweeper.sweep(Date.now())
   expect(await archives(), 'a new leader waits for its jobs').toHaveLength(4)
