@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
@@ -86,6 +86,13 @@ describe('an install', () => {
       expect(files).toContain('shoal/dist/index.d.ts')
       expect(files).not.toMatch(/@duckdb|@aws-sdk/)
     }
+  })
+
+  test('has examples/nightly, which compiles under strict without skipLibCheck', async () => {
+    await cp(join(folder.path, 'node_modules/shoal/examples/nightly'), join(folder.path, 'nightly'), {
+      recursive: true,
+    })
+    expect(await inside('tsc', '--project', 'nightly')).toBe('')
   })
 
   test('runs a mesh, a program and a job, and serves the page', async () => {

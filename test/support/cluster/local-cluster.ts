@@ -1,10 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '../net/free-port.ts'
 import { LinkTable } from '../net/link-table.ts'
 import { TcpProxy } from '../net/tcp-proxy.ts'
 import { attach, readMeshKey, type Mesh, type PeerStatus } from '../../../src/node/index.ts'
@@ -263,13 +262,4 @@ export class LocalCluster implements AsyncDisposable {
     await rm(this.directory, { recursive: true, force: true, maxRetries: 5 })
     process.off('exit', this.#removeNow)
   }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, 'close')
-  return port
 }

@@ -91,10 +91,11 @@ export class PeerProcess {
     if (this.#child !== undefined) throw new Error(`${this.name} runs already`)
     const log = openSync(this.logFile, 'a')
     const { within, ...place } = this.#listen()
-    const settings = { ...this.#settings, ...place, clockOffsetMs: this.#clockOffsetMs }
+    const { cwd, ...settings } = { ...this.#settings, ...place, clockOffsetMs: this.#clockOffsetMs }
     const node = [process.execPath, '--no-warnings', QUICK_IMPORTS, MAIN, JSON.stringify(settings)]
     const [program = '', ...args] = within === undefined ? node : ['ip', 'netns', 'exec', within, ...node]
     const child = spawn(program, args, {
+      cwd,
       stdio: ['ignore', log, log, 'ipc'],
     })
     closeSync(log)

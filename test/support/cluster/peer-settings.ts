@@ -4,6 +4,8 @@ import type { PeerOptions, PeerStatus } from '../../../src/node/index.ts'
 export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'meshKey'> {
   name: string
   meshKeyHex?: string
+  /** The working directory of the process. @default that of the tests */
+  cwd?: string
   /** @default 'info' */
   logLevel?: string
   /** The offset of its wall clock from the machine's. @default 0 */

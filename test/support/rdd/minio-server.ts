@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
-import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { S3 } from '@aws-sdk/client-s3'
 import { sleep } from '../../../src/base/time/deadline.ts'
 import { ciToolPath } from '../ci-tools.ts'
+import { freePort } from '../net/free-port.ts'
 
 const MINIO = process.env['MINIO_SERVER'] ?? ciToolPath('minio', 'minio')
 const START_TIMEOUT_MS = 120_000
@@ -78,13 +78,6 @@ export async function startMinio(resources: AsyncDisposableStack): Promise<Minio
         throw new Error(`MinIO did not start: ${printed}`, { cause })
     }
   }
-}
-
-/** MinIO does not report a port that the system chose for it. */
-async function freePort(): Promise<number> {
-  await using server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  return (server.address() as AddressInfo).port
 }
 
 /** One request to STS, signed by the S3 client so that the tests need no second SDK package. */

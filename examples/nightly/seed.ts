@@ -1,0 +1,21 @@
+import type { ShoalContext } from 'shoal'
+import { pool } from './database.ts'
+import { daysOf } from './days.ts'
+
+/** Creates three customers in PostgreSQL, and sample logs in the mesh for the given days, by default yesterday. */
+export default async function (mesh: ShoalContext, args: string[]): Promise<void> {
+  await pool.query(`
+    create table if not exists customers (id integer primary key, name text not null, plan text not null);
+    insert into customers values (1, 'Harbour Books', 'free'), (2, 'Nordlicht', 'team'), (3, 'Reef, Inc.', 'team')
+      on conflict do nothing`)
+
+  for (const day of daysOf(args, new Date())) {
+    const lines = Array.from({ length: 1_000 }, (_, i) =>
+      JSON.stringify({ customerId: 1 + (i % 3), status: i % 50 === 0 ? 503 : 200, bytes: (i * 37) % 4_096 }),
+    )
+    lines.push('{"customerId":2,"status":"ok","bytes":10}', '{"customerId":1,"sta')
+    const path = `/logs/${day}/sample.jsonl`
+    await mesh.fs.put(path, `${lines.join('\n')}\n`, { parents: true })
+    console.log(`wrote ${path}`)
+  }
+}

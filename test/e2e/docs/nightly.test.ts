@@ -1,0 +1,52 @@
+import { execFile } from 'node:child_process'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { commandEnvironment, shoal } from '../../support/cli/cli-process.ts'
+import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
+import { copyExample } from '../../support/copy-example.ts'
+import { testsPostgres, usePostgres } from '../../support/postgres-server.ts'
+
+const cluster = useSharedCluster()
+beforeAll(() => copyExample('nightly', cluster().directory))
+
+test('the unit tests of examples/nightly pass without a warning', async () => {
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], {
+    cwd: cluster().directory,
+    env: commandEnvironment(),
+  })
+  expect(stdout).toMatch(/^# pass [1-9]/m)
+  expect(stdout + stderr).not.toMatch(/warning/i)
+})
+
+describe.runIf(testsPostgres)('with PostgreSQL', () => {
+  const postgres = usePostgres()
+
+  test('the commands of its README give the report, and no warning', async () => {
+    const run = (args: string[], env = {}) =>
+      shoal(args, {
+        cwd: cluster().directory,
+        env: { ...cluster().env, DATABASE_URL: postgres().url, ...env },
+      })
+    const day = '2027-01-04'
+    const output = (merged: number): string =>
+      `${day}: rejected 2 lines\n${day}: merged ${merged} rows\noptimized usage\nexported /reports/usage.csv\n`
+
+    expect(await run(['run', 'seed.ts', day])).toMatchObject({ code: 0, stderr: '' })
+    const first = await run(['run', 'main.ts', day], { SHOAL_ENV_VARS: 'DATABASE_URL' })
+    expect([first.code, first.stdout, first.stderr]).toEqual([0, output(3), ''])
+
+    const submitted = await run(['submit', 'main.ts', day, '--env', 'DATABASE_URL', '--wait'])
+    expect([submitted.code, submitted.stdout], submitted.stderr).toEqual([0, output(0)])
+    expect(submitted.stderr).not.toContain('warning')
+
+    const mesh = await cluster().connect()
+    expect((await text(mesh.fs.get('/reports/usage.csv'))).split('\n')).toEqual([
+      'day,customer_id,name,plan,requests,errors,bytes',
+      expect.stringContaining(`${day},1,Harbour Books,free,334,7,`),
+      expect.stringContaining(`${day},2,Nordlicht,team,333,6,`),
+      expect.stringContaining(`${day},3,"Reef, Inc.",team,333,7,`),
+      '',
+    ])
+  })
+})
