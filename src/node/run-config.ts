@@ -8,7 +8,9 @@ export const RUNS = {
   memoryBytes: 2_048 * MIB,
   /** The smallest `--memory`. */
   memoryBytesMin: 256 * MIB,
-  /** The share of that memory for the JavaScript heap. */
+  /** The largest `--timeout`, which a timer can hold. */
+  timeoutMaxMs: 24 * 86_400_000,
+  /** The share of the memory limit for the JavaScript heap. */
   heapShare: 0.75,
   /** Bytes of the stored description of a program: its arguments, variables and packages. */
   descriptionBytesMax: 4 * MIB,

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { z } from 'zod'
 
 /**
  * The ids of runs, which are executions of a submitted program. Every id that an attempt of a run makes up, for its jobs
@@ -45,6 +46,14 @@ export function currentRun(): Run | undefined {
     SHOAL_RUN_SCHEDULED_AT: time = '',
   } = process.env
   return id === undefined ? undefined : { id, attempt: Number(attempt), scheduledAt: new Date(time) }
+}
+
+/** The `--files` and `--packages` of a submitted program. Its peer passes them in `SHOAL_RUN_NAMED`. */
+export const namedAtSubmission = z.object({ files: z.array(z.string()), packages: z.array(z.string()) })
+
+export function currentNamed(): z.infer<typeof namedAtSubmission> {
+  const text = process.env['SHOAL_RUN_NAMED']
+  return text === undefined ? { files: [], packages: [] } : namedAtSubmission.parse(JSON.parse(text))
 }
 
 /** The environment variables behind `currentRun` and `currentWriter`. */

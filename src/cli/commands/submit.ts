@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { RUN_LIMITS, RUNS } from '../../node/run-config.ts'
-import { byteCount, settingsOf, several, shared, wholeNumber } from '../settings.ts'
+import { byteCount, duration, settingsOf, several, shared, wholeNumber } from '../settings.ts'
 import type { SubmitOptions } from '../submit/submit-job.ts'
 
 export function submitCommand(): Command {
@@ -23,6 +23,11 @@ export function submitCommand(): Command {
       '--memory <size>',
       'memory limit of its process (default: 2g)',
       byteCount('--memory', RUNS.memoryBytesMin),
+    )
+    .option(
+      '--timeout <time>',
+      'fail an attempt that takes longer, such as 90m (default: no limit)',
+      duration('--timeout'),
     )
     .option('--env <name[=value]>', 'environment variable for it and its tasks; repeatable', several)
     .option('--files <pattern>', 'further files to send, which no import names; repeatable', several)

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { checkTimetable, connectToSubmit, withNamedVariables, type Submitter } from '../../node/submit.ts'
+import { RUNS } from '../../node/run-config.ts'
 import { withConnection } from '../attached.ts'
 import { followRun } from '../job/follow-run.ts'
 import type { Settings } from '../settings.ts'
@@ -13,6 +14,7 @@ export interface SubmitOptions {
   timeZone?: string
   retries?: number
   memory?: number
+  timeout?: number
   env?: string[]
   files?: string[]
   packages?: string[]
@@ -39,6 +41,7 @@ export async function submitJob(
     timeZone,
     retries,
     memoryBytes,
+    timeoutMs: options.timeout,
     runtimeEnv,
   }
   await withConnection(connectToSubmit, 'shoal submit', settings, async (mesh, signal) => {
@@ -55,7 +58,9 @@ export async function submitJob(
   })
 }
 
-function checkOptions({ name, schedule, follow }: SubmitOptions): void {
+function checkOptions({ name, schedule, timeout = 0, follow }: SubmitOptions): void {
+  if (timeout > RUNS.timeoutMaxMs)
+    throw invalid('--timeout', `it must be at most ${RUNS.timeoutMaxMs / 86_400_000} days`)
   if (name !== undefined && !/^[\p{L}\p{N}][\p{L}\p{M}\p{N}_. -]{0,63}$/u.test(name))
     throw invalid(
       '--name',

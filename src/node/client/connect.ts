@@ -7,6 +7,7 @@ import {
   type OptionNames,
   type RuntimeEnvOptions,
 } from '../../rdd/client.ts'
+import { currentNamed } from '../run-identity.ts'
 import { attach, type AttachOptions } from './attach.ts'
 import { findMesh, type MeshLocation } from './find-mesh.ts'
 import type { Mesh } from './mesh.ts'
@@ -48,7 +49,10 @@ export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   })
 }
 
-/** `SHOAL_ENV_VARS=A,B` names variables for the REPL, notebooks and `shoal run`, which call `connect()` for the user. */
+/**
+ * `SHOAL_ENV_VARS=A,B` names variables for the REPL, notebooks and `shoal run`, which call `connect()` for the user. A
+ * submitted program also passes on its named files and packages.
+ */
 export function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): RuntimeEnvOptions {
   const checked = checkedRuntimeEnv(runtimeEnv)
   const envVars = { ...checked.envVars }
@@ -63,5 +67,11 @@ export function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): R
       )
     envVars[name] = value
   }
-  return { ...checked, envVars }
+  const { files, packages } = currentNamed()
+  return {
+    ...checked,
+    envVars,
+    files: [...checked.files, ...files],
+    packages: [...checked.packages, ...packages],
+  }
 }

@@ -68,7 +68,7 @@ test('a program runs beside the only worker, with its modules, packages, files a
         const wasUsed = existsSync('scratch')
         writeFileSync('scratch', '')
         const files = [new URL('beside.txt', import.meta.url), 'models/named.txt'].map(at => readFileSync(at, 'utf8'))
-        const rows = await mesh.range(2).map(n => [double(n) + rate(), currentRun().attempt]).collect()
+        const rows = await mesh.range(2).map(n => [double(n) + rate(), currentRun().attempt, readFileSync('models/named.txt', 'utf8')]).collect()
         const json = (await import('./lib/lazy.ts')).default
         const hour = new Date(0).getHours()
         console.log(JSON.stringify({ args, own, json, files, rows, wasUsed, hour, secret: process.env.SECRET }))
@@ -87,7 +87,7 @@ test('a program runs beside the only worker, with its modules, packages, files a
       /^run (\w+\/0) is submitted.*\n(.*waits.*\n)?\1\nrun \1 failed: it exited with code 7\n$/,
     )
     expect(code).toBe(7)
-    const rows = [[19, 1], [21, 1]] // prettier-ignore
+    const rows = [[19, 1, 'named'], [21, 1, 'named']] // prettier-ignore
     const files = ['beside', 'named']
     expect(JSON.parse(stdout)).toEqual({
       args,
@@ -159,6 +159,14 @@ test('a program that throws has failed, even if a timer is left, unless it has r
   })
   expect((await printed(mesh, plain, /file:\/\/(.*):4/))[1]).toBe(join(folder.directory, 'job.ts'))
   expect(await endOf(mesh, retried)).toMatchObject({ status: 'done', attempts: [{}, {}] })
+})
+
+test('a program that hangs fails after its timeout', async () => {
+  using folder = project({ 'job.js': 'setInterval(() => {}, 1000)' })
+  expect(await folder.shoal(['submit', '--wait', '--timeout', '2s', 'job.js'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('failed: it exceeded its --timeout of 2'),
+  })
 })
 
 test.each([

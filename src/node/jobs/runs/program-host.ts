@@ -106,7 +106,9 @@ export class ProgramHost {
     const stopped = this.#stopped.signal
     const signal = AbortSignal.any([over, stopped])
     using reading = withDeadline('reading a submitted program', RUNS.requestTimeoutMs, signal)
-    const { file, args, packages, runtimeEnv } = await loadProgram(files, program, { signal: reading })
+    const { file, args, packages, named, timeoutMs, runtimeEnv } = await loadProgram(files, program, {
+      signal: reading,
+    })
     const { variables, timeZone } = decryptVariables(runtimeEnv, program.variablesKey)
     using copy = await bundles.acquireCopy(runtimeEnv.bundle, packages, signal)
     signal.throwIfAborted()
@@ -124,9 +126,11 @@ export class ProgramHost {
         ...forTasks,
         SHOAL_ENV_VARS: Object.keys(forTasks).join(','),
         SHOAL_RUN_ROOT: copy.root,
+        SHOAL_RUN_NAMED: JSON.stringify(named),
         SHOAL_PEER: address,
         SHOAL_KEY: keyFile,
       },
+      timeoutMs,
       memoryBytes: program.memoryBytes,
       // Stacks name the files as their author knows them.
       onOutput: (stream, text) =>

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { moduleBeside } from '../../../base/index.ts'
-import { humanBytes } from '../../../base/units.ts'
+import { humanBytes, humanMs } from '../../../base/units.ts'
 import { childEnvironment, killGroup, WATCH_DESCRIPTOR } from '../../child-processes.ts'
 import type { AttemptEnd } from '../../messages/run-messages.ts'
 import { SHOAL_ROOT } from '../../packages/installed-packages.ts'
@@ -15,6 +15,7 @@ export interface ProgramProcessOptions {
   cwd: string
   variables: Record<string, string>
   memoryBytes: number
+  timeoutMs: number | undefined
   onOutput(stream: 'stdout' | 'stderr', text: string): void
   /** Asks the program to exit, and kills it after `RUNS.exitMs`. */
   cancelled: AbortSignal
@@ -34,7 +35,7 @@ const OUTSIDE_SIGNALS = new Set(['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP'])
  * @throws if the process cannot be started
  */
 export async function runProgramProcess(options: ProgramProcessOptions): Promise<AttemptEnd> {
-  const { file, args, cwd, variables, memoryBytes, cancelled, stopped } = options
+  const { file, args, cwd, variables, memoryBytes, timeoutMs, stopped } = options
   const preload = `${moduleBeside(import.meta.url, 'program-preload').href}?memoryBytes=${memoryBytes}`
   const heapMb = Math.floor((memoryBytes * RUNS.heapShare) / 2 ** 20)
   const flags = [`--max-old-space-size=${heapMb}`, `--import=${preload}`]
@@ -61,9 +62,13 @@ export async function runProgramProcess(options: ProgramProcessOptions): Promise
   })
   child.stdio[WATCH_DESCRIPTOR]?.on('data', () => (isOverLimit = true))
 
+  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
+  const cancelled = timeout === undefined ? options.cancelled : AbortSignal.any([options.cancelled, timeout])
+  let isTerminated = false
   let timer: NodeJS.Timeout | undefined
   const kill = (): void => killGroup(child.pid)
   const terminate = (): void => {
+    isTerminated = true
     child.kill('SIGTERM')
     timer = setTimeout(kill, RUNS.exitMs)
   }
@@ -87,6 +92,8 @@ export async function runProgramProcess(options: ProgramProcessOptions): Promise
     const reason = `it exceeded its ${humanBytes(memoryBytes)} of memory: collect less, or submit it with a larger --memory`
     return { outcome: 'failed', reason }
   }
+  if (isTerminated && timeout?.aborted === true)
+    return { outcome: 'failed', reason: `it exceeded its --timeout of ${humanMs(timeoutMs ?? 0)}` }
   if (exitCode === 0) return { outcome: 'done', exitCode }
   if (exitCode === EXIT_INTERRUPTED) return { outcome: 'lost', reason: 'its process was interrupted' }
   if (exitCode !== null) return { outcome: 'failed', exitCode, reason: failureIn(stderr, exitCode) }

@@ -4,6 +4,7 @@ import type { FileClient } from '../../../dht/client.ts'
 import { detachedDirectory, packageNeeds, runtimeEnv } from '../../../rdd/client.ts'
 import type { Program } from '../../messages/run-messages.ts'
 import { readFailure } from '../../packages/bundle-disk.ts'
+import { namedAtSubmission } from '../../run-identity.ts'
 import { RUNS } from '../../run-config.ts'
 
 /** A submitted program has a directory like that of a detached job. It holds this file, and the manifest of its bundle. */
@@ -13,6 +14,9 @@ const storedProgram = z.object({
   file: z.string(),
   args: z.array(z.string()),
   packages: packageNeeds,
+  /** What was named at the submission, which its tasks get too. */
+  named: namedAtSubmission,
+  timeoutMs: z.number().positive().exactOptional(),
   /** Its variables are encrypted. */
   runtimeEnv: runtimeEnv.required({ bundle: true }),
 })

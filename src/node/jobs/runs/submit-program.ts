@@ -1,4 +1,4 @@
-import { basename } from 'node:path'
+import { basename, isAbsolute } from 'node:path'
 import { hasCode, type AbortOptions } from '../../../base/index.ts'
 import {
   checkedRuntimeEnv,
@@ -33,6 +33,8 @@ export interface Submission extends ProgramFiles {
   retries?: number | undefined
   /** @default RUNS.memoryBytes */
   memoryBytes?: number | undefined
+  /** Of each attempt. @default no limit */
+  timeoutMs?: number | undefined
   runtimeEnv: RuntimeEnvOptions
   onProgress?: (progress: LocalProgress) => void
 }
@@ -75,7 +77,15 @@ export async function submitProgram(
   const program = { id: newRunId(), file, retries, memoryBytes, ...key }
   const directory = detachedDirectory(program.id)
   const bundle = await pinBundle(files, built, directory, { signal })
-  const stored = { file: entry, args: [...submission.args], packages, runtimeEnv: { ...runtimeEnv, bundle } }
+  const stored = {
+    file: entry,
+    args: [...submission.args],
+    // On the peer, only relative patterns match.
+    named: { files: named.files.filter(pattern => !isAbsolute(pattern)), packages: [...named.packages] },
+    ...(submission.timeoutMs !== undefined && { timeoutMs: submission.timeoutMs }),
+    packages,
+    runtimeEnv: { ...runtimeEnv, bundle },
+  }
   await storeProgram(files, program, stored, { signal })
 
   const { name = file } = submission
