@@ -155,8 +155,25 @@ export function invalidPath(path: string, reason: string): ShoalError<'INVALID_P
   )
 }
 
+export function invalidOption(option: string, reason: string): ShoalError<'CONFIG_INVALID'> {
+  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+}
+
 export function hasCode<Code extends ErrorCode>(error: unknown, code: Code): error is ShoalError<Code> {
   return error instanceof ShoalError && error.code === code
+}
+
+/** A rejection handler that gives `fallback` for errors with these codes, and rethrows all others. */
+export function fallingBackTo<T>(fallback: T, ...codes: ErrorCode[]): (error: unknown) => T {
+  return error => {
+    if (codes.some(code => hasCode(error, code))) return fallback
+    throw error
+  }
+}
+
+/** A rejection handler that gives undefined for errors with these codes, and rethrows all others. */
+export function ignoring(...codes: ErrorCode[]): (error: unknown) => undefined {
+  return fallingBackTo(undefined, ...codes)
 }
 
 /** The encoded causes of task errors. They travel in `details.thrown`, which older peers pass on. */

@@ -1,3 +1,4 @@
+import { orUndefined } from './fallbacks.ts'
 import { ShoalError } from './errors.ts'
 
 /** Rules for the files of a saved directory. The replicated state uses them, so a change needs a new mesh version. */
@@ -124,9 +125,5 @@ export function cannotAppend(path: string, reason: string): ShoalError<'PLAN_INV
 
 /** Decodes the percent-encoding of a partition directory's name. A stray % is a literal. */
 export function unescapeFolder(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
+  return orUndefined(() => decodeURIComponent(text)) ?? text
 }

@@ -1,4 +1,4 @@
-import { ShoalError } from './errors.ts'
+import { invalidOption } from './errors.ts'
 
 /** Amounts by label, such as `{ gpu: 1 }`: what a peer has, or what each task of a stage needs. */
 export type Resources = Readonly<Record<string, number>>
@@ -65,10 +65,6 @@ export function parseResources(text: string, before: Resources = {}): Resources 
     amounts.set(label, /^-?\d+(\.\d+)?$/.test(amount) ? Number(amount) : amount)
   }
   return peerResources(Object.fromEntries(amounts), option)
-}
-
-function invalidOption(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }
 
 /** In the syntax of `--resources`. */

@@ -1,7 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { z } from 'zod'
-import { ShoalError } from '../base/index.ts'
+import { parseJson, ShoalError } from '../base/index.ts'
 import { operationSchema, type Operation, type Outcome } from './operation.ts'
 
 /** The checker could not handle more in memory. */
@@ -102,7 +102,7 @@ export async function readHistory(path: string): Promise<Operation[]> {
 }
 
 function operationOf(line: string, place: string): Operation {
-  const parsed = operationSchema.safeParse(jsonOf(line))
+  const parsed = operationSchema.safeParse(parseJson(line))
   if (parsed.success) return parsed.data
   const reason = z.prettifyError(parsed.error)
   throw new ShoalError(
@@ -110,14 +110,6 @@ function operationOf(line: string, place: string): Operation {
     { type: place, reason },
     `${place} is no operation of a history: ${reason}`,
   )
-}
-
-function jsonOf(line: string): unknown {
-  try {
-    return JSON.parse(line)
-  } catch {
-    return undefined
-  }
 }
 
 function opened(path: string): number {

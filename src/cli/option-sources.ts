@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { parseEnv } from 'node:util'
 import type { Command, Option } from 'commander'
-import { ShoalError } from '../base/errors.ts'
+import { invalidOption, ShoalError } from '../base/errors.ts'
 import { several } from './settings.ts'
 
 /** Other variables that a settings file may set, as an environment does. */
@@ -47,7 +47,7 @@ function readSettings(file: string, own: readonly Option[]): Record<string, stri
   const known = [...own.map(variableOf), ...OTHERS]
   const unknown = Object.keys(settings).find(name => !known.includes(name))
   if (unknown === undefined) return settings
-  throw invalid(`${unknown} in ${file}`, `there is no such setting; there are ${known.join(', ')}`)
+  throw invalidOption(`${unknown} in ${file}`, `there is no such setting; there are ${known.join(', ')}`)
 }
 
 /** Parses a value as on the command line. A repeatable option takes a list separated by commas or spaces. */
@@ -55,7 +55,7 @@ function valueOf(option: Option, text: string, place: string): unknown {
   if (option.isBoolean() || option.negate) {
     if (/^(1|true|yes|on)$/i.test(text)) return !option.negate
     if (/^(0|false|no|off)$/i.test(text)) return undefined
-    throw invalid(place, `it is true or false, not ${JSON.stringify(text)}`)
+    throw invalidOption(place, `it is true or false, not ${JSON.stringify(text)}`)
   }
   const { parseArg } = option
   if (parseArg === undefined) return text
@@ -63,10 +63,6 @@ function valueOf(option: Option, text: string, place: string): unknown {
   try {
     return parseArg<unknown>(text, undefined)
   } catch (error) {
-    throw error instanceof ShoalError ? invalid(place, error.message) : error
+    throw error instanceof ShoalError ? invalidOption(place, error.message) : error
   }
-}
-
-function invalid(option: string, reason: string): ShoalError<'CONFIG_INVALID'> {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { ShoalError } from '../base/errors.ts'
+import { invalidOption } from '../base/errors.ts'
 
 /** Options that every command takes, before or after its name. */
 export interface Settings {
@@ -58,7 +58,7 @@ export function wholeNumber(option: string, min: number, max: number): (text: st
     const value = Number(text)
     if (text.trim() !== '' && Number.isSafeInteger(value) && value >= min && value <= max) return value
     const reason = `it must be a whole number from ${min} to ${max}, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+    throw invalidOption(option, reason)
   }
 }
 
@@ -67,8 +67,7 @@ export function numberFrom(option: string, min: number, max: number): (text: str
   return text => {
     const value = Number(text)
     if (text.trim() !== '' && value >= min && value <= max) return value
-    const reason = `it must be a number from ${min} to ${max}, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+    throw invalidOption(option, `it must be a number from ${min} to ${max}, not ${JSON.stringify(text)}`)
   }
 }
 
@@ -82,7 +81,7 @@ export function byteCount(option: string, min: number): (text: string) => number
     if (digits !== '' && Number.isSafeInteger(value) && value >= min) return value
     const least = min > 0 ? `, at least ${min / 2 ** 20}mb` : ''
     const reason = `it must be a size such as 512mb or 2g${least}, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+    throw invalidOption(option, reason)
   }
 }
 
@@ -95,7 +94,7 @@ export function duration(option: string): (text: string) => number {
     const value = Number(digits) * (UNIT_MS[unit] ?? 0)
     if (value > 0) return value
     const reason = `it must be a duration such as 90s, 15m, 12h or 30d, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+    throw invalidOption(option, reason)
   }
 }
 

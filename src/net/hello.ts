@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { asMeshId, pack, ShoalError, unpack } from '../base/index.ts'
+import { asMeshId, orUndefined, pack, ShoalError, unpack } from '../base/index.ts'
 import type { MeshId } from '../base/index.ts'
 
 /** The protocol of a frame channel. Its version changes with the frame format. */
@@ -68,12 +68,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** @throws BAD_MESSAGE */
 export function decodeHello(payload: Uint8Array): Hello {
-  let value: unknown
-  try {
-    value = unpack(payload)
-  } catch {
-    value = undefined
-  }
+  const value = orUndefined(() => unpack(payload))
   const parsed = helloSchema.safeParse(value)
   if (parsed.success) return parsed.data
   const reason = z.prettifyError(parsed.error).slice(0, 500)

@@ -1,4 +1,4 @@
-import { ShoalError } from '../base/index.ts'
+import { invalidOption } from '../base/index.ts'
 import { HTTP_SERVER } from './config.ts'
 
 /** Where to serve HTTP. Without a port: at the first free one. */
@@ -17,7 +17,7 @@ export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
     return url.port === '' ? { host } : { host, port: Number(url.port) }
   }
   const reason = `${JSON.stringify(text)} is no address such as 10.0.0.1:4040, with or without its port`
-  throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+  throw invalidOption(option, reason)
 }
 
 /** Formats a URL authority: `10.0.0.1:4040`, `[::1]:4040`. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
+import { ShoalError, sleep, succeeds, toWire, type Logger } from '../base/index.ts'
 import { isRead, type AccessControl } from './access-control.ts'
 import type { Grant } from './access-token.ts'
 import { HTTP_SERVER } from './config.ts'
@@ -167,12 +167,7 @@ function hasBody({ headers }: IncomingMessage): boolean {
 }
 
 function isDecodable(path: string): boolean {
-  try {
-    decodeURIComponent(path)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => decodeURIComponent(path))
 }
 
 /** Without the query, which may hold the token. */

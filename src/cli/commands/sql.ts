@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import { settingsOf, shared, wholeNumber } from '../settings.ts'
 import type { SqlCommandOptions } from '../sql/run-sql.ts'
 
@@ -53,6 +53,6 @@ function named(option: string): (text: string, before?: Record<string, string>) 
     const at = text.indexOf('=')
     if (at > 0) return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
     const reason = `it takes a name, "=" and what the name stands for, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+    throw invalidOption(option, reason)
   }
 }

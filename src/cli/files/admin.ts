@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
@@ -16,8 +16,7 @@ export function limitOf(option: string, text: string): number | null {
   const [, digits = '', unit = ''] = /^(\d+)([kmgtp]?)$/i.exec(text) ?? []
   const value = Number(digits) * (UNITS[unit.toLowerCase()] ?? Number.NaN)
   if (digits !== '' && Number.isSafeInteger(value)) return value
-  const reason = `it is a number such as 1000 or 10g, or none, not ${JSON.stringify(text)}`
-  throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+  throw invalidOption(option, `it is a number such as 1000 or 10g, or none, not ${JSON.stringify(text)}`)
 }
 
 /** `shoal fs quota`: shows the limits of a directory, or sets those that are named. */
@@ -129,16 +128,14 @@ export async function setAttributes(
 export function modeOf(text: string): number {
   if (/^[0-7]{3,4}$/.test(text)) return Number.parseInt(text, 8)
   const reason = `it has three or four octal digits, such as 644, not ${JSON.stringify(text)}`
-  throw new ShoalError('CONFIG_INVALID', { option: '<mode>', reason }, `<mode>: ${reason}`)
+  throw invalidOption('<mode>', reason)
 }
 
 /** 'ada', 'ada:staff', ':staff'. @throws CONFIG_INVALID */
 export function ownerOf(text: string): { owner?: string; group?: string } {
   const [owner = '', group = '', ...rest] = text.split(':')
-  if (rest.length > 0 || (owner === '' && group === '')) {
-    const reason = `it is OWNER, OWNER:GROUP or :GROUP, not ${JSON.stringify(text)}`
-    throw new ShoalError('CONFIG_INVALID', { option: '<owner>', reason }, `<owner>: ${reason}`)
-  }
+  if (rest.length > 0 || (owner === '' && group === ''))
+    throw invalidOption('<owner>', `it is OWNER, OWNER:GROUP or :GROUP, not ${JSON.stringify(text)}`)
   return { ...(owner !== '' && { owner }), ...(group !== '' && { group }) }
 }
 

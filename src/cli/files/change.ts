@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { hasCode, ShoalError } from '../../base/errors.ts'
+import { hasCode, ignoring, ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
@@ -50,9 +50,7 @@ export async function move(
         return await withAdvice(mesh.fs.mv(source, to, { signal }), {
           ALREADY_EXISTS: 'replace it with --overwrite',
         })
-      const there = await mesh.fs.stat(to, { signal }).catch((error: unknown) => {
-        if (!hasCode(error, 'NOT_FOUND')) throw error
-      })
+      const there = await mesh.fs.stat(to, { signal }).catch(ignoring('NOT_FOUND'))
       const target = there?.type === 'directory' ? posix.join(to, posix.basename(source)) : to
       return await mesh.fs.rename(source, target, { overwrite, signal })
     }

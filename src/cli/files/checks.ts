@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts'
+import { hasCode, ignoring } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
@@ -26,10 +26,7 @@ export async function testPath(path: string, tests: readonly TestName[], setting
   try {
     const holds = await attached(settings, async (mesh, signal) => {
       const options = { signal, ...consistency(settings) }
-      const entry = await mesh.fs.stat(path, options).catch((error: unknown) => {
-        if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'NOT_A_DIRECTORY')) return undefined
-        throw error
-      })
+      const entry = await mesh.fs.stat(path, options).catch(ignoring('NOT_FOUND', 'NOT_A_DIRECTORY'))
       return entry !== undefined && tests.every(name => TESTS[name](entry))
     })
     if (settings.json) printJson({ path, holds })

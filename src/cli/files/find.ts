@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { nameMatcher } from '../../base/glob.ts'
 
@@ -36,7 +36,7 @@ export function parseFind(words: readonly string[]): FindExpression {
     const name = word.replace(/^--?/, '')
     if (name === 'print') continue
     const value = rest.shift()
-    if (value === undefined) throw wrong(word, 'a value must follow it')
+    if (value === undefined) throw invalidOption(word, 'a value must follow it')
     if (name === 'newer') found.newerThan.push(value)
     else found.tests.push(testOf(word, name, value))
   }
@@ -55,20 +55,21 @@ function testOf(word: string, name: string, value: string): Test {
       return entry => fits(entry.name.toLowerCase())
     }
     case 'type': {
-      if (value !== 'f' && value !== 'd') throw wrong(word, `it is f (file) or d (directory), not ${value}`)
+      if (value !== 'f' && value !== 'd')
+        throw invalidOption(word, `it is f (file) or d (directory), not ${value}`)
       const type = value === 'f' ? 'file' : 'directory'
       return entry => entry.type === type
     }
     case 'size':
       return sizeTest(word, value)
   }
-  throw wrong(word, 'find knows -name, -iname, -type, -size, -newer and -print')
+  throw invalidOption(word, 'find knows -name, -iname, -type, -size, -newer and -print')
 }
 
 /** '+10M': larger; '-10M': smaller; '10M': rounded up to whole units it is 10. Directories have no size. */
 function sizeTest(word: string, value: string): Test {
   const [, sign = '', digits = '', unit = 'c'] = /^([+-]?)(\d+)([cbkMGT]?)$/.exec(value) ?? []
-  if (digits === '') throw wrong(word, `it is a number such as 100, +10M or -1k, not ${value}`)
+  if (digits === '') throw invalidOption(word, `it is a number such as 100, +10M or -1k, not ${value}`)
   const unitBytes = UNITS[unit === '' ? 'c' : unit] ?? 1
   const wanted = Number(digits)
   return ({ type, sizeBytes }) => {
@@ -77,8 +78,4 @@ function sizeTest(word: string, value: string): Test {
     if (sign === '-') return sizeBytes < wanted * unitBytes
     return Math.ceil(sizeBytes / unitBytes) === wanted
   }
-}
-
-function wrong(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

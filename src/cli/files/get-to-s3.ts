@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME, type FileClient, type Located } from '../../dht/client.ts'
 import { counted, isPerFileError, type TreeDownloadOptions } from '../../node/files/download.ts'
 import { walkTree } from '../../node/files/tree.ts'
@@ -31,10 +31,7 @@ export async function getToS3(
   }: { overwrite?: boolean; resume?: boolean; parallel?: number; quiet?: boolean },
   settings: Settings,
 ): Promise<void> {
-  if (resume) {
-    const reason = 'a copy to S3 cannot be resumed'
-    throw new ShoalError('CONFIG_INVALID', { option: '--resume', reason }, `--resume: ${reason}`)
-  }
+  if (resume) throw invalidOption('--resume', 'a copy to S3 cannot be resumed')
   await attached(settings, async (mesh, signal) => {
     const startedMs = performance.now()
     const target = await S3Target.of(to, { signal })

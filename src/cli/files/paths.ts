@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { hasCode } from '../../base/errors.ts'
+import { fallingBackTo } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { isPattern, unescapeGlob } from '../../base/glob.ts'
@@ -45,12 +45,8 @@ export async function targetPath(
   name: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const isDirectory = await mesh.fs.stat(path, { signal }).then(
-    ({ type }) => type === 'directory',
-    (error: unknown) => {
-      if (hasCode(error, 'NOT_FOUND')) return path.endsWith('/')
-      throw error
-    },
-  )
+  const isDirectory = await mesh.fs
+    .stat(path, { signal })
+    .then(({ type }) => type === 'directory', fallingBackTo(path.endsWith('/'), 'NOT_FOUND'))
   return isDirectory ? posix.join(path, name) : path
 }

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']
 
@@ -16,7 +16,7 @@ export function touchTime(text: string): number {
   const ms = timeOf(text.trim())
   if (ms !== undefined && Number.isFinite(ms) && ms >= 0) return ms
   const reason = `it is a time such as 2026-11-22, '2026-11-22 19:04', 2026-11-22T19:04:05Z or @1795374245, not ${JSON.stringify(text)}`
-  throw new ShoalError('CONFIG_INVALID', { option: '--time', reason }, `--time: ${reason}`)
+  throw invalidOption('--time', reason)
 }
 
 function timeOf(text: string): number | undefined {

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import {
   isOrdinary,
   isQueryId,
@@ -46,7 +46,7 @@ export async function showJob(
     if (isRunId(id)) await showRun(mesh, id, options, settings, signal)
     else if (options.output) {
       const reason = `${id} is not a run; the web UI and --events show what its tasks printed`
-      throw new ShoalError('CONFIG_INVALID', { option: '--output', reason }, `--output: ${reason}`)
+      throw invalidOption('--output', reason)
     } else if (isQueryId(id) && (options.follow || options.events))
       await showEachJob(mesh, id, options, settings, signal)
     else if (isQueryId(id) && settings.json) printJson(await queryDetails(mesh, id, signal))

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve, sep } from 'node:path'
-import { ShoalError, toWire } from '../../base/errors.ts'
+import { invalidOption, ShoalError, toWire } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 import { PROGRAM } from './own-program.ts'
@@ -51,7 +51,7 @@ export async function install({ sysPrefix, remove }: InstallOptions, settings: S
 export function specDirectory(sysPrefix?: string): string {
   if (sysPrefix !== undefined && !existsSync(sysPrefix)) {
     const reason = `there is no folder ${sysPrefix}; name that of a Python environment, such as .venv`
-    throw new ShoalError('CONFIG_INVALID', { option: '--sys-prefix', reason }, `--sys-prefix: ${reason}`)
+    throw invalidOption('--sys-prefix', reason)
   }
   return resolve(
     sysPrefix === undefined ? dataDirectory() : join(sysPrefix, 'share', 'jupyter'),

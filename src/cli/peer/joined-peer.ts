@@ -4,7 +4,7 @@ import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { sleep } from '../../base/time/deadline.ts'
-import { hasCode, ShoalError } from '../../base/errors.ts'
+import { hasCode, invalidOption, ShoalError } from '../../base/errors.ts'
 import { adaptiveClock } from '../../base/time/overload.ts'
 import {
   attachControl,
@@ -64,9 +64,9 @@ export async function checkPeerOptions(directory: MeshDirectory, options: Joined
   if (name !== undefined) checkPeerName(name)
   if (peers > Math.max(1, own.length)) checkPeerName(`${first ?? name ?? 'peer'}-${peers}`)
   if (first !== undefined && name !== undefined && name !== first)
-    throw invalid('--name', `the peer of this machine is called ${first} already`)
+    throw invalidOption('--name', `the peer of this machine is called ${first} already`)
   if (peers < own.length)
-    throw invalid(
+    throw invalidOption(
       '--peers',
       `this machine has ${counted(own.length, 'peer')}. To remove one, run \`shoal drain NAME\`, then delete ${directory.dataDirectory('NAME')}`,
     )
@@ -80,14 +80,14 @@ export async function checkPeerOptions(directory: MeshDirectory, options: Joined
   checkUnused(data)
   if (first === undefined) return
   if ((await runningPeers(directory)).length > 0)
-    throw invalid('--peers', 'running peers cannot give up cores and memory: run `shoal down` first')
+    throw invalidOption('--peers', 'running peers cannot give up cores and memory: run `shoal down` first')
   if (data === undefined && (await lstat(directory.dataDirectory(first))).isSymbolicLink())
-    throw invalid('--data', `${first} was given a data directory, so the new peers need one too`)
+    throw invalidOption('--data', `${first} was given a data directory, so the new peers need one too`)
 }
 
 function checkUnused(data: string | undefined): void {
   if (data !== undefined && existsSync(join(data, 'identity.key')))
-    throw invalid('--data', `${data} is the data directory of another peer`)
+    throw invalidOption('--data', `${data} is the data directory of another peer`)
 }
 
 async function checkSameData(
@@ -100,7 +100,7 @@ async function checkSameData(
   const real = (path: string): Promise<string> => realpath(path).catch(() => resolve(path))
   const present = await real(directory.dataDirectory(name))
   if (present !== (await real(data)) && present !== (await real(join(data, name))))
-    throw invalid('--data', `${name} has its data in ${present} already`)
+    throw invalidOption('--data', `${name} has its data in ${present} already`)
 }
 
 /** True if this machine's peer has joined its mesh before. */
@@ -195,7 +195,10 @@ async function makeDataDirectories(
   const taken = status?.members.map(member => member.name) ?? []
   const base = own[0] ?? options.name ?? nameFromHost(hostname(), taken)
   if (own.length === 0 && taken.includes(base))
-    throw invalid('--name', `the mesh has a peer called ${base}: run the command again with another name`)
+    throw invalidOption(
+      '--name',
+      `the mesh has a peer called ${base}: run the command again with another name`,
+    )
   while (own.length < peers) {
     const name = freeName(base, [...taken, ...own])
     await makeDataDirectory(directory, name, data !== undefined && peers > 1 ? join(data, name) : data)
@@ -258,8 +261,4 @@ export async function untilMember(
     { what: `the admission of ${name}`, timeoutMs: MEMBER_TIMEOUT_MS },
     `${name} runs and keeps trying, but is not a member yet: the mesh has no leader, or this machine cannot reach it; ${log}`,
   )
-}
-
-function invalid(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

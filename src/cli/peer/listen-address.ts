@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
 
 /** Where a peer listens when it is given a host without a port. */
@@ -11,10 +11,7 @@ export const PEER_PORT = 4001
  */
 export function listenAddress(text: string, index = 0): string {
   // `--http` reads a lone port as loopback, which is never what is meant here.
-  if (/^\d+$/.test(text)) {
-    const reason = `it needs a host, such as 0.0.0.0:${text}`
-    throw new ShoalError('CONFIG_INVALID', { option: '--listen', reason }, `--listen: ${reason}`)
-  }
+  if (/^\d+$/.test(text)) throw invalidOption('--listen', `it needs a host, such as 0.0.0.0:${text}`)
   const { host, port = PEER_PORT } = parseHttpAddress(text, '--listen')
   return hostAndPort(host, port === 0 ? 0 : port + index)
 }

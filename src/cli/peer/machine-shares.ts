@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { PEER } from '../../node/config.ts'
 import { defaultWorkers, type Machine } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
@@ -75,5 +75,5 @@ function shifted(address: string, index: number, option: string): string {
 }
 
 function invalid(reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option: '--peers', reason }, `--peers: ${reason}`)
+  return invalidOption('--peers', reason)
 }

@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { findPackageJSON, isBuiltin } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { orUndefined } from '../../base/fallbacks.ts'
 
 const OWN_SOURCES = fileURLToPath(new URL('../../', import.meta.url))
 const REEXPORT = /\bexport\s[^;'"]*?\bfrom\s*['"](\.[^'"]*)['"]/g
@@ -51,9 +52,5 @@ function filesIn(cwd: string, pattern: string): string[] {
 }
 
 function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return ''
-  }
+  return orUndefined(() => readFileSync(file, 'utf8')) ?? ''
 }

@@ -3,6 +3,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import repl, { type REPLServer } from 'node:repl'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { connect, type Mesh } from '../../node/index.ts'
 import { RDD } from '../../rdd/index.ts'
@@ -345,11 +346,7 @@ async function describeRdd(rdd: RDD<unknown>): Promise<string> {
 
 /** Undefined for a user without a home directory, as in some containers. */
 function historyAtHome(): string | undefined {
-  try {
-    return join(homedir(), '.shoal_history')
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => join(homedir(), '.shoal_history'))
 }
 
 /** Keeps the history in ~/.shoal_history, or in the file that SHOAL_HISTORY names. The REPL works without one. */

@@ -1,5 +1,6 @@
 import { stripTypeScriptTypes } from 'node:module'
 import { Parser, type Program } from 'acorn'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { Edits } from './edits.ts'
 
@@ -52,11 +53,7 @@ function withoutExports(text: string, { body }: Program): string {
 function asJavaScript(source: string, file: string): Program | undefined {
   // JavaScript would read `f<T>(x)` as two comparisons.
   if (source.includes('<') && /(?<!=)>/.test(source)) return undefined
-  try {
-    return parsed(source, file)
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => parsed(source, file))
 }
 
 function withoutTypes(source: string, file: string): string {

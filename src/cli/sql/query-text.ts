@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { badContent } from '../../base/content/bad-content.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption, ShoalError } from '../../base/errors.ts'
 import { textBytes } from '../../base/content/text-bytes.ts'
 import { localFailure } from '../../node/files/local-file.ts'
 
@@ -12,14 +12,14 @@ const QUERY_BYTES_MAX = 4 * 2 ** 20
 export async function queryText(argument: string | undefined, file: string | undefined): Promise<string> {
   const text = await givenText(argument, file)
   if (text.trim() === '')
-    throw misused('query', `there is none; try: shoal sql "select * from '/path/file.csv'"`)
-  if (/^\S+\.sql$/i.test(text)) throw misused('query', `to run that file, write --file ${text}`)
+    throw invalidOption('query', `there is none; try: shoal sql "select * from '/path/file.csv'"`)
+  if (/^\S+\.sql$/i.test(text)) throw invalidOption('query', `to run that file, write --file ${text}`)
   return text
 }
 
 async function givenText(argument: string | undefined, file: string | undefined): Promise<string> {
   if (argument !== undefined && file !== undefined)
-    throw misused('--file', 'give a query or a file, not both')
+    throw invalidOption('--file', 'give a query or a file, not both')
   if ((argument ?? file) === '-') return await read('stdin', process.stdin)
   if (file !== undefined) return await read(file, createReadStream(file))
   return argument ?? (process.stdin.isTTY ? '' : await read('stdin', process.stdin))
@@ -42,8 +42,4 @@ async function read(name: string, source: AsyncIterable<Uint8Array>): Promise<st
   // A garbled string literal would silently match no rows.
   if (!isUtf8(bytes)) throw badContent(name, 'the query is neither UTF-8 nor UTF-16; save it as UTF-8')
   return bytes.toString()
-}
-
-export function misused(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

@@ -1,13 +1,13 @@
 import { extname } from 'node:path'
 import { jsonArray, strictJsonLines } from '../../base/content/json-rows.ts'
-import { hasCode } from '../../base/errors.ts'
+import { hasCode, invalidOption } from '../../base/errors.ts'
 import type { Mesh } from '../../node/index.ts'
 import { isS3Path } from '../../rdd/plan/remote-access.ts'
 import { attachedToCompute } from '../attached.ts'
 import { JobBar } from '../job/job-bar.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printBytes, printJson } from '../terminal/terminal.ts'
-import { misused, queryText } from './query-text.ts'
+import { queryText } from './query-text.ts'
 import { showResult } from './show-rows.ts'
 import type { Table } from '../../sql/client.ts'
 
@@ -49,9 +49,9 @@ export async function runSql(
   const { json } = settings
   const format = formatOf(options, json)
   if (options.maxRows !== undefined && format !== 'table')
-    throw misused('--max-rows', 'it shortens tables only; use LIMIT in the query')
+    throw invalidOption('--max-rows', 'it shortens tables only; use LIMIT in the query')
   if (options.escapeFormulas === true && format !== 'csv' && format !== 'tsv')
-    throw misused('--escape-formulas', 'it needs --format csv or --format tsv')
+    throw invalidOption('--escape-formulas', 'it needs --format csv or --format tsv')
   const text = await queryText(query, options.file)
   await attachedToCompute(settings, async (mesh, signal) => {
     using bar = new JobBar()
@@ -67,18 +67,18 @@ export async function runSql(
 function formatOf({ format, out, overwrite }: SqlCommandOptions, json: boolean): Format {
   if (out !== undefined) {
     if (!out.startsWith('/') && !isS3Path(out))
-      throw misused(
+      throw invalidOption(
         '--out',
         `it takes a path of the mesh, such as /report; for a local file, write --format csv > ${out}`,
       )
-    if (format === 'table') throw misused('--format', '--out saves parquet, csv, tsv or jsonl')
+    if (format === 'table') throw invalidOption('--format', '--out saves parquet, csv, tsv or jsonl')
     return format ?? ENDINGS[extname(out).toLowerCase()] ?? 'parquet'
   }
-  if (overwrite === true) throw misused('--overwrite', 'it needs --out')
+  if (overwrite === true) throw invalidOption('--overwrite', 'it needs --out')
   if (json && format !== undefined && format !== 'json')
-    throw misused('--format', `--json prints JSON, not ${format}`)
+    throw invalidOption('--format', `--json prints JSON, not ${format}`)
   if (format === 'parquet' && process.stdout.isTTY)
-    throw misused('--format', 'Parquet is no text: add > rows.parquet, or --out /path')
+    throw invalidOption('--format', 'Parquet is no text: add > rows.parquet, or --out /path')
   return format ?? (json ? 'json' : 'table')
 }
 
@@ -106,7 +106,7 @@ async function answer(mesh: Mesh, request: Request, signal: AbortSignal): Promis
       queriesLeft = commands.filter(command => command === 'SELECT' || command === 'EXPLAIN').length
       hasQuery = queriesLeft > 0
       if (out !== undefined && !hasQuery)
-        throw misused('--out', 'it saves the rows of a query, and there is none')
+        throw invalidOption('--out', 'it saves the rows of a query, and there is none')
     },
     onResult: async result => {
       const { table } = result

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { hasCode, type ShoalError } from '../../base/index.ts'
+import { getOrInsert, hasCode, type ShoalError } from '../../base/index.ts'
 import { isForOlderReaders } from '../../rows/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isDefaultPrototype } from './capture-origins.ts'
@@ -214,8 +214,7 @@ class Capturer {
   #named(value: unknown, key: object): Value | undefined {
     const name = this.#nameOf?.(value)
     if (name === undefined || (typeof value === 'function' && this.#classes?.has(value))) return undefined
-    const id = this.#ids.get(key) ?? this.#nodes.length
-    this.#ids.set(key, id)
+    const id = getOrInsert(this.#ids, key, () => this.#nodes.length)
     this.#nodes[id] ??= 'from' in name ? { kind: 'imported', ...name } : this.#packaged(name, value)
     return { kind: 'node', id }
   }

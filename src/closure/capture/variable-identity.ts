@@ -1,3 +1,4 @@
+import { orUndefined } from '../../base/fallbacks.ts'
 import type { ClosureScope, InspectedLocation } from '../function-inspector.ts'
 import { ScriptSyntax, type Declaration } from '../syntax/script-syntax.ts'
 import { textOf } from '../value-shape.ts'
@@ -75,12 +76,8 @@ function mayBeSameBinding(left: VariableSite, right: VariableSite): boolean {
 }
 
 function valueIn(variables: object, name: string): unknown {
-  try {
-    return Reflect.get(variables, name)
-  } catch {
-    // The variable is uninitialized.
-    return undefined
-  }
+  // It throws if the variable is uninitialized.
+  return orUndefined(() => Reflect.get(variables, name))
 }
 
 function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly VariableSite[]): Site[][] {

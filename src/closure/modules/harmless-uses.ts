@@ -1,3 +1,4 @@
+import { orUndefined } from '../../base/fallbacks.ts'
 import type { Mention } from '../syntax/mentions.ts'
 import { isObject } from '../value-shape.ts'
 
@@ -42,9 +43,5 @@ function isPool(value: unknown): boolean {
 }
 
 function memberOf(holder: unknown, key: string): unknown {
-  try {
-    return isObject(holder) ? Reflect.get(holder, key) : undefined
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => (isObject(holder) ? Reflect.get(holder, key) : undefined))
 }

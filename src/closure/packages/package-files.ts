@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, sep } from 'node:path'
+import { orUndefined } from '../../base/fallbacks.ts'
 
 /** The parts of package.json that say which file a specifier stands for. */
 export interface Manifest {
@@ -53,11 +54,7 @@ export function packageName(specifier: string): string | undefined {
 
 /** Follows links. A path that does not exist stays as it is. */
 export function realPath(path: string): string {
-  try {
-    return realpathSync(path)
-  } catch {
-    return path
-  }
+  return orUndefined(() => realpathSync(path)) ?? path
 }
 
 /** Reads the package.json of a folder; undefined when there is none that can be read. */
@@ -172,9 +169,7 @@ function resolved(target: unknown, as: LoadedAs, star: string, depth: number): s
 
 /** Resolves a subpath of a package without `exports`: any file is allowed, and the extension is optional. */
 function legacyEntry(root: string, subpath: string): string | undefined {
-  try {
-    return createRequire(join(root, 'package.json')).resolve(subpath === '.' ? root : join(root, subpath))
-  } catch {
-    return undefined
-  }
+  return orUndefined(() =>
+    createRequire(join(root, 'package.json')).resolve(subpath === '.' ? root : join(root, subpath)),
+  )
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire, isBuiltin, registerHooks } from 'node:module'
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { scriptFile, scriptSources, type InspectedLocation } from '../function-inspector.ts'
 import { libraryModule } from '../own-library.ts'
 import { packageModule, requiredModule, type PackageReference } from '../packages/package-exports.ts'
@@ -188,11 +189,7 @@ function readScripts(): void {
 }
 
 function textOfFile(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return ''
-  }
+  return orUndefined(() => readFileSync(file, 'utf8')) ?? ''
 }
 
 /** Undefined unless the script is a user module. */

@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { inspectCallers, inspectFunction, type ClosureScope } from '../function-inspector.ts'
 import {
   memberIndex,
@@ -105,11 +106,7 @@ function valueIn(
       ? type === 'Module'
       : module.syntax.captured.has(name) && !/^(Global|Script)$/.test(type)
   const scope = scopes.findLast(each => isTopLevel(each) && Object.hasOwn(each.variables, name))
-  try {
-    return scope && { is: Reflect.get(scope.variables, name) }
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => scope && { is: Reflect.get(scope.variables, name) })
 }
 
 function record(origin: Origin, read: () => unknown): void {
@@ -164,12 +161,8 @@ function keysOf(namespace: object): string[] {
 }
 
 function exportOf(namespace: object, key: string): unknown {
-  try {
-    return Reflect.get(namespace, key)
-  } catch {
-    // The variable is uninitialized.
-    return undefined
-  }
+  // It throws if the variable is uninitialized.
+  return orUndefined(() => Reflect.get(namespace, key))
 }
 
 /** The top-level constant that holds a value. Constants of entry files are the last choice. */

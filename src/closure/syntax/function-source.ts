@@ -11,6 +11,7 @@ import {
   type Options,
   type Property,
 } from 'acorn'
+import { succeeds } from '../../base/fallbacks.ts'
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
 
@@ -117,12 +118,7 @@ function parseExpression(text: string): Expression | undefined {
 }
 
 function isMethod(text: string): boolean {
-  try {
-    parseMethod(text)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => parseMethod(text))
 }
 
 const METHOD_PREFIX = '({'

@@ -1,8 +1,8 @@
 import { RepeatableContent, type FileContent } from './file-content.ts'
 import {
   bodyOf,
+  invalidOption,
   invariant,
-  ShoalError,
   WholeBody,
   type AbortOptions,
   type FileId,
@@ -194,7 +194,7 @@ export class FileClient extends AdminClient {
    */
   async concat(path: string, sources: readonly string[], options: AbortOptions = {}): Promise<SpliceReply> {
     if (typeof sources === 'string')
-      throw invalid('sources', `they are a list of paths, such as ['${String(sources)}']`)
+      throw invalidOption('sources', `they are a list of paths, such as ['${String(sources)}']`)
     const request = { path, sources: [...sources] }
     return this.#requests.change(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS)
   }
@@ -210,7 +210,7 @@ export class FileClient extends AdminClient {
     { signal, skipTrash = false }: AbortOptions & { skipTrash?: boolean } = {},
   ): Promise<SpliceReply> {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
-      throw invalid('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
+      throw invalidOption('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
     const request = { path, sizeBytes, skipTrash }
     return this.#requests.change(fileTruncate, request, signal, SPLICE_TIMEOUT_MS)
   }
@@ -454,8 +454,4 @@ export class FileClient extends AdminClient {
   async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
     return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }
-}
-
-function invalid(option: string, reason: string): ShoalError<'CONFIG_INVALID'> {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

@@ -1,4 +1,5 @@
 import {
+  getOrInsert,
   invariant,
   ShoalError,
   toWire,
@@ -56,8 +57,7 @@ export function slotBatch(changes: readonly SlotChange[]): SlotBatch {
   const rows = changes.map(change => {
     const row = [change.slot, change.epoch]
     for (const owner of change.owners) {
-      let position = positions.get(owner)
-      if (position === undefined) positions.set(owner, (position = positions.size))
+      const position = getOrInsert(positions, owner, () => positions.size)
       row.push(position)
     }
     return row
@@ -168,9 +168,7 @@ export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView 
     const positions = new Map<PeerId, number>()
     const encode = (list: readonly PeerId[]): number[] =>
       list.map(peer => {
-        let position = positions.get(peer)
-        if (position === undefined) positions.set(peer, (position = positions.size))
-        return position
+        return getOrInsert(positions, peer, () => positions.size)
       })
     const rows = this.#rows.map(row => [
       row.epoch,

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { z } from 'zod'
-import { hasCode, unpack } from '../../base/index.ts'
+import { ignoring, unpack } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import { DiskLogStore } from './disk-log-store.ts'
 import { readLife, readChecksummed, setAside } from './log-damage.ts'
@@ -86,10 +86,7 @@ export async function forceSoleVoter(
 ): Promise<{ term: number; lastIndex: number }> {
   const salvaged = await bestOf(directory)
   let store = new DiskLogStore(directory)
-  let stored = await store.load().catch((error: unknown) => {
-    if (hasCode(error, 'LOG_CORRUPT')) return undefined
-    throw error
-  })
+  let stored = await store.load().catch(ignoring('LOG_CORRUPT'))
   const lastIndex = stored?.state.entries.at(-1)?.index ?? stored?.state.snapshot?.index ?? 0
   if (stored === undefined || lastIndex < salvaged.lastIndex) {
     // Preserve the old log, in case this turns out to be the wrong directory.

@@ -1,5 +1,6 @@
 import {
   asPeerId,
+  orUndefined,
   pack,
   ShoalError,
   shortPeer,
@@ -166,12 +167,7 @@ export class MembershipDriver implements AsyncDisposable {
 
   #onPublished(from: PeerId, data: Uint8Array): void {
     if (from === this.#self) return
-    let value: unknown
-    try {
-      value = unpack(data)
-    } catch {
-      value = undefined
-    }
+    const value = orUndefined(() => unpack(data))
     const batch = membersBatch.safeParse(value)
     if (batch.success) this.#step({ type: 'updates-published', updates: batch.data.updates })
     else this.#logger.debug({ from: shortPeer(from) }, 'dropped a malformed batch of member updates')

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { ShoalError } from '../../base/index.ts'
+import { getOrInsert, ShoalError } from '../../base/index.ts'
 import type { PeerId } from '../../base/index.ts'
 import { asMultiaddr, isLoopback } from '../address-text.ts'
 import { textOf } from '../security/secret-file.ts'
@@ -89,9 +89,7 @@ export class AddressBook {
   }
 
   #entry(peer: PeerId): Entry {
-    const entry = this.#entries.get(peer) ?? { addresses: new Set<string>() }
-    this.#entries.set(peer, entry)
-    return entry
+    return getOrInsert(this.#entries, peer, () => ({ addresses: new Set<string>() }))
   }
 }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { fromWire, pack, ShoalError, toWire, unpack } from '../../base/index.ts'
+import { fromWire, orUndefined, pack, ShoalError, toWire, unpack } from '../../base/index.ts'
 import type { ErrorCode, WireError } from '../../base/index.ts'
 import { ERROR_BYTES_MAX } from './frame-codec.ts'
 
@@ -34,12 +34,7 @@ export function encodeError(error: unknown): Uint8Array {
 
 /** Reads the error that the remote threw. Malformed ones become BAD_MESSAGE. */
 export function decodeError(payload: Uint8Array): ShoalError {
-  let value: unknown
-  try {
-    value = unpack(payload)
-  } catch {
-    value = undefined
-  }
+  const value = orUndefined(() => unpack(payload))
   const parsed = wireError.safeParse(value)
   if (parsed.success) return fromWire(parsed.data)
   return new ShoalError('BAD_MESSAGE', { type: 'error', reason: 'not a wire error' })

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { invalidOption } from '../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkOptions,
@@ -59,12 +59,7 @@ export function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): R
   for (const name of process.env['SHOAL_ENV_VARS']?.match(/[^\s,]+/g) ?? []) {
     const value = envVars[name] ?? process.env[name]
     const reason = `it names ${name}, which is not set`
-    if (value === undefined)
-      throw new ShoalError(
-        'CONFIG_INVALID',
-        { option: 'SHOAL_ENV_VARS', reason },
-        `SHOAL_ENV_VARS: ${reason}`,
-      )
+    if (value === undefined) throw invalidOption('SHOAL_ENV_VARS', reason)
     envVars[name] = value
   }
   const { files, packages } = currentNamed()

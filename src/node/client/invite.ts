@@ -1,4 +1,4 @@
-import { asPeerId, ShoalError, type AbortOptions } from '../../base/index.ts'
+import { asPeerId, invalidOption, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { createInvitation } from '../messages/invitation-messages.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { isLoopback } from '../../net/client.ts'
@@ -58,8 +58,7 @@ function givenEndpoint(address: string): Endpoint {
   const { host, port } = parseTarget(address)
   const isWildcard = host === '0.0.0.0' || host === '::'
   if (!isWildcard && port > 0 && Buffer.byteLength(host) <= HOST_BYTES_MAX) return { host, port }
-  const reason = `another machine cannot dial ${address}`
-  throw new ShoalError('CONFIG_INVALID', { option: '--address', reason }, `--address: ${reason}`)
+  throw invalidOption('--address', `another machine cannot dial ${address}`)
 }
 
 function advertisedEndpoints({ peerId, name, members }: PeerStatus): Endpoint[] {

@@ -1,4 +1,11 @@
-import { hasCode, ShoalError, type AbortOptions, type FileId, inParallel } from '../../base/index.ts'
+import {
+  hasCode,
+  ignoring,
+  ShoalError,
+  type AbortOptions,
+  type FileId,
+  inParallel,
+} from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
 import { spanOf, type FileClient } from '../../dht/client.ts'
 import {
@@ -223,9 +230,7 @@ export class MeshFiles implements FileResolver {
   }
 
   async checkOutput(path: string, { append, ...options }: CheckOptions = {}): Promise<void> {
-    const there = await this.#files.stat(path, options).catch((error: unknown) => {
-      if (!hasCode(error, 'NOT_FOUND')) throw error
-    })
+    const there = await this.#files.stat(path, options).catch(ignoring('NOT_FOUND'))
     if (there === undefined) return
     if (append === undefined) {
       const advice = `remove it, save to another path, or pass mode: 'overwrite' or 'append'`

@@ -1,4 +1,4 @@
-import { asPeerId, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
+import { asPeerId, hasCode, invalidOption, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { readMeshRecord } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
@@ -122,8 +122,7 @@ function excludedIds(status: PeerStatus, without: readonly string[]): Set<string
 function idsOf({ members }: PeerStatus, given: string): string[] {
   const named = members.filter(({ name, peerId }) => given === name || given === peerId)
   if (named.length > 0) return named.map(({ peerId }) => peerId)
-  const reason = `no member is called ${given}; there are ${namesOf(members).join(', ')}`
-  throw new ShoalError('CONFIG_INVALID', { option: '--without', reason }, `--without: ${reason}`)
+  throw invalidOption('--without', `no member is called ${given}; there are ${namesOf(members).join(', ')}`)
 }
 
 function membersBeside({ members }: PeerStatus, holders: readonly Holder[]): Member[] {

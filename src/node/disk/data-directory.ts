@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, open, readFile, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
-import { asMeshId, ShoalError } from '../../base/index.ts'
+import { asMeshId, parseJson, ShoalError } from '../../base/index.ts'
 import type { MeshId } from '../../base/index.ts'
 import { isErrno, syncDirectory, textOf } from '../../net/security/secret-file.ts'
 import { ProcessLock } from './process-lock.ts'
@@ -163,14 +163,6 @@ async function tryMkdir(path: string): Promise<boolean> {
     if (isErrno(error, 'EEXIST')) return true
     if (isErrno(error, 'ENOENT') && dirname(path) !== path) return false
     throw error
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }
 

@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
-import { ShoalError, silentLogger } from '../../base/index.ts'
+import { parseJson, ShoalError, silentLogger } from '../../base/index.ts'
 import { MESH_KEY_FILE, readMeshKey } from '../../net/client.ts'
 import { isErrno, replaceSecretFile } from '../../net/security/secret-file.ts'
 import { lockHolder } from './process-lock.ts'
@@ -173,13 +173,5 @@ function homeDirectory(): string {
     return homedir()
   } catch {
     return process.cwd()
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

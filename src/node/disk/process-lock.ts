@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { open, readdir, realpath, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { ShoalError } from '../../base/index.ts'
+import { orUndefined, ShoalError } from '../../base/index.ts'
 
 /** `lock.<pid>.<start time>`: the name alone identifies the owner. */
 const LOCK_NAME = /^lock\.(\d+)\.(\w+)$/
@@ -105,12 +105,8 @@ const hasProc = startTimeOf(process.pid) !== undefined
 
 /** The start time in clock ticks since boot; undefined if the process is gone or a zombie, or there is no /proc. */
 function startTimeOf(pid: number): string | undefined {
-  let stat: string
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  } catch {
-    return undefined
-  }
+  const stat = orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'utf8'))
+  if (stat === undefined) return undefined
   // The second field is the command in parentheses, which may hold anything.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields[19]

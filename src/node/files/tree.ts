@@ -1,4 +1,4 @@
-import { hasCode, ShoalError } from '../../base/index.ts'
+import { ignoring, ShoalError } from '../../base/index.ts'
 import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
 import { escapeGlob, isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../base/glob.ts'
 
@@ -67,12 +67,7 @@ async function* matchesBelow(
 
 /** Resolves with undefined if the path does not exist. */
 export async function unlessMissing<T>(asked: Promise<T>): Promise<T | undefined> {
-  try {
-    return await asked
-  } catch (error) {
-    if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'NOT_A_DIRECTORY')) return undefined
-    throw error
-  }
+  return await asked.catch(ignoring('NOT_FOUND', 'NOT_A_DIRECTORY'))
 }
 
 /** Yields a directory's descendants in pre-order, by name, and nothing for a file. Tolerates concurrent removal. */

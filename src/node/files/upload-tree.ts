@@ -1,4 +1,4 @@
-import { hasCode, ShoalError, inParallel } from '../../base/index.ts'
+import { ignoring, ShoalError, inParallel } from '../../base/index.ts'
 import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient, type FileEntry } from '../../dht/client.ts'
 import { isPerFileError } from './download.ts'
 import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
@@ -147,12 +147,7 @@ async function statOr(
   path: string,
   signal: AbortSignal | undefined,
 ): Promise<FileEntry | undefined> {
-  try {
-    return await files.stat(path, { signal })
-  } catch (error) {
-    if (hasCode(error, 'NOT_FOUND')) return undefined
-    throw error
-  }
+  return await files.stat(path, { signal }).catch(ignoring('NOT_FOUND'))
 }
 
 /** Joins paths without normalizing them. The mesh validates the names. */

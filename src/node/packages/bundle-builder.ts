@@ -1,5 +1,5 @@
 import { dirname, parse, resolve } from 'node:path'
-import { bodyOf, hasCode, ShoalError, inParallel } from '../../base/index.ts'
+import { bodyOf, fallingBackTo, hasCode, ShoalError, inParallel } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
 import type { Bundle } from '../../rdd/client.ts'
 import type { FileSystem } from '../files/file-system.ts'
@@ -159,10 +159,7 @@ export class BundleBuilder {
     progress: UploadProgress,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const listed = await this.#fs.ls(BUNDLES.archives, { signal }).catch((error: unknown) => {
-      if (hasCode(error, 'NOT_FOUND')) return []
-      throw error
-    })
+    const listed = await this.#fs.ls(BUNDLES.archives, { signal }).catch(fallingBackTo([], 'NOT_FOUND'))
     const missing = new Map(sources.map(source => [this.#archiveOf(source).hash, source]))
     for (const { name } of listed) missing.delete(name)
     if (missing.size === 0) return

@@ -1,7 +1,9 @@
-import { collect, hasCode, toWire, withDeadline, type Logger } from '../../base/index.ts'
+import { collect, fallingBackTo, toWire, withDeadline, type Logger } from '../../base/index.ts'
 import type { FileClient, FileEntry } from '../../dht/index.ts'
 import { DETACHED_ROOT } from '../../rdd/index.ts'
 import { BUNDLES } from './config.ts'
+
+const ifAbsent = fallingBackTo([], 'NOT_FOUND', 'NOT_A_DIRECTORY')
 
 export interface BundleSweeperParts {
   files: Pick<FileClient, 'ls' | 'get' | 'rm' | 'stat'>
@@ -94,9 +96,4 @@ export class BundleSweeper {
   async #list(path: string, signal: AbortSignal): Promise<FileEntry[]> {
     return await this.#parts.files.ls(path, { signal }).catch(ifAbsent)
   }
-}
-
-function ifAbsent(error: unknown): never[] {
-  if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'NOT_A_DIRECTORY')) return []
-  throw error
 }

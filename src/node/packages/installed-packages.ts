@@ -2,7 +2,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, normalize, parse, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
-import { ShoalError } from '../../base/index.ts'
+import { invalidOption, ShoalError } from '../../base/index.ts'
 import { localFailure } from '../files/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
@@ -158,6 +158,5 @@ function readPackageJson(root: string): z.infer<typeof packageJson> {
 }
 
 function notSent(name: string, what: string): ShoalError {
-  const [option, reason] = ['runtimeEnv.packages', `"${name}" ${what}`]
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+  return invalidOption('runtimeEnv.packages', `"${name}" ${what}`)
 }

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { invalidOption } from '../../base/index.ts'
 import { PEER } from '../config.ts'
 import { defaultWorkers, type Machine } from '../machine.ts'
 
@@ -60,7 +60,7 @@ type Parts = Omit<MemoryBudget, 'aloneOldSpaceMb'>
 function checked(memoryBytes: number): number {
   if (Number.isSafeInteger(memoryBytes) && memoryBytes >= PEER.memoryBytesMin) return memoryBytes
   const reason = `it must be at least ${PEER.memoryBytesMin / MIB} MiB in whole bytes, not ${memoryBytes}`
-  throw new ShoalError('CONFIG_INVALID', { option: 'memoryBytes', reason }, `memoryBytes: ${reason}`)
+  throw invalidOption('memoryBytes', reason)
 }
 
 function partsOfNumber(options: MemoryOptions, memoryBytes: number): Parts {

@@ -1,4 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
+import { getOrInsert } from '../../base/maps.ts'
 import { pack } from '../../base/wire.ts'
 import type { ClosureLinks, JobModules, PackageDependency, SharedHandle } from '../../closure/index.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
@@ -146,9 +147,7 @@ const sliceHashes = new WeakMap<Uint8Array, string>()
 
 function sliceHash(slice: Slice): unknown {
   if (!(slice instanceof Uint8Array)) return slice
-  const hash = sliceHashes.get(slice) ?? sha256(slice)
-  sliceHashes.set(slice, hash)
-  return hash
+  return getOrInsert(sliceHashes, slice, () => sha256(slice))
 }
 
 function sha256(bytes: Uint8Array): string {

@@ -1,4 +1,5 @@
 import v8 from 'node:v8'
+import { orUndefined } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import {
   captureValue,
@@ -54,12 +55,8 @@ export function decodeValue(bytes: Uint8Array): unknown {
 
 function plainBytes(value: unknown): Uint8Array | undefined {
   if (!isPlainData(value)) return undefined
-  try {
-    return v8.serialize(value)
-  } catch {
-    // Too deep for V8's recursive serializer. The closure serializer is iterative.
-    return undefined
-  }
+  // The value may be too deep for V8's recursive serializer. The closure serializer is iterative.
+  return orUndefined(() => v8.serialize(value))
 }
 
 function graphOf(value: unknown, options: ValueOptions): CapturedClosure {

@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { serialize } from 'node:v8'
+import { succeeds } from '../../base/fallbacks.ts'
 import { declaredId } from './declared-classes.ts'
 import { recordUndeclared } from './undeclared-classes.ts'
 
@@ -41,10 +42,5 @@ function isNative(value: object): boolean {
 
 /** Probes with v8.serialize for internal state, once per class. */
 function isCloneable(value: object): boolean {
-  try {
-    serialize(value)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => serialize(value))
 }

@@ -1,3 +1,4 @@
+import { succeeds } from '../../base/fallbacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { writeTagged } from './tagged/encode-tagged.ts'
@@ -48,12 +49,7 @@ function extras(value: object): [string, unknown][] {
 }
 
 function isSerializable(value: unknown): boolean {
-  try {
-    writeTagged(new ByteWriter(PROBE_BYTES), [value], 1)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => writeTagged(new ByteWriter(PROBE_BYTES), [value], 1))
 }
 
 function describe(value: unknown): string {

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { orUndefined } from '../../base/fallbacks.ts'
 
 let shared: string | undefined
 
@@ -17,17 +18,18 @@ export function temporaryPrefix(): string {
   return join(tmpdir(), `${shared}${process.pid}-`)
 }
 
+/** Cleaning up must not fail a query, whatever is missing or belongs to another user. */
 function removeAbandoned(prefix: string): void {
-  const names = attempt(() => readdirSync(tmpdir())) ?? []
+  const names = orUndefined(() => readdirSync(tmpdir())) ?? []
   for (const name of names) {
     if (name.startsWith(prefix) && isDead(Number.parseInt(name.slice(prefix.length), 10)))
-      attempt(() => rmSync(join(tmpdir(), name), { recursive: true, force: true }))
+      orUndefined(() => rmSync(join(tmpdir(), name), { recursive: true, force: true }))
   }
 }
 
 /** Containers may share a temporary directory without seeing each other's processes. */
 function pidNamespace(): string {
-  return attempt(() => readlinkSync('/proc/self/ns/pid')) ?? ''
+  return orUndefined(() => readlinkSync('/proc/self/ns/pid')) ?? ''
 }
 
 function isDead(pid: number): boolean {
@@ -36,14 +38,5 @@ function isDead(pid: number): boolean {
     return false
   } catch (error) {
     return error instanceof Error && 'code' in error && error.code === 'ESRCH'
-  }
-}
-
-/** Cleaning up must not fail a query, whatever is missing or belongs to another user. */
-function attempt<T>(call: () => T): T | undefined {
-  try {
-    return call()
-  } catch {
-    return undefined
   }
 }

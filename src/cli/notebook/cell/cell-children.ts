@@ -1,6 +1,7 @@
 import { ChildProcess, type IOType } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import { errnoOf, waitForChild, type Command, type SendToGuard } from '../children/blocking-child.ts'
 import { HAS_GROUPS, superviseGroup } from '../children/process-group.ts'
 import { Cell } from './cell.ts'
@@ -57,11 +58,7 @@ export function adoptChildren(toGuard: SendToGuard): void {
 
 /** Undefined if Node has withdrawn this deprecated interface. Synchronous children then behave as in any program. */
 function syncBinding(): { spawn?: (options: SyncOptions) => unknown } | undefined {
-  try {
-    return Reflect.get(process, 'binding')('spawn_sync')
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => Reflect.get(process, 'binding')('spawn_sync'))
 }
 
 function spawnIn(

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { hasCode, ShoalError } from '../../../base/index.ts'
+import { getOrInsert, hasCode, ShoalError } from '../../../base/index.ts'
 import type { DraftPiece, FileFormat, FileService } from '../../../dht/index.ts'
 import { decodePieces, type FilePiece } from '../../../rdd/index.ts'
 import { PEER } from '../../config.ts'
@@ -47,8 +47,7 @@ export class PartFiles {
 
   /** Resolves when the next piece may be written. */
   async write(key: string, target: PartTarget, piece: PartPiece): Promise<void> {
-    let part = this.#open.get(key)
-    if (part === undefined) this.#open.set(key, (part = openPart(source => this.#putPart(target, source))))
+    const part = getOrInsert(this.#open, key, () => openPart(source => this.#putPart(target, source)))
     await part.push(piece)
   }
 

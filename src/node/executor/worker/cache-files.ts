@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { closeSync, openSync, readSync } from 'node:fs'
 import { mkdir, open, readdir, rm, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
-import { freeBytesOf, ShoalError } from '../../../base/index.ts'
+import { freeBytesOf, orUndefined, ShoalError } from '../../../base/index.ts'
 import {
   checkFrame,
   corruptPartition,
@@ -129,12 +129,8 @@ export async function* unframed(
 
 /** Reads the chunks of a file synchronously, for workers. Returns undefined if it is missing. */
 export function readCacheFile(path: string, sizeBytes: number): Iterable<Uint8Array> | undefined {
-  let descriptor: number
-  try {
-    descriptor = openSync(path, 'r')
-  } catch {
-    return undefined
-  }
+  const descriptor = orUndefined(() => openSync(path, 'r'))
+  if (descriptor === undefined) return undefined
   return chunksOf(descriptor, sizeBytes)
 }
 

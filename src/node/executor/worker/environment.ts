@@ -1,4 +1,5 @@
 import { isMainThread } from 'node:worker_threads'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import type { WorkerEnvironment } from './worker-protocol.ts'
 
 /** The variables, time zone and working directory of this worker. A thread shares the last two with its peer. */
@@ -34,9 +35,5 @@ export function restoreWorkingDirectory(): void {
 
 /** Undefined when it has been removed. */
 function workingDirectory(): string | undefined {
-  try {
-    return process.cwd()
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => process.cwd())
 }

@@ -1,4 +1,4 @@
-import { invariant, toWire, type Logger } from '../../../base/index.ts'
+import { getOrInsert, invariant, toWire, type Logger } from '../../../base/index.ts'
 import {
   FRAME_HEAD_BYTES,
   isOfVersion,
@@ -92,11 +92,8 @@ export class PartitionCache {
   }
 
   #grantOf(owner: object, key: string): Record<CacheTier, number> {
-    let mine = this.#grants.get(owner)
-    if (mine === undefined) this.#grants.set(owner, (mine = new Map()))
-    let grant = mine.get(key)
-    if (grant === undefined) mine.set(key, (grant = { memory: 0, disk: 0 }))
-    return grant
+    const mine = getOrInsert(this.#grants, owner, () => new Map())
+    return getOrInsert(mine, key, () => ({ memory: 0, disk: 0 }))
   }
 
   /** Releases all reservations of an owner whose attempt has ended. */

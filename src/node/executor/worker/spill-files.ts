@@ -1,6 +1,6 @@
 import { closeSync, mkdirSync, openSync, readSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { freeBytesOf } from '../../../base/index.ts'
+import { freeBytesOf, succeeds } from '../../../base/index.ts'
 import type { SpillFile } from '../../../rdd/index.ts'
 import { diskFull, spillFailure } from '../../disk/spill-failure.ts'
 
@@ -100,11 +100,6 @@ export class SpillFiles {
 }
 
 function removed(path: string): boolean {
-  try {
-    rmSync(path, { force: true })
-    return true
-  } catch {
-    // Some systems cannot unlink an open file. It is removed on close, or when the peer restarts.
-    return false
-  }
+  // Some systems cannot unlink an open file. It is removed on close, or when the peer restarts.
+  return succeeds(() => rmSync(path, { force: true }))
 }

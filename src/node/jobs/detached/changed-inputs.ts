@@ -1,4 +1,4 @@
-import { hasCode, type AbortOptions, inParallel } from '../../../base/index.ts'
+import { fallingBackTo, type AbortOptions, inParallel } from '../../../base/index.ts'
 import {
   piecesOf,
   readsStoredResult,
@@ -38,10 +38,7 @@ export async function changedInput(
     await inParallel(unlisted, LIST_AT_ONCE, signal, async (path, stop) => {
       const found = await resolver
         .resolveFiles([path], { signal: stop, undividedBlocks: Infinity })
-        .catch((error: unknown) => {
-          if (hasCode(error, 'NOT_FOUND')) return []
-          throw error
-        })
+        .catch(fallingBackTo([], 'NOT_FOUND'))
       listings.set(path, found)
     })
     const changed = firstChange(

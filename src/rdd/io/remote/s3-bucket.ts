@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { hasCode, invalidPath } from '../../../base/errors.ts'
+import { hasCode, ignoring, invalidPath } from '../../../base/errors.ts'
 import { shownPath } from '../../plan/remote-access.ts'
 import { REMOTE } from './config.ts'
 import { changed, remoteFailure } from './requests.ts'
@@ -139,7 +139,7 @@ export class Bucket {
   async delete(Key: string): Promise<void> {
     await this.#client
       .send(this.pathOf(Key), this.#options, (s3, how) => s3.deleteObject({ Bucket: this.#name, Key }, how))
-      .catch(ignoreNotFound)
+      .catch(ignoring('NOT_FOUND'))
   }
 
   async beginUpload(Key: string, writer: string): Promise<Upload> {
@@ -178,7 +178,7 @@ export class Bucket {
       .send(this.pathOf(upload.key), this.#options, (s3, how) =>
         s3.abortMultipartUpload(this.#named(upload), how),
       )
-      .catch(ignoreNotFound)
+      .catch(ignoring('NOT_FOUND'))
   }
 
   /** Lists the multipart uploads in progress. MinIO adds those of other buckets, which cannot be aborted in this one. */
@@ -225,8 +225,4 @@ export function tooMany(path: string): Error {
 /** Some servers quote an ETag in headers, but not in listings. */
 function quoted(tag: string): string {
   return `"${tag.replace(/^(?:W\/)?"|"$/g, '')}"`
-}
-
-function ignoreNotFound(error: unknown): void {
-  if (!hasCode(error, 'NOT_FOUND')) throw error
 }

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { LRUCache } from 'lru-cache'
+import { getOrInsert } from '../../../base/maps.ts'
 import { raceAbort, type AbortOptions } from '../../../base/time/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { S3Access } from '../../plan/remote-access.ts'
@@ -73,9 +74,7 @@ export class S3Client {
 
   static of(access: S3Access): S3Client {
     const key = JSON.stringify(access) + (access.credentials === undefined ? awsVariables() : '')
-    const client = clients.get(key) ?? new S3Client(access)
-    clients.set(key, client)
-    return client
+    return getOrInsert(clients, key, () => new S3Client(access))
   }
 
   /** With the settings and credentials of this process. @throws PACKAGE_MISSING, CONFIG_INVALID */

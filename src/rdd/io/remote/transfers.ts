@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { invalidPath, ShoalError } from '../../../base/errors.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
@@ -62,11 +63,7 @@ export async function remoteTrees(path: string, options: AbortOptions): Promise<
 
 function webName(url: string): string {
   const name = posix.basename(url)
-  try {
-    return posix.basename(decodeURIComponent(name))
-  } catch {
-    return name
-  }
+  return orUndefined(() => posix.basename(decodeURIComponent(name))) ?? name
 }
 
 function sourceOf(object: RemoteObject, url: string, options: AbortOptions): RemoteSource {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/maps.ts'
 import { invariant } from '../../../base/errors.ts'
 import { SCHEDULER } from '../../config.ts'
 import type { LinkRate } from '../scheduler-types.ts'
@@ -65,9 +66,7 @@ export class LinkRates {
   }
 
   #pairsOf(peer: string): Map<string, Sample> {
-    let pairs = this.#pairs.get(peer)
-    if (pairs === undefined) this.#pairs.set(peer, (pairs = new Map()))
-    return pairs
+    return getOrInsert(this.#pairs, peer, () => new Map())
   }
 
   #update(changed: readonly string[]): void {

@@ -1,3 +1,5 @@
+import { getOrInsert } from '../../../base/maps.ts'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import type { Add } from '../log/actions.ts'
 import { decimalOf, INSTANT, typeChangesOf, type Field } from '../log/schema.ts'
 import { dateMs } from './partition-values.ts'
@@ -30,12 +32,9 @@ const known = new WeakMap<Field, WeakMap<Add, ColumnStatistics>>()
 
 /** Returns a memoized lookup of a top-level column's statistics in each file. */
 export function statisticsOf(field: Field): (add: Add) => ColumnStatistics {
-  const ofField = known.get(field) ?? new WeakMap<Add, ColumnStatistics>()
-  known.set(field, ofField)
+  const ofField = getOrInsert(known, field, () => new WeakMap<Add, ColumnStatistics>())
   return add => {
-    let statistics = ofField.get(add)
-    if (statistics === undefined) ofField.set(add, (statistics = columnStatistics(field, add)))
-    return statistics
+    return getOrInsert(ofField, add, () => columnStatistics(field, add))
   }
 }
 
@@ -68,11 +67,7 @@ function columnStatistics(field: Field, { stats }: Add): ColumnStatistics {
 }
 
 function parsed(json = 'null'): unknown {
-  try {
-    return JSON.parse(json)
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => JSON.parse(json))
 }
 
 function member(object: unknown, name: string): unknown {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { posix } from 'node:path'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
-import { hasCode } from '../../../base/errors.ts'
+import { ignoring } from '../../../base/errors.ts'
 import type { TableVersion } from '../../../rdd/plan/fragment.ts'
 import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
 import type { Add } from '../log/actions.ts'
@@ -122,9 +122,7 @@ export class Transaction implements Disposable {
       throw conflict(path, 'it was dropped and created again after the query had read it')
     for (const version of new Set(this.reads.map(read => read.version))) {
       if (version === base.version) continue
-      const snapshot = await loadSnapshot(files, path, { signal, version }).catch((error: unknown) => {
-        if (!hasCode(error, 'NOT_FOUND')) throw error
-      })
+      const snapshot = await loadSnapshot(files, path, { signal, version }).catch(ignoring('NOT_FOUND'))
       if (snapshot === undefined)
         throw conflict(path, `version ${version}, which the query has read, is gone`)
       await checkConflicts({ snapshot, dependsOn: () => true }, base)

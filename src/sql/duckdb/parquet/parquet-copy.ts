@@ -1,6 +1,7 @@
 import { closeSync, linkSync, mkdirSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs'
 import { readdir, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import { sleep } from '../../../base/time/deadline.ts'
 import { PARQUET_MAGIC } from './parquet-footer.ts'
 
@@ -72,12 +73,8 @@ export class ParquetCopy implements Disposable {
 /** The columns that a shared copy has. None if there is no such copy. */
 export function copiedColumns(shared: string, { sizeBytes, columns }: Omit<CopyLayout, 'tail'>): Set<number> {
   const marks = new Uint8Array(columns)
-  let descriptor: number
-  try {
-    descriptor = openSync(shared, 'r')
-  } catch {
-    return new Set()
-  }
+  const descriptor = orUndefined(() => openSync(shared, 'r'))
+  if (descriptor === undefined) return new Set()
   try {
     readSync(descriptor, marks, 0, columns, sizeBytes)
   } finally {

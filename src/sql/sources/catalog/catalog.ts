@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { orUndefined } from '../../../base/fallbacks.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { AbortOptions } from '../../../base/time/deadline.ts'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
@@ -126,11 +127,7 @@ export function viewSql(name: string, entry: Uint8Array): string {
 }
 
 function jsonOf(entry: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(entry))
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(entry)))
 }
 
 /** @returns the kind of the conflicting object: a table, or another view if `overwrite` is not set */
