@@ -40,55 +40,37 @@ export const TAIL_MERGES = {
   smallRatio: 32,
 } as const
 
-export interface NamespaceLimits {
-  /** Must equal the slot table's. @default 4096 */
-  slotCount: number
-  /** Open writes; more are refused with BUSY. Bounds the replicated state that writers can pin. @default 10_000 */
-  leasesMax: number
-  /** The longest lease, so that the blocks of a dead writer are eventually freed. @default 600_000 */
-  leaseMsMax: number
-  /** The longest lease of a resumable write (one with a token). @default 86_400_000 */
-  tokenLeaseMsMax: number
-  /** Blocks in one `add-blocks` or `report-holders`; keeps a log entry under 64 KiB. @default 128 */
-  blocksPerCommandMax: number
-  /** Partitions of one file. @default 1_048_576 (32 TiB at 32 MiB each) */
-  blocksPerFileMax: number
-  /**
-   * Files and directories; more are refused with BUSY. Every peer holds the namespace in memory. @default 10_000_000
-   */
-  entriesMax: number
-  /** Files that one `commit-output` makes visible; 34 bytes each in the log entry. @default 10_000 */
-  outputPartsMax: number
-  /** Snapshots of one directory. @default 1_024 */
-  snapshotsPerDirectoryMax: number
-  /** Snapshots of the mesh. @default 65_536 */
-  snapshotsMax: number
-  /** Entries deleted per `expunge`, to bound its apply time; it deletes at least one whole removal. @default 10_000 */
-  expungeMax: number
-  /** Client sessions retained; the least recently used is evicted. @default 10_000 */
-  sessionsMax: number
-  /** Log time after which an idle session is forgotten; far longer than any client retries. @default 3_600_000 */
-  sessionIdleMs: number
-  /** Results cached per session; must exceed the mutations that one client has in flight. @default 64 */
-  resultsPerSessionMax: number
-}
-
-export const NAMESPACE_DEFAULTS: NamespaceLimits = {
+export const NAMESPACE_DEFAULTS = {
+  /** Must equal the slot table's. */
   slotCount: SLOT_COUNT,
+  /** Open writes; more are refused with BUSY. Bounds the replicated state that writers can pin. */
   leasesMax: 10_000,
+  /** The longest lease, so that the blocks of a dead writer are eventually freed. */
   leaseMsMax: 600_000,
+  /** The longest lease of a resumable write (one with a token). */
   tokenLeaseMsMax: 86_400_000,
+  /** Blocks in one `add-blocks` or `report-holders`; keeps a log entry under 64 KiB. */
   blocksPerCommandMax: 128,
+  /** Partitions of one file. */
   blocksPerFileMax: 1_048_576,
+  /** Files and directories; more are refused with BUSY. Every peer holds the namespace in memory. */
   entriesMax: 10_000_000,
+  /** Files that one `commit-output` makes visible; 34 bytes each in the log entry. */
   outputPartsMax: 10_000,
+  /** Snapshots of one directory. */
   snapshotsPerDirectoryMax: 1_024,
+  /** Snapshots of the mesh. */
   snapshotsMax: 65_536,
+  /** Entries deleted per `expunge`, to bound its apply time; it deletes at least one whole removal. */
   expungeMax: 10_000,
+  /** Client sessions retained; the least recently used is evicted. */
   sessionsMax: 10_000,
+  /** Log time after which an idle session is forgotten; far longer than any client retries. */
   sessionIdleMs: 3_600_000,
+  /** Results cached per session; must exceed the mutations that one client has in flight. */
   resultsPerSessionMax: 64,
 }
+export type NamespaceLimits = typeof NAMESPACE_DEFAULTS
 
 /** Files in one `begin-files` or `stage-files`: with the longest names and 16 holders each, they fit into a log entry. */
 export const STAGED_FILES_PER_ENTRY = 100
@@ -102,53 +84,36 @@ export const TRASH_AGE_MS = 86_400_000
  */
 export const AGED_BETWEEN_TERMS_MS = 10_000
 
-export interface RepairOptions {
-  /** @default 4096 */
-  slotCount: number
-  /** Owners per slot; fewer if there are fewer peers. @default 3 */
-  replication: number
+export const REPAIR_DEFAULTS = {
+  slotCount: SLOT_COUNT,
+  /** Owners per slot; fewer if there are fewer peers. */
+  replication: REPLICATION,
   /**
    * Grace period before a dead peer's slots are reassigned, so that a restart moves no data. Peers that left gracefully
-   * are replaced immediately. @default 30_000 (1_000–5_000 in tests)
+   * are replaced immediately.
    */
-  graceMs: number
-  /** Block copies in flight in the whole mesh; more wait. This bounds the leader's state. @default 256 */
-  copiesMax: number
-  /** Block copies in flight into one peer, and out of one, so that repair does not saturate it. @default 4 */
-  copiesPerPeerMax: number
-  /** Separate limits for blocks with a single live replica, so that they never queue behind others. @default 256 */
-  urgentCopiesMax: number
-  /** @default 16 */
-  urgentCopiesPerPeerMax: number
-  /** The fraction of slots that may be moving at once; the table refuses more than a quarter. @default 0.25 */
-  movingShareMax: number
-  /** Retry delay for a failed command or copy; for a copy it doubles, up to 32 times this. @default 1_000 */
-  retryMs: number
-  /** Blocks scanned per step, which limits a step to a few milliseconds. @default 5_000 */
-  scanBlocksMax: number
-  /** Interval of the full rescan, which catches missed changes. @default 60_000 */
-  rescanMs: number
-  /** Timeout of an unanswered proposal or a stalled copy, after which it is planned again. @default 120_000 */
-  effectTimeoutMs: number
-  /** How long a replica's verification stays valid for deleting an excess replica of its block. @default 600_000 */
-  checkedForMs: number
-}
-
-export const REPAIR_DEFAULTS: RepairOptions = {
-  slotCount: SLOT_COUNT,
-  replication: REPLICATION,
   graceMs: 30_000,
+  /** Block copies in flight in the whole mesh; more wait. This bounds the leader's state. */
   copiesMax: 256,
+  /** Block copies in flight into one peer, and out of one, so that repair does not saturate it. */
   copiesPerPeerMax: 4,
+  /** Separate limits for blocks with a single live replica, so that they never queue behind others. */
   urgentCopiesMax: 256,
   urgentCopiesPerPeerMax: 16,
+  /** The fraction of slots that may be moving at once; the table refuses more than a quarter. */
   movingShareMax: 0.25,
+  /** Retry delay for a failed command or copy; for a copy it doubles, up to 32 times this. */
   retryMs: 1_000,
+  /** Blocks scanned per step, which limits a step to a few milliseconds. */
   scanBlocksMax: 5_000,
+  /** Interval of the full rescan, which catches missed changes. */
   rescanMs: 60_000,
+  /** Timeout of an unanswered proposal or a stalled copy, after which it is planned again. */
   effectTimeoutMs: 120_000,
+  /** How long a replica's verification stays valid for deleting an excess replica of its block. */
   checkedForMs: 600_000,
 }
+export type RepairOptions = typeof REPAIR_DEFAULTS
 
 /** The slowest rate assumed for the phases of a copy that report no progress, such as the final sync. */
 const COPY_BYTES_PER_SECOND_MIN = 1024 * 1024
@@ -158,138 +123,94 @@ export function copyDeadlineMs(sizeBytes: number): number {
   return Math.ceil((sizeBytes * 1_000) / COPY_BYTES_PER_SECOND_MIN)
 }
 
-export interface BlockStoreOptions {
-  /** Largest block accepted. @default 2_147_483_648 (twice the splitter's hard limit) */
-  blockBytesMax: number
-  /** Free space that blocks never use, so that the metadata log can still be written. @default 268_435_456 */
-  diskReserveBytes: number
-}
-
-export const BLOCK_STORE_DEFAULTS: BlockStoreOptions = {
+export const BLOCK_STORE_DEFAULTS = {
+  /** Largest block accepted. */
   blockBytesMax: 2 ** 31,
+  /** Free space that blocks never use, so that the metadata log can still be written. */
   diskReserveBytes: 256 * 2 ** 20,
 }
+export type BlockStoreOptions = typeof BLOCK_STORE_DEFAULTS
 
-export interface FileOptions {
-  /** Default target partition size: large enough to amortise a task, small enough to distribute. @default 33_554_432 */
-  partitionBytes: number
-  /**
-   * Lease of an open write, renewed every third of it. A dead writer's blocks stay until it expires. @default 60_000
-   */
-  leaseMs: number
-  /** Lease of a resumable upload, from its last renewal. At most `tokenLeaseMsMax`. @default 86_400_000 */
-  resumableLeaseMs: number
-  /** Interval at which a resumable upload records its durable blocks in the log. @default 1_000 */
-  recordMs: number
+export const FILE_DEFAULTS = {
+  /** Default target partition size: large enough to amortise a task, small enough to distribute. */
+  partitionBytes: 32 * 2 ** 20,
+  /** Lease of an open write, renewed every third of it. A dead writer's blocks stay until it expires. */
+  leaseMs: 60_000,
+  /** Lease of a resumable upload, from its last renewal. At most `tokenLeaseMsMax`. */
+  resumableLeaseMs: 86_400_000,
+  /** Interval at which a resumable upload records its durable blocks in the log. */
+  recordMs: 1_000,
   /**
    * Blocks in flight per put: one streams while the previous one syncs. Blocks up to 1 MiB overlap three times as much.
-   * @default 2
    */
-  blocksInFlight: number
-  /** Blocks recorded in one log entry of a long put. Keeps the entry near 16 KiB. @default 64 */
-  blocksPerEntry: number
-  /** Bytes waiting for this peer's disk, or for an owner outside a pipeline, before the source waits. @default 1_048_576 */
-  replicaQueueBytes: number
+  blocksInFlight: 2,
+  /** Blocks recorded in one log entry of a long put. Keeps the entry near 16 KiB. */
+  blocksPerEntry: 64,
+  /** Bytes waiting for this peer's disk, or for an owner outside a pipeline, before the source waits. */
+  replicaQueueBytes: 2 ** 20,
   /**
    * The window of unacknowledged bytes in a pipeline, buffered for pipeline recovery. This much of a block's start is
-   * also retained, so that a spare can replace an owner that fails early. @default 4_194_304
+   * also retained, so that a spare can replace an owner that fails early.
    */
-  replayBytes: number
-  /** An owner that stalls this long while others progress is dropped. Longer than a slow fsync. @default 5_000 */
-  replicaStallMs: number
-  /** The stall timeout once enough owners have synced the block. @default 2_000 */
-  lateReplicaMs: number
-  /**
-   * The stall timeout of a required or syncing owner, and how long a broken pipeline awaits recovery. @default 30_000
-   */
-  ackTimeoutMs: number
-  /** A source that is silent for this long has paused: its pipeline is closed. Well below the idle limit of a body. @default 10_000 */
-  pauseMs: number
+  replayBytes: 4 * 2 ** 20,
+  /** An owner that stalls this long while others progress is dropped. Longer than a slow fsync. */
+  replicaStallMs: 5_000,
+  /** The stall timeout once enough owners have synced the block. */
+  lateReplicaMs: 2_000,
+  /** The stall timeout of a required or syncing owner, and how long a broken pipeline awaits recovery. */
+  ackTimeoutMs: 30_000,
+  /** A source that is silent for this long has paused: its pipeline is closed. Well below the idle limit of a body. */
+  pauseMs: 10_000,
   /**
    * Longest pause of an upload before TIMEOUT. A dead client is detected much sooner, by its connection. @default
    * 3_600_000
    */
-  uploadIdleMs: number
-  /** Uploads of clients that may pause at one peer for longer than the idle limit of a body; another fails with BUSY. Half the `ingress` budget. @default 32 */
-  pausedUploadsMax: number
-  /** How long the request that carries a replica may make no progress. The limits above end it much sooner. @default 3_600_000 */
-  blockWriteTimeoutMs: number
-  /** Timeout for a holder's reply to begin, after which the read fails over. @default 3_000 */
-  readHeadTimeoutMs: number
-  /** Idle timeout within a read, after which it resumes at the next holder. @default 5_000 */
-  readIdleMs: number
+  uploadIdleMs: 3_600_000,
+  /** Uploads of clients that may pause at one peer for longer than the idle limit of a body; another fails with BUSY. Half the `ingress` budget. */
+  pausedUploadsMax: 32,
+  /** How long the request that carries a replica may make no progress. The limits above end it much sooner. */
+  blockWriteTimeoutMs: 3_600_000,
+  /** Timeout for a holder's reply to begin, after which the read fails over. */
+  readHeadTimeoutMs: 3_000,
+  /** Idle timeout within a read, after which it resumes at the next holder. */
+  readIdleMs: 5_000,
   /**
    * Minimum delay of a hedged read, which otherwise starts at the p95 latency, and never while bytes arrive. @default
    * 50
    */
-  hedgeFloorMs: number
-  /** The largest fraction of reads that are hedged. @default 0.05 */
-  hedgeShareMax: number
-  /** How often all holders are tried for one block without any progress. @default 3 */
-  readRounds: number
-  /** Pause between two rounds. @default 200 */
-  readRetryMs: number
-  /** A block is opened once the reader is within this many bytes of it. @default 1_048_576 */
-  prefetchBytes: number
-  /** How long a block copy or a verification may make no progress. @default 120_000 */
-  copyTimeoutMs: number
+  hedgeFloorMs: 50,
+  /** The largest fraction of reads that are hedged. */
+  hedgeShareMax: 0.05,
+  /** How often all holders are tried for one block without any progress. */
+  readRounds: 3,
+  /** Pause between two rounds. */
+  readRetryMs: 200,
+  /** A block is opened once the reader is within this many bytes of it. */
+  prefetchBytes: 2 ** 20,
+  /** How long a block copy or a verification may make no progress. */
+  copyTimeoutMs: 120_000,
   /**
    * Total rate at which one peer pulls blocks for repair and rebalancing. It leaves most of a disk and of a 1 Gbit/s
-   * link to users. Blocks with a single live replica are not throttled. @default 33_554_432
+   * link to users. Blocks with a single live replica are not throttled.
    */
-  copyBytesPerSecond: number
-  /** Concurrent on-demand checks and repairs of replicas, local and remote; more are left to the scrub. @default 4 */
-  mendsMax: number
-  /** Timeout for reporting a lost replica to the log; the next audit retries. @default 10_000 */
-  reportTimeoutMs: number
-  /** Delay before deleting an excess replica, or an unreferenced block found at start-up. @default 600_000 */
-  orphanGraceMs: number
-  /** Delay before deleting a block of a removed file or abandoned write, for reads in progress. @default 15_000 */
-  removedGraceMs: number
-  /** How often the disk is compared with the namespace. With the value above, removed files free the disk within a minute. @default 15_000 */
-  orphanSweepMs: number
-  /** Interval for comparing this peer's blocks in the log with those on its disk. @default 60_000 */
-  auditMs: number
-  /** Interval at which each block is read and verified. @default 604_800_000 (7 days) */
-  scrubPeriodMs: number
-  /** Bytes per second that the scrub reads at most: a terabyte in a day and a half. @default 8_388_608 */
-  scrubBytesPerSecond: number
-  /** The longest that each read of the scrub yields to other I/O: 1 to 4 MiB/s under constant load. @default 250 */
-  scrubYieldMs: number
-}
-
-export const FILE_DEFAULTS: FileOptions = {
-  partitionBytes: 32 * 2 ** 20,
-  leaseMs: 60_000,
-  resumableLeaseMs: 86_400_000,
-  recordMs: 1_000,
-  blocksInFlight: 2,
-  blocksPerEntry: 64,
-  replicaQueueBytes: 2 ** 20,
-  replayBytes: 4 * 2 ** 20,
-  replicaStallMs: 5_000,
-  lateReplicaMs: 2_000,
-  ackTimeoutMs: 30_000,
-  pauseMs: 10_000,
-  uploadIdleMs: 3_600_000,
-  pausedUploadsMax: 32,
-  blockWriteTimeoutMs: 3_600_000,
-  readHeadTimeoutMs: 3_000,
-  readIdleMs: 5_000,
-  hedgeFloorMs: 50,
-  hedgeShareMax: 0.05,
-  readRounds: 3,
-  readRetryMs: 200,
-  prefetchBytes: 2 ** 20,
-  copyTimeoutMs: 120_000,
   copyBytesPerSecond: 32 * 2 ** 20,
+  /** Concurrent on-demand checks and repairs of replicas, local and remote; more are left to the scrub. */
   mendsMax: 4,
+  /** Timeout for reporting a lost replica to the log; the next audit retries. */
   reportTimeoutMs: 10_000,
+  /** Delay before deleting an excess replica, or an unreferenced block found at start-up. */
   orphanGraceMs: 600_000,
+  /** Delay before deleting a block of a removed file or abandoned write, for reads in progress. */
   removedGraceMs: 15_000,
+  /** How often the disk is compared with the namespace. With the value above, removed files free the disk within a minute. */
   orphanSweepMs: 15_000,
+  /** Interval for comparing this peer's blocks in the log with those on its disk. */
   auditMs: 60_000,
+  /** Interval at which each block is read and verified. */
   scrubPeriodMs: 604_800_000,
+  /** Bytes per second that the scrub reads at most: a terabyte in a day and a half. */
   scrubBytesPerSecond: 8 * 2 ** 20,
+  /** The longest that each read of the scrub yields to other I/O: 1 to 4 MiB/s under constant load. */
   scrubYieldMs: 250,
 }
+export type FileOptions = typeof FILE_DEFAULTS

@@ -14,77 +14,54 @@ export interface BodyBudgetLimits {
 }
 
 /** Limits of one frame channel. */
-export interface ChannelLimits {
-  /** Head of one request, reply or one-way message; larger things are bodies. TOO_LARGE where it is sent. @default 1 MiB */
-  headBytesMax: number
-  /** An in-memory body up to this size is inlined in its head's frame, which saves a round trip. @default 64 KiB */
-  inlineBodyBytesMax: number
-  /** Payload of one DATA frame: small enough that control frames get in between. @default 256 KiB */
-  dataBytesMax: number
-  /** Requests in flight in each direction; more are refused with BUSY. @default 1024 */
-  requestsMax: number
-  /** One-way messages being handled, and waiting to be written; more are dropped. @default 1024 */
-  notesMax: number
-  /** Bytes queued for a remote that does not read. Above this the channel is aborted. @default 16 MiB */
-  outboundBytesMax: number
-  /** The timeout for the remote's hello. @default 5000 */
-  helloTimeoutMs: number
-  /** The ping timeout when the remote is reported dead, or a second process claims its identity. @default 1000 */
-  livenessTimeoutMs: number
-  /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. @default 60_000 */
-  bodyIdleTimeoutMs: number
-  /** The interval of progress reports, which restart the other end's timeouts. @default 250 */
-  progressIntervalMs: number
-  /** How often a silent remote is pinged while requests are in flight. @default 1000 */
-  pingIntervalMs: number
+export const CHANNEL_LIMITS = {
+  /** Head of one request, reply or one-way message; larger things are bodies. TOO_LARGE where it is sent. */
+  headBytesMax: MIB,
+  /** An in-memory body up to this size is inlined in its head's frame, which saves a round trip. */
+  inlineBodyBytesMax: 64 * KIB,
+  /** Payload of one DATA frame: small enough that control frames get in between. */
+  dataBytesMax: 256 * KIB,
+  /** Requests in flight in each direction; more are refused with BUSY. */
+  requestsMax: 1024,
+  /** One-way messages being handled, and waiting to be written; more are dropped. */
+  notesMax: 1024,
+  /** Bytes queued for a remote that does not read. Above this the channel is aborted. */
+  outboundBytesMax: 16 * MIB,
+  /** The timeout for the remote's hello. */
+  helloTimeoutMs: 5_000,
+  /** The ping timeout when the remote is reported dead, or a second process claims its identity. */
+  livenessTimeoutMs: 1_000,
+  /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. */
+  bodyIdleTimeoutMs: 60_000,
+  /** The interval of progress reports, which restart the other end's timeouts. */
+  progressIntervalMs: 250,
+  /** How often a silent remote is pinged while requests are in flight. */
+  pingIntervalMs: 1_000,
   /**
    * Silence after which a remote with requests in flight is considered dead. Below 3 s a loaded mesh falls apart
-   * (measured). @default 5000
+   * (measured).
    */
-  idleLimitMs: number
-  /** Silence after which a new connection to a peer is dialled beside the old one. @default 3000 */
-  suspectMs: number
-  /** The silence limit for a peer with no request in flight. It may only be starved of CPU. @default 30_000 */
-  peerRestLimitMs: number
-  /** The same for a client, whose program may compute or wait in a debugger. @default 120_000 */
-  clientRestLimitMs: number
-  /** Silence after which an idle connection is pinged. @default 30_000 */
-  keepAliveMs: number
-  /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
-  bulkAfterBytes: number
-  /** The same for a client, whose bulk connection serves only to move the peer's TLS to a thread. @default 16 MiB */
-  clientBulkAfterBytes: number
-  /** A bulk connection that could not be opened is tried again after this. @default 10_000 */
-  bulkRetryMs: number
-  /** A bulk connection that has carried nothing for this long, or at most twice as long, is closed. @default 60_000 */
-  bulkIdleMs: number
-  /** Silence after which a bulk connection counts as gone. On a full link TCP may hold one back for seconds. @default 15_000 */
-  bulkSilenceLimitMs: number
-}
-
-export const CHANNEL_LIMITS: ChannelLimits = {
-  headBytesMax: MIB,
-  inlineBodyBytesMax: 64 * KIB,
-  dataBytesMax: 256 * KIB,
-  requestsMax: 1024,
-  notesMax: 1024,
-  outboundBytesMax: 16 * MIB,
-  helloTimeoutMs: 5_000,
-  livenessTimeoutMs: 1_000,
-  bodyIdleTimeoutMs: 60_000,
-  progressIntervalMs: 250,
-  pingIntervalMs: 1_000,
   idleLimitMs: 5_000,
+  /** Silence after which a new connection to a peer is dialled beside the old one. */
   suspectMs: 3_000,
+  /** The silence limit for a peer with no request in flight. It may only be starved of CPU. */
   peerRestLimitMs: 30_000,
+  /** The same for a client, whose program may compute or wait in a debugger. */
   clientRestLimitMs: 120_000,
+  /** Silence after which an idle connection is pinged. */
   keepAliveMs: 30_000,
+  /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. */
   bulkAfterBytes: 512 * KIB,
+  /** The same for a client, whose bulk connection serves only to move the peer's TLS to a thread. */
   clientBulkAfterBytes: 16 * MIB,
+  /** A bulk connection that could not be opened is tried again after this. */
   bulkRetryMs: 10_000,
+  /** A bulk connection that has carried nothing for this long, or at most twice as long, is closed. */
   bulkIdleMs: 60_000,
+  /** Silence after which a bulk connection counts as gone. On a full link TCP may hold one back for seconds. */
   bulkSilenceLimitMs: 15_000,
 }
+export type ChannelLimits = typeof CHANNEL_LIMITS
 
 /** The full window of a body: enough to saturate one TLS stream (measured: 1 MiB is a third slower without TLS). */
 export const BODY_WINDOW_BYTES = 2 * MIB
@@ -143,62 +120,43 @@ export const HANDSHAKES = {
   failureExpiryMs: 30_000,
 } as const
 
-export interface TransportLimits {
-  /** One dial with TLS and admission (measured: p95 33 ms). @default 5000 */
-  dialTimeoutMs: number
-  /** The dial of a bulk connection, which runs in the background on a saturated link. @default 10_000 */
-  bulkDialTimeoutMs: number
-  /** The delay before the next address of a peer is dialled in parallel (RFC 8305). @default 250 */
-  nextAddressMs: number
-  /** How often missing neighbours are redialled at first. It grows to five times this. @default 1000 */
-  redialIntervalMs: number
-  /** The delay before a relay is sought in parallel with a direct dial. @default 2000 */
-  relayAfterMs: number
-  /** How long a member may take to say whether it reaches a peer. @default 3000 */
-  relayAskMs: number
-  /** The search for a relay, and the dial through it. @default 15_000 */
-  relayDialTimeoutMs: number
-  /** The pause after a failed search doubles up to this. @default 8000 */
-  relayPauseMaxMs: number
-  /** How often a relayed pair tries a direct connection. @default 10_000 */
-  directRetryMs: number
-  /** A mesh of up to this many peers stays fully connected. In a larger one, a peer keeps six neighbours. @default 10 */
-  fullMeshMax: number
-  /** The same without relays, where a peer that cannot be dialled is reached only over its own connections. @default 50 */
-  fullMeshWithoutRelaysMax: number
-  /** A connection is idle after this long without a request or one-way message. @default 120_000 */
-  idleAfterMs: number
-  /** Idle connections that stay, besides those of neighbours, voters, gossip and relays. More are closed. @default 4 */
-  idleConnectionsMax: number
-  /** One-way messages that wait for a dial, per target; the oldest are dropped. @default 64 */
-  notesWaitingMax: number
-  /** Attached clients; more are refused with BUSY, so that they cannot keep other peers out. @default 1000 */
-  clientsMax: number
-  /** Addresses remembered per peer; the oldest are dropped. @default 16 */
-  addressesPerPeerMax: number
-  /** The largest gossip message, sent or received. @default 64 KiB */
-  gossipBytesMax: number
-}
-
-export const TRANSPORT_LIMITS: TransportLimits = {
+export const TRANSPORT_LIMITS = {
+  /** One dial with TLS and admission (measured: p95 33 ms). */
   dialTimeoutMs: 5_000,
+  /** The dial of a bulk connection, which runs in the background on a saturated link. */
   bulkDialTimeoutMs: 10_000,
+  /** The delay before the next address of a peer is dialled in parallel (RFC 8305). */
   nextAddressMs: 250,
+  /** How often missing neighbours are redialled at first. It grows to five times this. */
   redialIntervalMs: 1_000,
+  /** The delay before a relay is sought in parallel with a direct dial. */
   relayAfterMs: 2_000,
+  /** How long a member may take to say whether it reaches a peer. */
   relayAskMs: 3_000,
+  /** The search for a relay, and the dial through it. */
   relayDialTimeoutMs: 15_000,
+  /** The pause after a failed search doubles up to this. */
   relayPauseMaxMs: 8_000,
+  /** How often a relayed pair tries a direct connection. */
   directRetryMs: 10_000,
+  /** A mesh of up to this many peers stays fully connected. In a larger one, a peer keeps six neighbours. */
   fullMeshMax: 10,
+  /** The same without relays, where a peer that cannot be dialled is reached only over its own connections. */
   fullMeshWithoutRelaysMax: 50,
+  /** A connection is idle after this long without a request or one-way message. */
   idleAfterMs: 120_000,
+  /** Idle connections that stay, besides those of neighbours, voters, gossip and relays. More are closed. */
   idleConnectionsMax: 4,
+  /** One-way messages that wait for a dial, per target; the oldest are dropped. */
   notesWaitingMax: 64,
+  /** Attached clients; more are refused with BUSY, so that they cannot keep other peers out. */
   clientsMax: 1_000,
+  /** Addresses remembered per peer; the oldest are dropped. */
   addressesPerPeerMax: 16,
+  /** The largest gossip message, sent or received. */
   gossipBytesMax: 64 * KIB,
 }
+export type TransportLimits = typeof TRANSPORT_LIMITS
 
 /** Gossipsub's heartbeat repairs its mesh, and advertises recent messages to the peers outside it. */
 export const GOSSIP_HEARTBEAT = {
