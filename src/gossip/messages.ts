@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { message } from '../base/index.ts'
-import type { MeshId, PeerId } from '../base/index.ts'
+import { message, type MeshId, type PeerId } from '../base/index.ts'
 import { resourcesSchema } from '../base/resources-schema.ts'
 
 /** Wire messages of membership and Raft. The limits bound what a remote can make a peer store or compute. */

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { asMeshId, orUndefined, pack, ShoalError, unpack } from '../base/index.ts'
-import type { MeshId } from '../base/index.ts'
+import { asMeshId, orUndefined, pack, ShoalError, unpack, type MeshId } from '../base/index.ts'
 
 /** The protocol of a frame channel. Its version changes with the frame format. */
 export const FRAME_PROTOCOL = '/shoal/frame/1'

@@ -1,12 +1,11 @@
 import { open, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
-import { colors as screenColors } from '../terminal/terminal.ts'
+import { colors as screenColors, print } from '../terminal/terminal.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { sleep } from '../../base/time/deadline.ts'
 import { MESH_DIRECTORY, MeshDirectory } from '../../node/control.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
-import { print } from '../terminal/terminal.ts'
 import { fieldsOf, readableLine } from './log-line.ts'
 
 export interface LogsOptions {

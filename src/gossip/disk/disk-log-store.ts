@@ -1,13 +1,10 @@
-import type { FileHandle } from 'node:fs/promises'
-import { mkdir, open, readdir, readFile, stat, unlink } from 'node:fs/promises'
+import { mkdir, open, readdir, readFile, stat, unlink, type FileHandle } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'
-import { hasCode, pack, ShoalError, unpack } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { hasCode, pack, ShoalError, unpack, type PeerId } from '../../base/index.ts'
 import type { DiskSpaceOptions } from '../config.ts'
-import { DiskSpace } from './disk-space.ts'
-import type { OpenFile, SpaceState } from './disk-space.ts'
+import { DiskSpace, type OpenFile, type SpaceState } from './disk-space.ts'
 import { commitFile, prepareFile, replaceFile, syncDirectory, TEMPORARY_SUFFIX } from './durable-file.ts'
 import {
   finishSettingAside,

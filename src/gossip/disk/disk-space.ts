@@ -2,8 +2,7 @@ import { randomFillSync } from 'node:crypto'
 import { open, rm, stat, statfs, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { statfsBlockBytes, freeBytesOf, raceAbort, ShoalError, sleep } from '../../base/index.ts'
-import { diskSpaceDefaults } from '../config.ts'
-import type { DiskSpaceOptions } from '../config.ts'
+import { diskSpaceDefaults, type DiskSpaceOptions } from '../config.ts'
 
 /**
  * - ok: there is enough free space, and the reserve is intact.

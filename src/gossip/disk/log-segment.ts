@@ -1,5 +1,4 @@
-import type { FileHandle } from 'node:fs/promises'
-import { open, readFile, unlink } from 'node:fs/promises'
+import { open, readFile, unlink, type FileHandle } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'

@@ -1,5 +1,4 @@
-import { raceAbort, ShoalError, withDeadline } from '../../base/index.ts'
-import type { AbortOptions, PeerId } from '../../base/index.ts'
+import { raceAbort, ShoalError, withDeadline, type AbortOptions, type PeerId } from '../../base/index.ts'
 import type { ReplicatedLogOptions } from '../config.ts'
 import type { Proposal, ProposalRefusal } from '../raft/raft-types.ts'
 

@@ -1,5 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { ShoalError, type PeerId } from '../../base/index.ts'
 import type { LogStore } from '../disk/log-store.ts'
 import type { PersistEffect, RaftEffect } from '../raft/raft-types.ts'
 

@@ -1,5 +1,4 @@
-import { pack, unpack } from '../../base/index.ts'
-import type { Logger, MeshId, PeerId, Transport } from '../../base/index.ts'
+import { pack, unpack, type Logger, type MeshId, type PeerId, type Transport } from '../../base/index.ts'
 import { LEADER_TOPIC, publishedRaftEnvelope, raftMessageType, VOTE_TOPIC } from '../messages.ts'
 import type { DirectRaftMessage } from '../messages.ts'
 import type { RaftMessage } from '../raft/raft-types.ts'

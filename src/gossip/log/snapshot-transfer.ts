@@ -2,8 +2,7 @@ import { ShoalError, withProgress } from '../../base/index.ts'
 import type { Incoming, MeshId, PeerId, Transport } from '../../base/index.ts'
 import type { ReplicatedLogOptions } from '../config.ts'
 import type { LogStore } from '../disk/log-store.ts'
-import { raftSnapshotType } from '../messages.ts'
-import type { RaftSnapshotHead } from '../messages.ts'
+import { raftSnapshotType, type RaftSnapshotHead } from '../messages.ts'
 import type { Snapshot } from '../raft/raft-types.ts'
 
 export interface SnapshotTransferPort {

@@ -1,5 +1,4 @@
-import { pick, shuffled } from '../../base/index.ts'
-import type { PeerId, Random } from '../../base/index.ts'
+import { pick, shuffled, type PeerId, type Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 import type { MemberEntry, MemberTable } from './member-table.ts'
 import type { MembershipMessage } from '../messages.ts'

@@ -1,5 +1,4 @@
-import { invariant } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../base/index.ts'
 import { estimatedBytes, PiggybackQueue } from './piggyback-queue.ts'
 import { compareVersions } from './member-table.ts'
 import type { MemberUpdate } from '../messages.ts'

@@ -1,5 +1,4 @@
-import { below, shuffled } from '../../base/index.ts'
-import type { PeerId, Random } from '../../base/index.ts'
+import { below, shuffled, type PeerId, type Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 
 export interface Probe {

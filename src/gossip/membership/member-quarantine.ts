@@ -1,5 +1,4 @@
-import { invariant } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../base/index.ts'
 
 /** A subset of `MembershipOptions`. */
 export interface QuarantineOptions {

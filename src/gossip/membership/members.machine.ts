@@ -1,7 +1,6 @@
 import { invariant, ShoalError, toWire } from '../../base/index.ts'
 import type { ApplyContext, PeerId, SubMachine, WireError } from '../../base/index.ts'
-import { membersSnapshot, WEIGHT_DEFAULT } from '../messages.ts'
-import type { MemberCommand, MemberRecord } from '../messages.ts'
+import { membersSnapshot, WEIGHT_DEFAULT, type MemberCommand, type MemberRecord } from '../messages.ts'
 
 export type MemberResult =
   /** `changed` is false if the command was a no-op; `member` is absent once it is removed. */

@@ -11,10 +11,8 @@ import {
   unpack,
 } from '../../base/index.ts'
 import type { Clock, Logger, PeerId, Random, Transport } from '../../base/index.ts'
-import { membershipDefaults } from '../config.ts'
-import type { MembershipOptions } from '../config.ts'
-import { INTRODUCED } from './member-table.ts'
-import type { Member } from './member-table.ts'
+import { membershipDefaults, type MembershipOptions } from '../config.ts'
+import { INTRODUCED, type Member } from './member-table.ts'
 import { Membership } from './membership.machine.ts'
 import type { MemberChange, MembershipEffect, MembershipEvent } from './membership-types.ts'
 import {

@@ -1,5 +1,4 @@
-import { invariant, shuffled } from '../../base/index.ts'
-import type { PeerId, Random } from '../../base/index.ts'
+import { invariant, shuffled, type PeerId, type Random } from '../../base/index.ts'
 import type { MembershipOptions } from '../config.ts'
 import { FailureDetector } from './failure-detector.ts'
 import { MemberLifecycle, type Via } from './member-lifecycle.ts'

@@ -1,5 +1,4 @@
-import { invariant, NEIGHBOUR_RINGS, ringKeyOf } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { invariant, NEIGHBOUR_RINGS, ringKeyOf, type PeerId } from '../../base/index.ts'
 import type { MemberTable } from './member-table.ts'
 
 /** Up to this many members, all are neighbours of each other. */

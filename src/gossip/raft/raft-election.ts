@@ -1,5 +1,4 @@
-import type { PeerId, Random } from '../../base/index.ts'
-import { invariant } from '../../base/index.ts'
+import { invariant, type PeerId, type Random } from '../../base/index.ts'
 import { realTimeOf, type RaftContext } from './raft-context.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRole } from './raft-types.ts'

@@ -1,5 +1,4 @@
-import type { PeerId } from '../../base/index.ts'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, type PeerId } from '../../base/index.ts'
 import type { RaftApplied } from './raft-applied.ts'
 import type { RaftContext } from './raft-context.ts'
 import type { RaftElection } from './raft-election.ts'

@@ -1,5 +1,4 @@
-import type { PeerId } from '../../base/index.ts'
-import { invariant } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../base/index.ts'
 import type { RaftEntry, RaftState, SnapshotMeta } from './raft-types.ts'
 
 /** Estimated overhead of an entry, in memory and on the wire. */

@@ -1,5 +1,4 @@
-import type { PeerId, Random } from '../../base/index.ts'
-import { invariant } from '../../base/index.ts'
+import { invariant, type PeerId, type Random } from '../../base/index.ts'
 import type { RaftOptions } from '../config.ts'
 import { LogTime } from './log-time.ts'
 import type { RaftContext } from './raft-context.ts'

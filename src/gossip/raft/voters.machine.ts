@@ -1,5 +1,4 @@
-import type { PeerId } from '../../base/index.ts'
-import { invariant } from '../../base/index.ts'
+import { invariant, type PeerId } from '../../base/index.ts'
 import type { VotersOptions } from '../config.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { PeerProgress } from './raft-types.ts'

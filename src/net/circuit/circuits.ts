@@ -1,10 +1,8 @@
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import type { CircuitRelayServerComponents, CircuitRelayTransportComponents } from '@libp2p/circuit-relay-v2'
-import { start, stop } from '@libp2p/interface'
-import type { Connection, Listener, Transport, Upgrader } from '@libp2p/interface'
+import { start, stop, type Connection, type Listener, type Transport, type Upgrader } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { asPeerId } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { asPeerId, type PeerId } from '../../base/index.ts'
 
 export type CircuitComponents = CircuitRelayServerComponents & CircuitRelayTransportComponents
 

@@ -13,8 +13,7 @@ import type { Logger, PeerId, Transport } from '../../base/index.ts'
 import type { CircuitComponents, Circuits } from './circuits.ts'
 import type { TransportLimits } from '../config.ts'
 import { askRelay, expectCircuit } from './messages.ts'
-import { rankRelays } from './relay-choice.ts'
-import type { RelayOffer } from './relay-choice.ts'
+import { rankRelays, type RelayOffer } from './relay-choice.ts'
 
 export interface RelayFinderInit {
   transport: Pick<Transport, 'self' | 'call' | 'handle' | 'linkTo' | 'isUnreachable'>

@@ -1,8 +1,6 @@
 import { networkInterfaces } from 'node:os'
-import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
-import type { Multiaddr } from '@multiformats/multiaddr'
-import { getOrInsert, ShoalError } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { CODE_P2P, multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { getOrInsert, ShoalError, type PeerId } from '../../base/index.ts'
 import { asMultiaddr, isLoopback } from '../address-text.ts'
 import { textOf } from '../security/secret-file.ts'
 

@@ -7,8 +7,7 @@ import type {
   SecuredConnection,
 } from '@libp2p/interface'
 import { byteStream } from '@libp2p/utils'
-import { shortPeer, withDeadline } from '../../base/index.ts'
-import type { Logger } from '../../base/index.ts'
+import { shortPeer, withDeadline, type Logger } from '../../base/index.ts'
 import {
   ADMISSION_TIMEOUT_MS,
   checkListener,

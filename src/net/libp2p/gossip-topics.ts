@@ -1,7 +1,6 @@
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import type { Connection } from '@libp2p/interface'
-import { asPeerId } from '../../base/index.ts'
-import type { Logger, PeerId } from '../../base/index.ts'
+import { asPeerId, type Logger, type PeerId } from '../../base/index.ts'
 import { GOSSIP_HEARTBEAT } from '../config.ts'
 import type { Host } from './libp2p-host.ts'
 import { tooLarge } from '../rpc/rpc-errors.ts'

@@ -1,6 +1,5 @@
 import type { Connection } from '@libp2p/interface'
-import { sleep, slowdown } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { sleep, slowdown, type PeerId } from '../../base/index.ts'
 import type { TransportLimits } from '../config.ts'
 import { ECHO } from '../rpc/call-timer.ts'
 import type { RawAnswer } from '../rpc/dispatcher.ts'

@@ -1,8 +1,7 @@
 import { createPrivateKey, createPublicKey, randomBytes, type KeyObject } from 'node:crypto'
 import { join } from 'node:path'
 import { base58btc } from 'multiformats/bases/base58'
-import { asPeerId } from '../../base/index.ts'
-import type { PeerId } from '../../base/index.ts'
+import { asPeerId, type PeerId } from '../../base/index.ts'
 import { createSecretFile, readSecretFile, SECRET_BYTES } from './secret-file.ts'
 
 export const IDENTITY_FILE = 'identity.key'

@@ -15,8 +15,7 @@ import {
   type Logger,
   type MeshId,
 } from '../../base/index.ts'
-import type { DhtCommand, ResultOf } from '../../dht/index.ts'
-import { isSlotCommand } from '../../dht/index.ts'
+import { isSlotCommand, type DhtCommand, type ResultOf } from '../../dht/index.ts'
 import {
   DiskLogStore,
   type DiskSpaceOptions,

@@ -1,5 +1,4 @@
-import { invariant } from '../../../base/index.ts'
-import type { BodyClass } from '../../../base/index.ts'
+import { invariant, type BodyClass } from '../../../base/index.ts'
 import { BODY_BUDGETS, BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../../config.ts'
 import type { BodyBudgetLimits } from '../../config.ts'
 

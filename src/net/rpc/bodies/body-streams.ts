@@ -1,11 +1,9 @@
-import { bodyOf, WholeBody } from '../../../base/index.ts'
-import type { BodyClass } from '../../../base/index.ts'
+import { bodyOf, WholeBody, type BodyClass } from '../../../base/index.ts'
 import type { BodyBudget } from './body-budget.ts'
 import type { ChannelLimits } from '../../config.ts'
 import type { FrameWriter } from '../frame-writer.ts'
 import { IncomingBodies, type IncomingBody, type IncomingBodyOptions } from './incoming-bodies.ts'
-import { OutboundBody } from './outbound-body.ts'
-import type { BodyCarrier } from './outbound-body.ts'
+import { OutboundBody, type BodyCarrier } from './outbound-body.ts'
 
 export type BodyBudgets = Record<BodyClass, BodyBudget>
 
