@@ -41,3 +41,8 @@ export function byName(a: string, b: string): number {
 function two(value: number): string {
   return String(value).padStart(2, '0')
 }
+
+/** A count with its noun, whose plural takes an s. */
+export function counted(count: number, thing: string): string {
+  return `${count} ${thing}${count === 1 ? '' : 's'}`
+}

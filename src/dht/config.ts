@@ -52,7 +52,7 @@ export const NAMESPACE_DEFAULTS = {
   /** Blocks in one `add-blocks` or `report-holders`; keeps a log entry under 64 KiB. */
   blocksPerCommandMax: 128,
   /** Partitions of one file. */
-  blocksPerFileMax: 1_048_576,
+  blocksPerFileMax: 1_048_576, // 32 TiB at 32 MiB each
   /** Files and directories; more are refused with BUSY. Every peer holds the namespace in memory. */
   entriesMax: 10_000_000,
   /** Files that one `commit-output` makes visible; 34 bytes each in the log entry. */
@@ -125,7 +125,7 @@ export function copyDeadlineMs(sizeBytes: number): number {
 
 export const BLOCK_STORE_DEFAULTS = {
   /** Largest block accepted. */
-  blockBytesMax: 2 ** 31,
+  blockBytesMax: 2 ** 31, // twice the splitter's hard limit
   /** Free space that blocks never use, so that the metadata log can still be written. */
   diskReserveBytes: 256 * 2 ** 20,
 }
@@ -161,10 +161,7 @@ export const FILE_DEFAULTS = {
   ackTimeoutMs: 30_000,
   /** A source that is silent for this long has paused: its pipeline is closed. Well below the idle limit of a body. */
   pauseMs: 10_000,
-  /**
-   * Longest pause of an upload before TIMEOUT. A dead client is detected much sooner, by its connection. @default
-   * 3_600_000
-   */
+  /** Longest pause of an upload before TIMEOUT. A dead client is detected much sooner, by its connection. */
   uploadIdleMs: 3_600_000,
   /** Uploads of clients that may pause at one peer for longer than the idle limit of a body; another fails with BUSY. Half the `ingress` budget. */
   pausedUploadsMax: 32,
@@ -174,10 +171,7 @@ export const FILE_DEFAULTS = {
   readHeadTimeoutMs: 3_000,
   /** Idle timeout within a read, after which it resumes at the next holder. */
   readIdleMs: 5_000,
-  /**
-   * Minimum delay of a hedged read, which otherwise starts at the p95 latency, and never while bytes arrive. @default
-   * 50
-   */
+  /** Minimum delay of a hedged read, which otherwise starts at the p95 latency, and never while bytes arrive. */
   hedgeFloorMs: 50,
   /** The largest fraction of reads that are hedged. */
   hedgeShareMax: 0.05,
@@ -207,7 +201,7 @@ export const FILE_DEFAULTS = {
   /** Interval for comparing this peer's blocks in the log with those on its disk. */
   auditMs: 60_000,
   /** Interval at which each block is read and verified. */
-  scrubPeriodMs: 604_800_000,
+  scrubPeriodMs: 604_800_000, // 7 days
   /** Bytes per second that the scrub reads at most: a terabyte in a day and a half. */
   scrubBytesPerSecond: 8 * 2 ** 20,
   /** The longest that each read of the scrub yields to other I/O: 1 to 4 MiB/s under constant load. */

@@ -2,10 +2,10 @@ import { mkdir, open, readdir, readFile, stat, unlink, type FileHandle } from 'n
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'
-import { hasCode, pack, ShoalError, unpack, type PeerId } from '../../base/index.ts'
+import { hasCode, pack, ShoalError, syncDirectory, unpack, type PeerId } from '../../base/index.ts'
 import type { DiskSpaceOptions } from '../config.ts'
 import { DiskSpace, type OpenFile, type SpaceState } from './disk-space.ts'
-import { commitFile, prepareFile, replaceFile, syncDirectory, TEMPORARY_SUFFIX } from './durable-file.ts'
+import { commitFile, prepareFile, replaceFile, TEMPORARY_SUFFIX } from './durable-file.ts'
 import {
   finishSettingAside,
   readLife,

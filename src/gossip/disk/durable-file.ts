@@ -2,6 +2,7 @@ import { open, rename, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
+import { syncDirectory } from '../../base/process/sync-directory.ts'
 
 /** Bytes checksummed per turn of the event loop: about 1 ms of work. */
 const SLICE_BYTES = 1024 * 1024
@@ -52,10 +53,4 @@ export async function prepareFile(
 export async function commitFile(file: string): Promise<void> {
   await rename(file + TEMPORARY_SUFFIX, file)
   await syncDirectory(path.dirname(file))
-}
-
-/** Makes creations, renames and deletions in it durable. */
-export async function syncDirectory(directory: string): Promise<void> {
-  await using handle = await open(directory, 'r')
-  await handle.sync()
 }

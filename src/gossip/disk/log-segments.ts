@@ -1,6 +1,5 @@
-import { invariant } from '../../base/index.ts'
+import { invariant, syncDirectory } from '../../base/index.ts'
 import type { DiskSpace, OpenFile } from './disk-space.ts'
-import { syncDirectory } from './durable-file.ts'
 import { corrupt, encodeEntry, LogSegment, segmentFirstIndex } from './log-segment.ts'
 import type { RaftEntry } from '../raft/raft-types.ts'
 

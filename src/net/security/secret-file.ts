@@ -13,7 +13,7 @@ import {
   writeFile,
 } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, syncDirectory } from '../../base/index.ts'
 
 /** Bytes of a key or seed; the file holds them in hexadecimal. */
 export const SECRET_BYTES = 32
@@ -112,16 +112,6 @@ async function isThere(path: string): Promise<boolean> {
     () => true,
     () => false,
   )
-}
-
-/** Makes the names in a directory durable. */
-export async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
 }
 
 export function isErrno(error: unknown, code: string): boolean {

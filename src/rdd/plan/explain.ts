@@ -1,3 +1,4 @@
+import { counted } from '../../base/units.ts'
 import { resourcesText } from '../../base/resources.ts'
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -283,10 +284,6 @@ function named(partitioner: PartitionerSpec): string {
 
 function ids(nodes: readonly NodeId[]): string {
   return nodes.map(node => `#${node}`).join(', ')
-}
-
-function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`
 }
 
 /**

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { counted } from '../../base/units.ts'
 import { ShoalError, invariant } from '../../base/errors.ts'
 import { EXAMPLES_MAX, type DropReport } from './drop-report.ts'
 
@@ -180,8 +181,4 @@ function shown({ path, line, reason, text }: MalformedRecord): string {
     char => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`,
   )
   return `  ${path}, line ${line}: ${printable}`
-}
-
-function counted(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`
 }

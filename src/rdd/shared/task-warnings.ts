@@ -1,3 +1,5 @@
+import { counted } from '../../base/units.ts'
+
 /** The accumulator id under which a task reports lines that it could not decode. */
 export const ENCODING_WARNINGS_ID = 'notices'
 
@@ -66,9 +68,9 @@ export class TaskWarnings {
 
 export function describeUndecodable(counts: UndecodableLines): string {
   const files = Object.entries(counts).sort(([, a], [, b]) => b - a)
-  const named = files.slice(0, FILES_NAMED).map(([path, lines]) => `${path} (${count(lines, 'line')})`)
+  const named = files.slice(0, FILES_NAMED).map(([path, lines]) => `${path} (${counted(lines, 'line')})`)
   const others = files.length - named.length
-  const where = others === 0 ? named.join(', ') : `${named.join(', ')} and ${count(others, 'other file')}`
+  const where = others === 0 ? named.join(', ') : `${named.join(', ')} and ${counted(others, 'other file')}`
   return (
     `not all text is UTF-8, and "\ufffd" stands where it is not: ${where}. Name the encoding, such as { encoding: 'windows-1252' }, ` +
     `or have such lines refused with { strict: true }`
@@ -80,8 +82,4 @@ export function describeUndeclared(name: string): string {
     `instances of ${name || 'a class'} lose their class, with its methods and getters, where rows are stored or sent: ` +
     `declare it with mesh.registerClass(), or map them to plain objects`
   )
-}
-
-function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`
 }

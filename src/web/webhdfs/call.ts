@@ -1,4 +1,4 @@
-import { hasCode, type ErrorCode } from '../../base/index.ts'
+import { ignoring, type ErrorCode } from '../../base/index.ts'
 import { invalidPath, normalisePath } from '../../dht/client.ts'
 import { refuseInternalPath } from '../../node/files/internal-paths.ts'
 import type { Mesh } from '../../node/index.ts'
@@ -42,10 +42,5 @@ export async function unless<Result>(
   codes: readonly ErrorCode[],
   work: Promise<Result>,
 ): Promise<Result | undefined> {
-  try {
-    return await work
-  } catch (error) {
-    if (codes.some(code => hasCode(error, code))) return undefined
-    throw error
-  }
+  return await work.catch(ignoring(...codes))
 }
