@@ -1,4 +1,4 @@
-import { invalidOption, ShoalError } from '../../base/errors.ts'
+import { invalidOption, type ShoalError } from '../../base/errors.ts'
 import { PEER } from '../../node/config.ts'
 import { defaultWorkers, type Machine } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, normalize, parse, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
-import { invalidOption, ShoalError } from '../../base/index.ts'
+import { invalidOption, type ShoalError } from '../../base/index.ts'
 import { localFailure } from '../files/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
