@@ -44,7 +44,12 @@ describe('declared classes', () => {
     const stored = Buffer.from(encodeRows([new Vector(1)]))
     stored.write('Vector#0123456789abcdef', stored.indexOf(id))
     expect(decodeRows(new Uint8Array(stored))[0]).toBeInstanceOf(Vector)
-    registry.add(class Vector {}, {})
+    registry.add(
+      class Vector {
+        y = 0
+      },
+      {},
+    )
     expect(decodeRows(new Uint8Array(stored))).toStrictEqual([{ x: 1, next: undefined }])
   })
 
