@@ -64,16 +64,32 @@ const NODE = 'test/unit/{node,net,web/server}/**/*.test.ts'
 
 /** The most expensive unit tests, which `npm test` leaves to `npm run test:full` and `.ci/run`. */
 const SLOW = [
+  'closure/own-modules',
+  'closure/whole-programs',
+  'dht/health/replica-faults',
   'dht/repair/repair-mutants',
+  'dht/transfer/pipeline',
+  'net/circuit-relay',
   'node/executor/pool/workers',
+  'node/invitations/invitations',
+  'node/jobs/queries',
+  'node/runs/run-output',
   'rdd/engine/fast-paths',
+  'rdd/engine/text-sort',
   'rdd/io/remote/s3',
   'sql/api/row-round-trip',
+  'sql/api/row-types',
   'sql/api/stored-results',
   'sql/delta/deltalake-reading',
   'sql/execution/larger-than-memory',
+  'sql/optimizer/subqueries',
+  'sql/planner/plans',
+  'sql/planner/windows',
+  'sql/random-selects',
+  'sql/sources/small-files',
   'sql/sources/values',
   'sql/tpch',
+  'sql/workbooks',
 ].map(name => `test/unit/${name}.test.ts`)
 
 /** The end-to-end files of `npm test`, by base name. `npm run test:full` and `.ci/run` run them all. */
