@@ -10,6 +10,7 @@ import type {
 } from './query-engine.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { freeze } from '../../rdd/lineage/freeze.ts'
+import { beginQuery } from '../../rdd/plan/query-trace.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import type { ActionOptions } from '../../rdd/dataset/run.ts'
 import type { QueryScope, SqlOptions, TableRegistry } from './table-registry.ts'
@@ -97,7 +98,10 @@ export function queryHost<Row extends object>(
       prepare: async () => {
         const held = holdQuery(table)
         const labelled = { ...action, labels: environment.runner.labels(action) }
-        const { nodes } = await freeze(insideOf(table).lineage, { kind: 'collect' }, environment, labelled)
+        const { lineage } = insideOf(table)
+        // Its last step runs in a later query.
+        if (lineage.op === 'deferred') beginQuery(labelled, lineage.sql ?? sql, false)
+        const { nodes } = await freeze(lineage, { kind: 'collect' }, environment, labelled)
         const { isStored } = await held.source.get(labelled)
         const reads = tablesReadBy(environment.files, nodes)
         return { source: new NamedResult(held, false), isDeterministic: !isStored, reads }

@@ -164,3 +164,20 @@ test('a long text is cut, and neither bound values nor the secrets of URLs are s
   expect([query.name.length, query.text.length]).toEqual([200, 16_000])
   expect(JSON.stringify([query, await mesh.jobHistory(query.jobs[0]!.jobId)])).not.toContain('hidden')
 })
+
+test('every query of a MERGE is done, also one that only ran steps to prepare another', async () => {
+  await mesh.execute('create table totals as select 1 as id, 1 as n')
+  const group = 'merge'
+  mesh.setJobGroup(group)
+  const rows = mesh.range(3).map(id => ({ id, n: 2 }))
+  const merge =
+    'merge into totals using added using (id) when matched then update set * when not matched then insert *'
+  await mesh.execute(merge, { tables: { added: rows } })
+  const own = await waitFor('the end of its jobs', async () => {
+    const jobs = (await mesh.jobs()).filter(({ query }) => query?.group === group)
+    return jobs.at(-1)?.name === 'write to a table' && jobs.every(({ status }) => status === 'done') && jobs
+  })
+  expect(new Set(groupJobs(own, Infinity).map(({ status, name }) => `${status} ${name}`))).toEqual(
+    new Set([`done ${merge}`]),
+  )
+})
