@@ -39,6 +39,12 @@ export class AccessControl {
     return this.#verify(tokenIn(request, url)) ?? this.#verify(this.#cookieIn(request))
   }
 
+  /** Whether the request may not see internal paths. `--http-open read` opens all files, including those. */
+  isRestricted(request: IncomingMessage, url: URL): boolean {
+    const scope = this.grantOf(request, url)?.scope
+    return scope === undefined ? this.#options.open !== 'read' || !isRead(request) : scope !== 'full'
+  }
+
   /** @returns a denial or a login redirect, or undefined if the request is allowed */
   check(request: IncomingMessage, url: URL, route: Route | undefined): Reply | undefined {
     const { host = '' } = request.headers

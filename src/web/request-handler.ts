@@ -130,7 +130,7 @@ export class RequestHandler {
     const body = new RequestBody(request, response, signal)
     try {
       const grant = (): Grant | undefined => this.#access.grantOf(request, url)
-      const isRestricted = grant()?.scope !== 'full'
+      const isRestricted = this.#access.isRestricted(request, url)
       return await route.handle({ request, url, params, grant, isRestricted, signal, body })
     } catch (error) {
       const reply = route.onError?.(error, request) ?? errorReply(error)

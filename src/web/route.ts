@@ -14,7 +14,7 @@ export interface RequestContext {
    * the token expires or the key is rotated, so long-lived responses must recheck it.
    */
   readonly grant: () => Grant | undefined
-  /** True unless the request has the full token. */
+  /** True for a scoped token, which may neither change anything nor see internal paths. */
   readonly isRestricted: boolean
   /** Aborts when the response ends, the client disconnects, or the peer stops. */
   readonly signal: AbortSignal

@@ -11,9 +11,10 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
   return [
     route('mesh', ({ signal }) => meshState(mesh, signal)),
     route('history', ({ signal }) => mesh.history({ signal })),
-    route('placement', ({ url: { searchParams }, signal }) =>
-      placementOf(mesh, searchParams.has('path') ? searchParams.getAll('path') : ['/'], signal),
-    ),
+    route('placement', ({ url: { searchParams }, isRestricted, signal }) => {
+      const paths = searchParams.has('path') ? searchParams.getAll('path') : ['/']
+      return isRestricted ? placementOf(mesh, paths, signal) : mesh.placement(paths, { signal })
+    }),
     route('jobs', ({ signal }) => mesh.jobs({ signal })),
     route('schedules', ({ signal }) => mesh.schedules({ signal })),
     ...fileRoutes(mesh),

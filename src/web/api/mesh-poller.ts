@@ -12,7 +12,7 @@ export async function meshState(mesh: Mesh, signal: AbortSignal): Promise<MeshSt
   return { ...status, peers, connectivity, worries: [...replicaWarnings(peers), ...peerWarnings(report)] }
 }
 
-/** Omits internal files for every reader, because all pages share one poll. */
+/** Omits internal files. The live stream does so for every reader, because all pages share one poll. */
 export async function placementOf(mesh: Mesh, paths: string[], signal: AbortSignal): Promise<Placement> {
   const placement = await mesh.placement(paths, { signal })
   return { ...placement, files: placement.files.filter(({ path }) => !isInternalPath(path)) }

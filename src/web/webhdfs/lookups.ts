@@ -103,7 +103,7 @@ function homeOf({ query }: Call): string {
 export async function checkAccess({ fs, path, query, signal, context }: Call): Promise<Reply> {
   const action = query.matching('fsaction', /^[r-][w-][x-]$/, 'an action such as r-x')
   await fs.stat(path, { signal })
-  if (action?.includes('w') !== true || !context.isRestricted) return {}
+  if (action?.includes('w') !== true || context.grant()?.scope === 'full') return {}
   return remoteException('AccessControlException', `Writing to ${path} needs the full token of the mesh.`)
 }
 
