@@ -166,12 +166,12 @@ test('a long text is cut, and neither bound values nor the secrets of URLs are s
 })
 
 test('every query of a MERGE is done, also one that only ran steps to prepare another', async () => {
-  await mesh.execute('create table totals as select 1 as id, 1 as n')
+  await mesh.execute('create table merged as select 1 as id, 1 as n')
   const group = 'merge'
   mesh.setJobGroup(group)
   const rows = mesh.range(3).map(id => ({ id, n: 2 }))
   const merge =
-    'merge into totals using added using (id) when matched then update set * when not matched then insert *'
+    'merge into merged using added using (id) when matched then update set * when not matched then insert *'
   await mesh.execute(merge, { tables: { added: rows } })
   const own = await waitFor('the end of its jobs', async () => {
     const jobs = (await mesh.jobs()).filter(({ query }) => query?.group === group)
