@@ -359,7 +359,8 @@ function numbersOf(items: readonly Value[]): number[] | undefined {
     if (item.kind !== 'primitive' || typeof item.value !== 'number') return undefined
     numbers.push(item.value)
   }
-  return numbers
+  // V8 may have generalized the literal's allocation site. A mapped copy has none, so its own elements decide its kind.
+  return Array.from(numbers, value => value)
 }
 
 function bind(target: Function, thisArg: unknown, args: readonly unknown[]): unknown {
