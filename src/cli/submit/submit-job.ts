@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/errors.ts'
+import { invalidOption } from '../../base/errors.ts'
 import { checkTimetable, connectToSubmit, withNamedVariables, type Submitter } from '../../node/submit.ts'
 import { RUNS } from '../../node/run-config.ts'
 import { withConnection } from '../attached.ts'
@@ -60,17 +60,20 @@ export async function submitJob(
 
 function checkOptions({ name, schedule, timeout = 0, follow }: SubmitOptions): void {
   if (timeout > RUNS.timeoutMaxMs)
-    throw invalid('--timeout', `it must be at most ${RUNS.timeoutMaxMs / 86_400_000} days`)
+    throw invalidOption('--timeout', `it must be at most ${RUNS.timeoutMaxMs / 86_400_000} days`)
   if (name !== undefined && !/^[\p{L}\p{N}][\p{L}\p{M}\p{N}_. -]{0,63}$/u.test(name))
-    throw invalid(
+    throw invalidOption(
       '--name',
       'it must be up to 64 letters, digits, spaces and _.-, and begin with a letter or digit',
     )
   if (schedule === undefined) return
   if (name === undefined)
-    throw invalid('--schedule', 'a schedule needs a --name, by which it is paused or replaced')
+    throw invalidOption('--schedule', 'a schedule needs a --name, by which it is paused or replaced')
   if (follow)
-    throw invalid('--wait', `a schedule has no end; \`shoal schedule trigger ${name} --wait\` runs it now`)
+    throw invalidOption(
+      '--wait',
+      `a schedule has no end; \`shoal schedule trigger ${name} --wait\` runs it now`,
+    )
 }
 
 function variablesOf(given: readonly string[]): Record<string, string> {
@@ -79,8 +82,8 @@ function variablesOf(given: readonly string[]): Record<string, string> {
       const at = text.indexOf('=')
       const [name, value] = at < 0 ? [text, process.env[text]] : [text.slice(0, at), text.slice(at + 1)]
       if (!/^[^\s,]+$/.test(name))
-        throw invalid('--env', 'give one NAME or NAME=VALUE, and repeat the option for more')
-      if (value === undefined) throw invalid('--env', `${name} is not set`)
+        throw invalidOption('--env', 'give one NAME or NAME=VALUE, and repeat the option for more')
+      if (value === undefined) throw invalidOption('--env', `${name} is not set`)
       return [name, value]
     }),
   )
@@ -100,8 +103,4 @@ async function showSchedule(
     print(
       `${name} runs at "${schedule.cron}" in ${schedule.timeZone}, next at ${humanTime(schedule.nextMs)} local time`,
     )
-}
-
-function invalid(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

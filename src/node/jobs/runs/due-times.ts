@@ -1,5 +1,5 @@
 import { Cron } from 'croner'
-import { ShoalError } from '../../../base/index.ts'
+import { invalidOption } from '../../../base/index.ts'
 import type { Timetable } from '../../messages/run-messages.ts'
 import { RUNS } from '../../run-config.ts'
 
@@ -19,7 +19,7 @@ export interface DueTimes {
 /** The first due time after `afterMs`. @throws CONFIG_INVALID */
 export function nextDueMs(timetable: Timetable, afterMs: number): number {
   const nextMs = finderFor(timetable)(afterMs)
-  if (nextMs === Infinity) throw invalid('--schedule', `${JSON.stringify(timetable.cron)} is never due`)
+  if (nextMs === Infinity) throw invalidOption('--schedule', `${JSON.stringify(timetable.cron)} is never due`)
   return nextMs
 }
 
@@ -41,7 +41,7 @@ function finderFor({ cron, timeZone }: Timetable): (afterMs: number) => number {
   try {
     new Date().toLocaleString('en', { timeZone })
   } catch {
-    throw invalid(
+    throw invalidOption(
       '--time-zone',
       `${JSON.stringify(timeZone)} is not a time zone such as Europe/Berlin or UTC`,
     )
@@ -54,10 +54,6 @@ function finderFor({ cron, timeZone }: Timetable): (afterMs: number) => number {
     return afterMs => times.nextRun(new Date(afterMs))?.getTime() ?? Infinity
   } catch (error) {
     const cause = error instanceof Error ? error.message.replace('CronPattern: ', '') : String(error)
-    throw invalid('--schedule', `${JSON.stringify(cron)} is not a cron expression: ${cause}`)
+    throw invalidOption('--schedule', `${JSON.stringify(cron)} is not a cron expression: ${cause}`)
   }
-}
-
-function invalid(option: string, reason: string): ShoalError {
-  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }

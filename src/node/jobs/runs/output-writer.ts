@@ -1,4 +1,4 @@
-import { hasCode, sleep, toWire, withDeadline, type Logger } from '../../../base/index.ts'
+import { ignoring, sleep, toWire, withDeadline, type Logger } from '../../../base/index.ts'
 import type { FileClient } from '../../../dht/client.ts'
 import type { AttemptId } from '../../run-identity.ts'
 import { RUN_OUTPUT, RUNS } from '../../run-config.ts'
@@ -91,9 +91,7 @@ export class OutputWriter {
       this.#changed.delete(number)
     }
     for (const number of [...this.#stored].filter(each => !this.#isRetained(each))) {
-      await this.#files.rm(pathOf(number), { skipTrash: true, signal }).catch((error: unknown) => {
-        if (!hasCode(error, 'NOT_FOUND')) throw error
-      })
+      await this.#files.rm(pathOf(number), { skipTrash: true, signal }).catch(ignoring('NOT_FOUND'))
       this.#stored.delete(number)
     }
   }

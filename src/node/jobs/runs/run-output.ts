@@ -2,6 +2,7 @@ import { z } from 'zod'
 import {
   collect,
   hasCode,
+  ignoring,
   ShoalError,
   sleep,
   type AbortOptions,
@@ -86,7 +87,7 @@ export async function* readRunOutput(
     for (const { attempt, number, path, sizeBytes } of await segmentsOf(jobId, files, signal)) {
       const order = attempt - at.attempt || number - at.number
       if (order < 0 || (order === 0 && sizeBytes === at.sizeBytes)) continue
-      const bytes = await collect(files.get(path, { signal }), SEGMENT_BYTES_MAX).catch(ifAbsent)
+      const bytes = await collect(files.get(path, { signal }), SEGMENT_BYTES_MAX).catch(ignoring('NOT_FOUND'))
       if (bytes === undefined) continue
       if (number > (attempt === at.attempt ? at.number + 1 : 0))
         yield { attempt, stream: 'omitted', text: OMITTED }
@@ -102,7 +103,7 @@ async function segmentsOf(
   files: Source['files'],
   signal: AbortSignal | undefined,
 ): Promise<{ attempt: number; number: number; path: string; sizeBytes: number }[]> {
-  const entries = (await files.ls(detachedDirectory(jobId), { signal }).catch(ifAbsent)) ?? []
+  const entries = (await files.ls(detachedDirectory(jobId), { signal }).catch(ignoring('NOT_FOUND'))) ?? []
   return entries
     .flatMap(({ name, path, sizeBytes }) => {
       const found = /^(\d+)-(\d+)$/.exec(name)
@@ -117,9 +118,4 @@ function parseSegment(path: string, bytes: Uint8Array): Segment {
   } catch {
     throw new ShoalError('BAD_CONTENT', { path, reason: 'it is not the output of a run' })
   }
-}
-
-function ifAbsent(error: unknown): undefined {
-  if (hasCode(error, 'NOT_FOUND')) return undefined
-  throw error
 }
