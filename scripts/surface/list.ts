@@ -64,7 +64,7 @@ export function complaint(part: Part, present: readonly string[]): string {
 
 ${lost.map(line => `  ${line}`).join('\n')}
 
-Bring it back, beside the new form if there is one: docs/compatibility.md says what is promised. What gave only wrong results, or
+Bring it back, beside the new form if there is one: docs/reference/compatibility.md says what is promised. What gave only wrong results, or
 was listed by mistake, may go: \`npm run surface -- --drop '${lost[0]}'\`, and a line in CHANGELOG.md.`
   }
   const outdated = list.outdated(present)

@@ -5,10 +5,10 @@ import { expect, test } from 'vitest'
 import { constantsPage } from '../../scripts/limits.ts'
 import { raftDefaults } from '../../src/gossip/config.ts'
 
-/** What docs/protocols.md and docs/constants.md list is what the source has: neither less nor more. */
+/** What docs/internals/protocols.md and docs/constants.md list is what the source has: neither less nor more. */
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
-const PROTOCOLS = readFileSync(join(ROOT, 'docs/protocols.md'), 'utf8')
+const PROTOCOLS = readFileSync(join(ROOT, 'docs/internals/protocols.md'), 'utf8')
 const CONSTANTS = readFileSync(join(ROOT, 'docs/constants.md'), 'utf8')
 
 /** First cells of the rows below a heading, without their backticks. */

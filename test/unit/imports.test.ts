@@ -335,8 +335,8 @@ test('the list of layers has each module once, and no other', () => {
   )
 })
 
-test('docs/architecture.md lists the modules in this order', () => {
-  const page = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8')
+test('docs/internals/architecture.md lists the modules in this order', () => {
+  const page = readFileSync(join(ROOT, 'docs/internals/architecture.md'), 'utf8')
   const listed = [...page.matchAll(/^\| `((?:dht|gossip|rows|rdd|sql|node)\/[a-z-]+)` \|/gm)].map(
     ([, module]) => module,
   )

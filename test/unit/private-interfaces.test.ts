@@ -5,7 +5,7 @@ import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
 
-/** The private interfaces of docs/architecture.md whose loss no other test would notice. */
+/** The private interfaces of docs/internals/architecture.md whose loss no other test would notice. */
 
 const source = path => readFileSync(new URL(`../../src/${path}`, import.meta.url), 'utf8')
 

@@ -5,7 +5,7 @@ import { librarySurface } from '../../scripts/surface/library.ts'
 import { complaint, released, SurfaceList } from '../../scripts/surface/list.ts'
 import { program } from '../../src/cli/main.ts'
 
-/** docs/compatibility.md: what programs and scripts use stays. What commands print is in test/e2e/releases/compatibility.test.ts. */
+/** docs/reference/compatibility.md: what programs and scripts use stays. What commands print is in test/e2e/releases/compatibility.test.ts. */
 
 test('the library has all that a release had, and its list names what is new', () => {
   expect(complaint('library', librarySurface(fileURLToPath(new URL('../..', import.meta.url))))).toBe('')

@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
 
-/** The examples of docs/shared-variables.md print what stands behind their arrows. */
+/** The examples of docs/guides/shared-variables.md print what stands behind their arrows. */
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'shoal-doc-'))
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
-const page = readFileSync(join(ROOT, 'docs/shared-variables.md'), 'utf8')
+const page = readFileSync(join(ROOT, 'docs/guides/shared-variables.md'), 'utf8')
 const examples = [...page.matchAll(/```ts\n([^]*?)```/g)].map(([, code]) => code!)
 
 test.each(examples)('example %#', async code => {

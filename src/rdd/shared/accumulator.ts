@@ -24,7 +24,7 @@ export type AccumulatorKind =
 
 /**
  * A total that tasks add to and only the requester reads. Each task's updates count once, even if it is retried
- * (docs/shared-variables.md).
+ * (docs/guides/shared-variables.md).
  */
 export class Accumulator<V, T = V> extends SharedHandle {
   readonly id: string

@@ -61,7 +61,7 @@ export class SqlContext extends DatasetContext {
 
   /**
    * A SELECT in DuckDB's dialect over files of the mesh (`FROM '/sales/*.parquet'`) and registered names. Like any RDD it runs
-   * with its first action. Its rows have the type argument, or else the types of `columns`. docs/sql.md has the rest.
+   * with its first action. Its rows have the type argument, or else the types of `columns`. docs/reference/sql.md has the rest.
    */
   sql<Result extends object, Columns extends AnyColumns>(
     text: string,
@@ -93,7 +93,7 @@ export class SqlContext extends DatasetContext {
 
   /**
    * Runs SQL statements now, one after the other: CREATE TABLE, CREATE VIEW, INSERT, UPDATE, DELETE, MERGE, COPY, DROP, VACUUM, EXPLAIN and queries.
-   * Each commits on its own, and the first that fails ends the script. docs/tables.md has the rest.
+   * Each commits on its own, and the first that fails ends the script. docs/guides/tables.md has the rest.
    * @returns the result of the last one
    */
   async execute<Result extends object = Record<string, unknown>>(

@@ -42,7 +42,7 @@ beforeAll(async () => {
   const mesh = await cluster().connect()
   const options = { parents: true, partitionBytes: 131_072 }
   await mesh.fs.put('/books/moby-dick.txt', bytesOf(Buffer.concat(chapters)), options)
-  // Files of the reader's own that docs/files.md stores.
+  // Files of the reader's own that docs/guides/files.md stores.
   await writeFile(join(folder, 'flights.csv'), 'from,to\nLIS,OSL\n')
   await mkdir(join(folder, '2026'))
   await writeFile(join(folder, '2026', 'january.csv'), 'from,to\nOSL,LIS\n')

@@ -18,7 +18,7 @@ import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
 
 /**
- * docs/compatibility.md: what a release stored opens, whole, however long ago that was. The README of each fixture says what it
+ * docs/reference/compatibility.md: what a release stored opens, whole, however long ago that was. The README of each fixture says what it
  * holds.
  */
 

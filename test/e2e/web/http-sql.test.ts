@@ -8,10 +8,10 @@ import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { blocksOf } from '../../support/readme-blocks.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** The examples of docs/sql-over-http.md, as they are printed there, on a mesh that the command line has started. */
+/** The examples of docs/guides/http.md, as they are printed there, on a mesh that the command line has started. */
 
 const DOCUMENTED_URL = 'http://127.0.0.1:4040/'
-const BLOCKS = blocksOf(readFileSync(new URL('../../../docs/sql-over-http.md', import.meta.url), 'utf8'))
+const BLOCKS = blocksOf(readFileSync(new URL('../../../docs/guides/http.md', import.meta.url), 'utf8'))
 const hasCurl = spawnSync('curl', ['--json', '{}', '--version']).status === 0
 
 const mesh = new CliMesh('http-sql')

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { LocalCluster } from '../cluster/local-cluster.ts'
 import type { OwnProject } from './own-project.ts'
 
-/** Programs that were written to break the rules for own modules (docs/closures.md). `main` is the entry file. */
+/** Programs that were written to break the rules for own modules (docs/concepts/closures.md). `main` is the entry file. */
 
 const DAYJS = `import dayjs from 'dayjs'\nimport format from 'dayjs/plugin/customParseFormat.js'\n`
 const DAY = "dayjs(`0${n}/11/2026`, 'DD/MM/YYYY').format('YYYY-MM-DD')"

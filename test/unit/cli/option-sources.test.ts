@@ -65,7 +65,7 @@ const ownOptions = (() => {
 })()
 
 test('the docs list each option of a peer with its variable', () => {
-  const page = readFileSync(join(ROOT, 'docs/several-machines.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs/guides/cluster.md'), 'utf8')
   expect(ownOptions.length).toBeGreaterThan(15)
   const missing = ownOptions.filter(
     option => !page.includes(`| \`${option.long}\` | \`${variableOf(option)}\` |`),

@@ -11,7 +11,7 @@ export interface Attempt {
 }
 
 /**
- * The states of a task. `docs/states.md` has the diagram; the methods of `Task` are its transitions.
+ * The states of a task. `docs/internals/protocols.md` has the diagram; the methods of `Task` are its transitions.
  *
  * A map task is never `sealed` or `accepted`. `MapOutputTracker` records its output, because other jobs of the session
  * may produce the same output or discover its loss.

@@ -15,7 +15,7 @@ function attempt(number: number, partition = 3): Attempt {
 
 type Act = 'begin' | 'end' | 'seal' | 'accept' | 'lose'
 
-/** The arrows of docs/states.md: what a task becomes, by what it is; others are refused. */
+/** The arrows of docs/internals/protocols.md: what a task becomes, by what it is; others are refused. */
 const ARROWS: Record<string, Partial<Record<Act, string>>> = {
   idle: { begin: 'running', end: 'idle', seal: 'sealed', accept: 'accepted' },
   running: { begin: 'running', end: 'running or idle', seal: 'sealed', accept: 'accepted' },
