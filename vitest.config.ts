@@ -93,7 +93,7 @@ const SLOW = [
 ].map(name => `test/unit/${name}.test.ts`)
 
 /** The end-to-end files of `npm test`, by base name. `npm run test:full` and `.ci/run` run them all. */
-const QUICK_E2E = ['cli', 'compatibility', 'from-spark', 'jobs', 'mesh', 'readme'].map(
+const QUICK_E2E = ['cli', 'compatibility', 'examples', 'from-spark', 'jobs', 'mesh', 'readme'].map(
   name => `test/e2e/**/${name}.test.ts`,
 )
 
