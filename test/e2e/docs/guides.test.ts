@@ -1,5 +1,5 @@
 import { globSync, readFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { createProject, followBlocks, isFile, isProgram } from '../../support/docs/follow-blocks.ts'
@@ -70,7 +70,13 @@ test.for(pages.filter(startsMesh))('%s works as it is printed, with a mesh of it
     await followBlocks(stepsOf(page), mesh.cwd, { SHOAL_HOME: join(mesh.cwd, 'home') })
   } finally {
     // A guide may stand in for several machines with a folder for each.
-    for (const key of globSync('**/{.shoal/,}mesh.key', { cwd: mesh.cwd, exclude: ['node_modules'] }))
-      await mesh.runIn(join(mesh.cwd, dirname(key)), 'down')
+    for (const file of globSync('**/{.shoal/,}run/*.json', { cwd: mesh.cwd, exclude: ['node_modules'] })) {
+      const { pid } = JSON.parse(readFileSync(join(mesh.cwd, file), 'utf8'))
+      try {
+        process.kill(pid, 'SIGKILL')
+      } catch {
+        // The guide has killed it.
+      }
+    }
   }
 })
