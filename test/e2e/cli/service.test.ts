@@ -36,7 +36,7 @@ test('a peer runs by its settings file, and ends well when it is stopped and whe
       const { members } = JSON.parse(stdout) as { members: { name: string; state: string }[] }
       return members.filter(({ state }) => state === 'up').length === 2
     })
-    // As docs/guides/operations.md has it: each machine asks its own peer, with the key in that peer's directory.
+    // As in docs/guides/cluster.md: each machine asks its own peer, with the key in that peer's directory.
     const env = { SHOAL_PEER: second.address, SHOAL_KEY: join(cwd, 'second', 'mesh.key') }
     expect(await shoal(['status', '--check'], { cwd, env })).toMatchObject({ code: 0, stdout: 'well\n' })
     expect(await shoal(['drain', 'second', '--degraded', ...at], { cwd })).toMatchObject({ code: 0 })

@@ -10,7 +10,7 @@ import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
 import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** docs/guides/operations.md: real peers whose data directories are replaced by earlier copies. */
+/** docs/guides/backup.md: real peers whose data directories are replaced by earlier copies. */
 
 const UP = ['up', '--workers', '1', '--no-http']
 const PROMISED_MS = 60_000

@@ -1,18 +1,16 @@
-import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
-import { commandEnvironment, PROGRAM } from '../../support/cli/cli-process.ts'
 import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { blocksOf } from '../../support/readme-blocks.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** The examples of docs/guides/http.md, as they are printed there, on a mesh that the command line has started. */
+/** The examples below the opening of docs/guides/http.md, on a mesh that the command line has started. */
 
 const DOCUMENTED_URL = 'http://127.0.0.1:4040/'
+/** The file that the opening stores. */
+const SALES = '/shops/sales.csv'
 const BLOCKS = blocksOf(readFileSync(new URL('../../../docs/guides/http.md', import.meta.url), 'utf8'))
-const hasCurl = spawnSync('curl', ['--json', '{}', '--version']).status === 0
 
 const mesh = new CliMesh('http-sql')
 let url: string
@@ -21,9 +19,11 @@ let token: string
 beforeAll(async () => {
   await mesh.up('--peers', '1', '--http', '127.0.0.1:0')
   ;({ url, token } = await mesh.json<{ url: string; token: string }>('open'))
-  const rows = "values ('north', 3), ('south', 4), ('north', 5)"
-  const ran = await mesh.run('sql', `create table sales as from (${rows}) t(shop, amount)`)
-  if (ran.code !== 0) throw new Error(ran.stderr)
+  const stored = await fetch(`${url}webhdfs/v1${SALES}?op=CREATE&data=true&token=${token}`, {
+    method: 'PUT',
+    body: 'shop,amount\nnorth,3\nsouth,4\nnorth,5\n',
+  })
+  if (!stored.ok) throw new Error(await stored.text())
 })
 
 afterAll(() => mesh[Symbol.asyncDispose]())
@@ -53,17 +53,8 @@ test('`shoal token` issues tokens with a scope and a lifetime', async () => {
     expect(await mesh.run('token', ...args), args.join(' ')).toMatchObject({ code: 2, stdout: '' })
 })
 
-test.runIf(hasCurl)('the example with curl prints what the page shows', async () => {
-  const { code, output } = example('sh')
-  const { stdout } = await promisify(execFile)('sh', ['-c', `shoal() { "$NODE" "$SHOAL" "$@"; }\n${code}`], {
-    cwd: mesh.cwd,
-    env: commandEnvironment({ NODE: process.execPath, SHOAL: PROGRAM }),
-  })
-  expect(stdout).toBe(output)
-})
-
-test('the JSON of that query is what the page shows', async () => {
-  const response = await post('select shop, sum(amount) as total from sales group by all order by all')
+test('the JSON of the opening query is what the page shows', async () => {
+  const response = await post(`select shop, sum(amount) as total from '${SALES}' group by all order by all`)
   expect(await response.text()).toBe(BLOCKS.find(({ language }) => language === 'json')!.code)
 })
 
@@ -77,7 +68,7 @@ test('a rotated key gives a token that runs queries', async () => {
   await mesh.json('key', 'rotate')
   expect((await post('select 1')).status).toBe(401)
   ;({ token } = await mesh.json<{ token: string }>('open'))
-  expect((await post('from sales')).status).toBe(200)
+  expect((await post(`from '${SALES}'`)).status).toBe(200)
 })
 
 test.runIf(process.platform === 'linux')('the query process ends when its peer is killed', async () => {

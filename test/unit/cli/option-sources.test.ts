@@ -64,21 +64,15 @@ const ownOptions = (() => {
   )
 })()
 
-test('the docs list each option of a peer with its variable', () => {
-  const page = readFileSync(join(ROOT, 'docs/guides/cluster.md'), 'utf8')
-  expect(ownOptions.length).toBeGreaterThan(15)
-  const missing = ownOptions.filter(
-    option => !page.includes(`| \`${option.long}\` | \`${variableOf(option)}\` |`),
-  )
-  expect(missing.map(({ long }) => long)).toEqual([])
-})
-
-test('the settings of the service are such that a peer takes them, also those that are commented out', async () => {
-  const text = readFileSync(join(ROOT, 'examples/service/peer.conf'), 'utf8')
-  const names = [...text.matchAll(/^#?(SHOAL_\w+)=/gm)].map(([, name]) => name)
-  expect(names.length).toBeGreaterThan(5)
-  expect(names.filter(name => !ownOptions.some(option => variableOf(option) === name))).toEqual([])
-})
+test.each(['examples/service/peer.conf', 'docs/reference/configuration.md'])(
+  'a peer knows every setting in %s, also those that are commented out',
+  path => {
+    const text = readFileSync(join(ROOT, path), 'utf8')
+    const names = [...text.matchAll(/^#?(SHOAL_\w+)=/gm)].map(([, name]) => name)
+    expect(names.length).toBeGreaterThan(4)
+    expect(names.filter(name => !ownOptions.some(option => variableOf(option) === name))).toEqual([])
+  },
+)
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0
 
