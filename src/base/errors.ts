@@ -123,6 +123,7 @@ export interface ErrorDetails {
   INTERNAL: { reason: string }
 }
 
+/** The code of a {@link ShoalError}. `shoal help CODE` explains each one. */
 export type ErrorCode = keyof ErrorDetails
 
 /** The plain-data form: `structuredClone` and `postMessage` drop an Error's code, name and class. */
@@ -133,12 +134,21 @@ export interface WireError {
   cause?: WireError
 }
 
+/**
+ * The error that Shoal throws. Branch on its `code`, never on its message. `shoal help CODE` explains a code.
+ * @example
+ * const error = await mesh.fs.stat('/no-such-file').catch(thrown => thrown)
+ * error instanceof ShoalError && error.code // → 'NOT_FOUND'
+ */
 export class ShoalError<Code extends ErrorCode = ErrorCode> extends Error {
+  /** The same for all codes. */
   override readonly name = 'ShoalError'
+  /** The kind of error. Codes are stable across releases. */
   readonly code: Code
+  /** Facts about the error, such as the path or the peer. Their fields depend on the code. */
   readonly details: ErrorDetails[Code]
 
-  /** @param message says what, where, and what to do; defaults to the code with its details. */
+  /** Creates an error. Its message should say what failed and what to do, and defaults to the code with its details. */
   constructor(code: Code, details: ErrorDetails[Code], message?: string, options?: { cause?: unknown }) {
     super(message ?? `${code} ${JSON.stringify(details)}`, options)
     this.code = code

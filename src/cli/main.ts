@@ -33,7 +33,16 @@ import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
 /** How long open connections may keep the process alive after the command is done. */
 const LINGER_MS = 3_000
 
-/** Runs the CLI. Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted. */
+const MORE_HELP = `
+Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted. A failed
+command prints an error code, which \`shoal help CODE\` explains.
+
+Example:
+  $ shoal up --peers 5
+  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents
+  $ shoal repl`
+
+/** Runs the CLI, and sets the exit code. */
 export async function main(argv: readonly string[]): Promise<void> {
   quietOnBrokenPipe()
   quietOnExperiments()
@@ -73,13 +82,10 @@ export function program(): Command {
     .version(version, '-v, --version')
     .enablePositionalOptions()
     .exitOverride()
-    .showHelpAfterError('(--help shows how)')
+    .showHelpAfterError('(add --help for usage)')
     .helpCommand(false)
     .configureHelp({ subcommandTerm: command => command.name() })
-    .addHelpText(
-      'after',
-      '\nExample:\n  $ shoal up --peers 5\n  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents\n  $ shoal repl',
-    )
+    .addHelpText('after', MORE_HELP)
     .option('--peer <address>', 'peer to connect to: an address or a local peer name')
     .option('--key <file>', 'mesh key file')
     .option('--json', 'print JSON')

@@ -1,3 +1,4 @@
+import { nameDistance } from '../base/name-distance.ts'
 import { directCaller } from './call-site.ts'
 
 /** Warns of options that a public function does not have. It never throws: released programs may pass such options. */
@@ -144,27 +145,13 @@ function described(value: unknown): string {
 }
 
 function isMisspelt(options: unknown, valid: readonly string[]): boolean {
-  const isClose = (name: string): boolean => valid.some(each => distance(name, each) <= 1 / 3)
+  const isClose = (name: string): boolean => valid.some(each => nameDistance(name, each) <= 1 / 3)
   return isOptions(options) && Object.keys(options).some(isClose)
 }
 
 function suggestion(name: string, valid: readonly string[], prefix: string): string {
-  const [nearest] = valid.toSorted((a, b) => distance(name, a) - distance(name, b))
+  const [nearest] = valid.toSorted((a, b) => nameDistance(name, a) - nameDistance(name, b))
   if (nearest === undefined) return 'It takes no options.'
-  const others = distance(name, nearest) > 1 / 2 ? ` All names: ${valid.join(', ')}.` : ''
+  const others = nameDistance(name, nearest) > 1 / 2 ? ` All names: ${valid.join(', ')}.` : ''
   return `The nearest valid name is "${prefix}${nearest}".${others}`
-}
-
-/** Levenshtein distance from 0 to 1, without regard to case. A name that is part of the other counts as closer. */
-function distance(given: string, valid: string): number {
-  const [a, b] = [given.toLowerCase(), valid.toLowerCase()]
-  let row = Array.from({ length: b.length + 1 }, (_, j) => j)
-  for (let i = 0; i < a.length; i++) {
-    const next = [i + 1]
-    for (let j = 0; j < b.length; j++)
-      next.push(Math.min(next[j]! + 1, row[j + 1]! + 1, row[j]! + (a[i] === b[j] ? 0 : 1)))
-    row = next
-  }
-  const share = row[b.length]! / Math.max(a.length, b.length)
-  return a.length > 2 && (a.includes(b) || b.includes(a)) ? share / 2 : share
 }

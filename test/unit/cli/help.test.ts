@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { program } from '../../../src/cli/main.ts'
 
 const root = program()
@@ -42,4 +42,32 @@ test.each([
 test("a command's own help has the rest of its description", () => {
   expect(root.helpInformation()).not.toContain('replica placement')
   expect(child(root, 'up').helpInformation()).toMatch(/replica\s+placement/)
+})
+
+/** What `shoal help` prints to stdout. */
+async function help(...words: string[]): Promise<string> {
+  using stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  using _stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  await program().parseAsync(['help', ...words], { from: 'user' })
+  return stdout.mock.calls.map(([text]) => text).join('')
+}
+
+test.each(['NO_QUORUM', 'no_quorum', 'No-Quorum'])('shoal help %s explains the error', async code => {
+  expect(await help(code)).toMatch(/^NO_QUORUM: No leader .*\n\nWhat to do: Restart .*\n\nRetry: Yes/s)
+})
+
+test('shoal help shows commands, and mentions error codes', async () => {
+  expect(await help()).toContain('`shoal help CODE`')
+  expect(await help('fs', 'snapshot', 'create')).toMatch(/^Usage: shoal fs snapshot create /)
+})
+
+test.each([
+  ['NO_QORUM', 'The nearest names are: NO_QUORUM.'],
+  ['stauts', 'status'],
+  ['put', 'are: fs put'],
+  ['fs mkdri', 'are: fs mkdir'],
+  ['constructor', '`shoal help` lists the commands.'],
+])('shoal help %s fails with advice', async (topic, advice) => {
+  await expect(help(...topic.split(' '))).rejects.toThrow(`there is no command or error code '${topic}'`)
+  await expect(help(...topic.split(' '))).rejects.toThrow(advice)
 })
