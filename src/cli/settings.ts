@@ -22,7 +22,7 @@ export function shared(command: Command, ...examples: string[]): Command {
   return command
     .option('--peer <address>', 'peer to connect to: an address or a local peer name (env: SHOAL_PEER)')
     .option('--key <file>', 'mesh key file (env: SHOAL_KEY)')
-    .option('--json', 'print JSON')
+    .option('--json', 'print the result as JSON, and errors as JSON on stderr')
     .option('--no-wait', 'do not wait for a leader; implies --stale, and makes up and down return at once')
     .option(
       '--stale',

@@ -6,7 +6,7 @@ import { settingsOf, several, shared } from '../settings.ts'
 export function drainCommand(): Command {
   const command = new Command('drain')
     .description(
-      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops.',
+      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops. Run the command again to see the progress.',
     )
     .argument('<peer>', 'peer name or id')
     .option('--cancel', 'cancel the drain: the peer stays and stores its share of the data again')
@@ -23,7 +23,7 @@ export function drainCommand(): Command {
 export function forgetCommand(): Command {
   const command = new Command('forget')
     .description(
-      'Remove a dead peer from the mesh. Use it when the peer will not be restarted; it takes effect at once.',
+      'Remove a dead peer from the mesh. Use it when the peer will not be restarted. It is refused while the peer is alive or has the only replica of a partition.',
     )
     .argument('<peer>', 'peer name or id')
   return shared(command, 'shoal forget p4').action(async (peer: string, _options: unknown, self: Command) => {
@@ -69,8 +69,11 @@ export function recoverCommand(): Command {
     )
     .argument('<dir...>', 'peer data directories, such as .shoal/peers/p1')
     .option('--inspect', 'only show what is readable in each directory, and which has the longest log')
-    .option('--unsafe', 'make this peer the only voter of a new generation of the mesh')
-    .option('--rejoin <mesh>', 'move these peers, with their blocks, to that generation')
+    .option(
+      '--unsafe',
+      'make this peer the only voter of a new generation of the mesh; changes that its log lacks are lost',
+    )
+    .option('--rejoin <mesh>', 'move these peers, with their blocks, to the new generation with this mesh id')
     .option(
       '--restored',
       'mark the directories as restored from a backup: their peers catch up before they vote',

@@ -9,11 +9,12 @@ export function chaosCommand(): Command {
       'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
         'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
     )
-    .option('--actions <list>', `comma-separated faults: ${FAULTS.join(', ')}`, parseFaults, [
-      'kill',
-      'pause',
-      'corrupt',
-    ])
+    .option(
+      '--actions <list>',
+      `comma-separated faults: ${FAULTS.join(', ')}; cut (a network partition) and fill (a full disk) need peers with --allow-chaos`,
+      parseFaults,
+      ['kill', 'pause', 'corrupt'],
+    )
     .option('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
     .option('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
     .option(

@@ -6,6 +6,19 @@ import { listingCommands } from './fs/listings.ts'
 import { readingCommands } from './fs/readers.ts'
 import { transferCommands } from './fs/transfers.ts'
 
+const MORE_HELP = `
+Mesh paths start with /. Commands that take several paths also take globs; quote
+them so that your shell does not expand them. A glob must match something.
+
+  *  ?           any characters; one character
+  **             any number of directories; at the end, everything below
+  [a-c]  [^a-c]  one character in the set; one that is not
+  {a,b}  \\*      either alternative; a literal *
+
+Example:
+  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents
+  $ shoal fs ls -R /`
+
 /** `shoal fs …`. The subcommands are named after those of `hdfs dfs`. */
 export function fsCommand(): Command {
   const fs = new Command('fs').description('Work with files, as with `hdfs dfs`.')
@@ -18,9 +31,5 @@ export function fsCommand(): Command {
     ...healthCommands(),
   ]
   for (const command of all) fs.addCommand(command)
-  return fs.addHelpText(
-    'after',
-    '\nMesh paths start with / and may contain the globs *, ?, [a-c] and {a,b}.\nQuote globs so that your shell does not expand them.' +
-      '\n\nExample:\n  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents\n  $ shoal fs ls -R /',
-  )
+  return fs.addHelpText('after', MORE_HELP)
 }

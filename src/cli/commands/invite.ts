@@ -6,7 +6,9 @@ import { byteCount, settingsOf, several, shared, wholeNumber } from '../settings
 
 export function inviteCommand(): Command {
   const command = new Command('invite')
-    .description('Print a line that adds another machine. Its code works once, for an hour.')
+    .description(
+      'Print a command that adds another machine. Run it there. Its invitation code works once, within an hour.',
+    )
     .option(
       '--address <address>',
       'host and port at which the new machine reaches this peer (repeatable; default: its advertised addresses)',
@@ -24,9 +26,12 @@ export function joinCommand(): Command {
   const peerOptions = [
     new Option(
       '--peers <n>',
-      'number of peers, for a large machine; they divide --workers and --memory, and their ports count up (default: the previous number, or 1)',
+      'number of peers, for a large machine; they divide --workers and --memory, use consecutive ports, and the first gets all --resources (default: the previous number, or 1)',
     ).argParser(wholeNumber('--peers', 1, 64)),
-    new Option('--name <name>', 'peer name (default: the hostname)'),
+    new Option(
+      '--name <name>',
+      'peer name; further peers are NAME-2, NAME-3 and so on (default: the hostname)',
+    ),
     new Option(
       '--data <dir>',
       'data directory, or the parent of those of several peers (default: ~/.shoal/peers/NAME)',
@@ -37,7 +42,7 @@ export function joinCommand(): Command {
     ),
     new Option(
       '--announce <address>',
-      'address to advertise instead, behind NAT or in a container (repeatable)',
+      'address to advertise instead of the listen address, behind NAT or in a container (repeatable)',
     ).argParser(several),
     new Option('--host <label>', 'failure domain: replicas are spread across hosts (default: the hostname)'),
     new Option('--zone <label>', 'wider failure domain, such as a rack'),
@@ -48,9 +53,10 @@ export function joinCommand(): Command {
     new Option('--memory <size>', 'memory budget, such as 512mb (default: based on system memory)').argParser(
       byteCount('--memory', PEER.memoryBytesMin),
     ),
-    new Option('--resources <labels>', 'counted labels, such as gpu=1,ssd=2 (repeatable)').argParser(
-      parseResources,
-    ),
+    new Option(
+      '--resources <labels>',
+      'custom resources that tasks can request, such as gpu=1,ssd=2 (repeatable)',
+    ).argParser(parseResources),
     new Option(
       '--http <address>',
       'HTTP server address (default: 127.0.0.1 and the first free port from 4040)',
@@ -60,10 +66,12 @@ export function joinCommand(): Command {
   const names = peerOptions.map(option => option.attributeName())
   const command = new Command('join')
     .description(
-      'Join a mesh with a code from `shoal invite`. Starts a peer in the background. Without a code, starts that peer again, as after a reboot.',
+      'Join a mesh with a code from `shoal invite`. Starts a peer in the background. Without a code, restarts that peer with its last options, as after a reboot, and updates the stored addresses of the members. If joining is interrupted, run the same command again.',
     )
-    .argument('[code...]', 'the code')
-    .addOption(new Option('--client', 'only remember the mesh, and start no peer').conflicts(names))
+    .argument('[code...]', 'invitation code')
+    .addOption(
+      new Option('--client', 'store the key and addresses of the mesh, but start no peer').conflicts(names),
+    )
     .option('--dir <dir>', 'directory that contains .shoal (default: SHOAL_HOME, or the home directory)')
   for (const option of peerOptions) command.addOption(option)
   const own = new Set([...names, 'client', 'dir'])

@@ -18,7 +18,7 @@ export function upCommand(): Command {
     )
     .option(
       '--listen <address>',
-      'listen address, such as 0.0.0.0, so that other machines can join; ports count up from 4001 (default: the previous address, or 127.0.0.1)',
+      'listen address, such as 0.0.0.0, so that other machines can join; peers use consecutive ports from 4001 (default: the previous address, or 127.0.0.1)',
     )
     .option(
       '--workers <n>',
@@ -27,7 +27,7 @@ export function upCommand(): Command {
     )
     .option(
       '--resources <labels>',
-      'counted labels of each peer, which tasks ask for with withResources(), such as gpu=1,ssd=2 (repeatable)',
+      'custom resources of each peer, which tasks request with withResources(), such as gpu=1,ssd=2 (repeatable)',
       parseResources,
     )
     .addOption(
@@ -38,7 +38,7 @@ export function upCommand(): Command {
     )
     .option(
       '--memory <size>',
-      'memory budget per peer, on top of an idle peer, such as 512mb (default: based on system memory)',
+      'memory budget per peer for tasks, cache and outputs, in addition to what an idle peer uses, such as 512mb (default: based on system memory)',
       byteCount('--memory', PEER.memoryBytesMin),
     )
     .option(
@@ -63,7 +63,7 @@ export function upCommand(): Command {
     .option('--dir <dir>', 'directory that contains .shoal (default: search upwards, or create it here)')
     .option(
       '--http <address>',
-      'HTTP server address of each peer, such as 0.0.0.0 (default: 127.0.0.1 and the first free port from 4040)',
+      'HTTP server address, such as 0.0.0.0; peers use consecutive ports (default: 127.0.0.1 and the first free port from 4040)',
     )
     .option('--no-http', 'disable the HTTP server')
     .option('--allow-chaos', 'let `shoal chaos` inject network partitions and full disks')

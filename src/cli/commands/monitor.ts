@@ -6,17 +6,17 @@ import { numberFrom, settingsOf, shared, wholeNumber } from '../settings.ts'
 export function statusCommand(): Command {
   const command = new Command('status')
     .description(
-      'Show the health of the mesh. Lists the peers, the leader, the replication state, poor links and any problems.',
+      'Show the health of the mesh. Lists the peers, the leader, the replication state, slow or broken links and any problems.',
     )
     .option(
       '--watch [seconds]',
       'refresh until Ctrl-C (default: every 2 s)',
       numberFrom('--watch', 0.1, 86_400),
     )
-    .option('--all', 'list every peer (default: a summary, above 20 members)')
+    .option('--all', 'list every peer (default: a summary if there are more than 20)')
     .option(
       '--check',
-      'print only problems, for monitoring; exit code 0: well, 3: degraded, 4: critical, 1: no peer answers',
+      'print only problems, for monitoring; exits with 0 if healthy, 3 if degraded, 4 if there is no leader or partitions are missing, and 1 if no peer answers',
     )
   return shared(
     command,
@@ -37,7 +37,7 @@ export function statusCommand(): Command {
 
 export function reportCommand(): Command {
   const command = new Command('report').description(
-    'Show details of each peer. These are its disk, replicas, scrub progress, log position and load.',
+    'Show details of each peer. Lists its version, disk, replicas, scrub progress, log position and load.',
   )
   return shared(command, 'shoal report', 'shoal report --json').action(
     async (_options: unknown, self: Command) => {

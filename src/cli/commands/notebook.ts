@@ -5,13 +5,15 @@ import { settingsOf, shared, wholeNumber } from '../settings.ts'
 
 export function notebookCommand(): Command {
   const command = new Command('notebook')
-    .description('Open JupyterLab with the TypeScript kernel. Starts a local mesh if none is running.')
+    .description(
+      'Open JupyterLab with the TypeScript kernel. Installs the kernel, and starts a local mesh if none is running. The mesh keeps running afterwards.',
+    )
     .argument('[file]', 'notebook to open or create')
     .option('--lecture', 'copy the seven notebooks of the lecture to ./lecture, and start five peers there')
     .option('--no-browser', 'only print the URL')
     .option(
       '--port <n>',
-      "JupyterLab's port (default: the first free one from 8888 on)",
+      "JupyterLab's port (default: the first free one from 8888)",
       wholeNumber('--port', 1, 65_535),
     )
   return shared(command, 'shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture').action(
@@ -40,7 +42,7 @@ function installCommand(): Command {
     )
     .option(
       '--sys-prefix <dir>',
-      "install into this Python environment (default: the user's Jupyter data directory)",
+      "install into this Python environment (default: JUPYTER_DATA_DIR, or the user's Jupyter data directory)",
     )
     .option('--remove', 'remove the kernel')
   return shared(command, 'shoal jupyter install', 'shoal jupyter install --sys-prefix .venv').action(

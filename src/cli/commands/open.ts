@@ -21,9 +21,10 @@ export function tokenCommand(): Command {
       'Print the HTTP access token. Without --scope, it grants read and write access to all files.',
     )
     .addOption(
-      new Option('--scope <scope>', 'allow only /metrics, or only the web UI, downloads and queries').choices(
-        ['metrics', 'read'],
-      ),
+      new Option(
+        '--scope <scope>',
+        'metrics allows only /metrics; read also allows the web UI, downloads and queries',
+      ).choices(['metrics', 'read']),
     )
     .option(
       '--expires <time>',
@@ -36,7 +37,7 @@ export function tokenCommand(): Command {
     )
     .option(
       '--address <address...>',
-      'with --hadoop: also cover this HOST:PORT (a proxy, a published port) or name service',
+      'with --hadoop: also cover this HOST:PORT, such as a proxy, or this HA nameservice',
     )
   return shared(
     command,

@@ -14,7 +14,7 @@ export function peerCommand(): Command {
     .option('--data <dir>', 'data directory; peers cannot share one', '.shoal/peers/NAME')
     .option(
       '--join <address>',
-      'address of a peer to join (repeatable); without it, a new mesh is created',
+      'address of a peer to join (repeatable); needed only at the first start, where omitting it creates a new mesh',
       several,
     )
     .option('--mesh-key <file>', 'mesh key file, required to join', '.shoal/mesh.key')
@@ -26,7 +26,7 @@ export function peerCommand(): Command {
     )
     .option(
       '--announce <address>',
-      'address to advertise instead, behind NAT or in a container (repeatable)',
+      'address to advertise instead of the listen address, behind NAT or in a container (repeatable)',
       several,
     )
     .option('--no-mdns', 'do not look for members on the LAN by multicast DNS when addresses change')
@@ -49,7 +49,7 @@ export function peerCommand(): Command {
     )
     .option(
       '--resources <labels>',
-      'counted labels that tasks ask for with withResources(), such as gpu=1,ssd=2 (repeatable)',
+      'custom resources that tasks request with withResources(), such as gpu=1,ssd=2 (repeatable)',
       parseResources,
     )
     .addOption(
@@ -60,7 +60,7 @@ export function peerCommand(): Command {
     )
     .option(
       '--memory <size>',
-      'memory budget for tasks, cache and outputs, on top of an idle peer, such as 512mb (default: based on system memory)',
+      'memory budget for tasks, cache and outputs, in addition to what an idle peer uses, such as 512mb (default: based on system memory)',
       byteCount('--memory', PEER.memoryBytesMin),
     )
     .option(
@@ -88,7 +88,9 @@ export function peerCommand(): Command {
     )
     .option('--no-http', 'disable the HTTP server')
     .addOption(
-      new Option('--http-open <whom>', 'allow reads without a token, for trusted networks').choices(['read']),
+      new Option('--http-open <scope>', 'allow reads without a token, for trusted networks').choices([
+        'read',
+      ]),
     )
     .option('--http-host <name>', 'additional host name that HTTP clients may use (repeatable)', several)
     .option('--http-cert <file>', 'TLS certificate (PEM), enables HTTPS')
@@ -108,7 +110,7 @@ export function peerCommand(): Command {
     )
     .addHelpText(
       'after',
-      '\nPeer options can also be set in the environment: SHOAL_MESH_KEY sets --mesh-key.',
+      '\nOptions can also be set in the environment: SHOAL_MESH_KEY sets --mesh-key, and\nSHOAL_LOG_FILE sets --log. The command line overrides the environment, which\noverrides --config. SHOAL_LOG sets the log level: debug, info or warn.',
     )
   return shared(
     command,

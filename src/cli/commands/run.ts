@@ -5,7 +5,7 @@ export function runCommand(): Command {
   const command = new Command('run')
     .description(
       'Run a TypeScript or JavaScript job. If its default export is a function, it is called with the mesh ' +
-        'and the arguments. Otherwise the module calls connect() itself.',
+        'and the arguments. Otherwise the module calls connect() itself. Options must come before the file. SHOAL_ENV_VARS=A,B passes these environment variables to the tasks.',
     )
     .argument('<file>', 'job module')
     .argument('[args...]', 'arguments for the job')
@@ -48,7 +48,7 @@ export function runCommand(): Command {
 
 export function replCommand(): Command {
   const command = new Command('repl').description(
-    'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits.',
+    'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits. The history is stored in SHOAL_HISTORY, or ~/.shoal_history.',
   )
   return shared(command, 'shoal repl', 'shoal repl --peer p3').action(
     async (_options: unknown, self: Command) => {

@@ -2,9 +2,9 @@ import { Command } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
 
 const CHANGES = {
-  pause: 'Pause a schedule. A run that has started goes on.',
-  resume: 'Resume a paused schedule. Due times during the pause are not made up.',
-  remove: 'Remove a schedule. A run that has started goes on.',
+  pause: 'Pause a schedule. A run that has already started continues.',
+  resume: 'Resume a paused schedule. Runs that were due during the pause are skipped.',
+  remove: 'Remove a schedule. A run that has already started continues.',
 } as const
 
 export function scheduleCommand(): Command {
@@ -37,7 +37,9 @@ function changeCommand(change: keyof typeof CHANGES): Command {
 
 function triggerCommand(): Command {
   const command = new Command('trigger')
-    .description('Start a run of a schedule now, and print its id. The schedule may be paused.')
+    .description(
+      'Start a run of a schedule now, and print its id. This works while the schedule is paused, but not while it already has a run.',
+    )
     .argument('<name>', 'name of the schedule')
     .option('--wait', "print the run's output until it ends, and exit with its exit code")
   return shared(command, 'shoal schedule trigger nightly --wait').action(

@@ -7,9 +7,12 @@ export function sqlCommand(): Command {
   const formats = ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet']
   const command = new Command('sql')
     .description(
-      "Run SQL. Queries in DuckDB's dialect read tables and CSV, JSON, Parquet and .xlsx files; CREATE, INSERT, COPY and DROP write.",
+      "Run SQL. Queries in DuckDB's dialect read tables and CSV, JSON, Parquet and .xlsx files; statements such as CREATE, INSERT, MERGE and COPY write.",
     )
-    .argument('[query]', 'statements separated by semicolons, quoted (default: read from stdin)')
+    .argument(
+      '[query]',
+      'statements separated by semicolons, as one quoted argument (default: read from stdin)',
+    )
     .option('-f, --file <file>', 'read the statements from a local file')
     .addOption(
       new Option(
@@ -18,15 +21,23 @@ export function sqlCommand(): Command {
       ).choices(formats),
     )
     .option('--escape-formulas', "in CSV and TSV, put ' before text that a spreadsheet would evaluate")
-    .option('--out <path>', 'save the result in this mesh or s3:// directory')
+    .option('--out <path>', 'save the result as part files in this mesh or s3:// directory')
     .option('--overwrite', 'replace existing output at --out')
     .option(
       '--max-rows <count>',
       'maximum rows in table output (default: 100 on a terminal, else all)',
       wholeNumber('--max-rows', 1, 1e9),
     )
-    .option('--table <name=path>', 'register a path as a table (repeatable)', named('--table'))
-    .option('--value <name=text>', 'bind the query parameter $name (repeatable)', named('--value'))
+    .option(
+      '--table <name=path>',
+      'register a file, directory or glob as a table (repeatable)',
+      named('--table'),
+    )
+    .option(
+      '--value <name=text>',
+      'bind the query parameter $name; put the query in single quotes, so that the shell does not expand it (repeatable)',
+      named('--value'),
+    )
     .option('--time-zone <zone>', 'time zone, such as Europe/Berlin (default: UTC)')
     .addOption(new Option('--explain', 'show the query plan without running it').conflicts(['out', 'format']))
     .addOption(
@@ -52,7 +63,7 @@ function named(option: string): (text: string, before?: Record<string, string>) 
   return (text, before = {}) => {
     const at = text.indexOf('=')
     if (at > 0) return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
-    const reason = `it takes a name, "=" and what the name stands for, not ${JSON.stringify(text)}`
+    const reason = `it must have the form NAME=VALUE, not ${JSON.stringify(text)}`
     throw invalidOption(option, reason)
   }
 }

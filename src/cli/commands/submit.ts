@@ -6,8 +6,8 @@ import type { SubmitOptions } from '../submit/submit-job.ts'
 export function submitCommand(): Command {
   const command = new Command('submit')
     .description(
-      'Run a program in the mesh, once or on a schedule. The file is one that `shoal run` takes. It runs on a peer, ' +
-        'and starts again on another if that peer is lost. Put arguments that begin with a dash after `--`.',
+      'Run a program in the mesh, once or on a schedule. It takes the same files as `shoal run`. The program runs on a peer, ' +
+        'and restarts on another if that peer is lost. Put arguments that begin with a dash after `--`.',
     )
     .argument('<file>', 'job module')
     .argument('[args...]', 'arguments for the program')
@@ -16,22 +16,34 @@ export function submitCommand(): Command {
     .option('--time-zone <zone>', 'time zone of the schedule and the program (default: the local one)')
     .option(
       '--retries <n>',
-      'start it again up to n times if it fails (default: 0)',
+      'restart it up to n times (at most 10) if it fails, after a delay that doubles from 5 s to 5 min (default: 0)',
       wholeNumber('--retries', 0, RUN_LIMITS.retriesMax),
     )
     .option(
       '--memory <size>',
-      'memory limit of its process (default: 2g)',
+      'limit on the resident memory of its process, without subprocesses; three quarters are heap (default: 2g)',
       byteCount('--memory', RUNS.memoryBytesMin),
     )
     .option(
       '--timeout <time>',
-      'fail an attempt that takes longer, such as 90m (default: no limit)',
+      'fail an attempt that takes longer, such as 90m; a run that hangs blocks its schedule (default: no limit)',
       duration('--timeout'),
     )
-    .option('--env <name[=value]>', 'environment variable for it and its tasks; repeatable', several)
-    .option('--files <pattern>', 'further files to send, which no import names; repeatable', several)
-    .option('--packages <name>', 'further package to send, which no import names; repeatable', several)
+    .option(
+      '--env <name[=value]>',
+      'environment variable for the program and its tasks, with the local value if none is given; stored encrypted, unlike arguments (repeatable)',
+      several,
+    )
+    .option(
+      '--files <pattern>',
+      'also send these files, which the program does not import (repeatable)',
+      several,
+    )
+    .option(
+      '--packages <name>',
+      'also send this npm package, which the program does not import (repeatable)',
+      several,
+    )
   shared(
     command,
     'shoal submit nightly.ts 2027-01-04',

@@ -37,5 +37,9 @@ export function withHumanSizes(
 export function requireTarget(args: readonly string[], name: string): void {
   if (args.length >= 2) return
   const reason = `it is missing: give ${name} last, after the sources`
-  throw new ShoalError('CONFIG_INVALID', { option: name, reason }, `${name}: ${reason} (--help shows how)`)
+  throw new ShoalError(
+    'CONFIG_INVALID',
+    { option: name, reason },
+    `${name}: ${reason} (add --help for usage)`,
+  )
 }

@@ -48,8 +48,8 @@ function quota(): Command {
   const command = new Command('quota')
     .description('Show or set the quotas of a directory.')
     .argument('<path>', 'mesh directory')
-    .option('--names <n>', 'name quota: files and directories, itself included; none clears it')
-    .option('--bytes <n>', 'space quota, counting all replicas, such as 10g; none clears it')
+    .option('--names <n>', 'name quota: files and directories, itself included; `none` clears it')
+    .option('--bytes <n>', 'space quota, counting all replicas, such as 10g; `none` clears it')
   return withAction(
     command,
     ['shoal fs quota /data --bytes 10g', 'shoal fs quota /data'],
@@ -115,7 +115,7 @@ function setrep(): Command {
     .description('Set the replication factor. Replicas are added or removed in the background.')
     .argument('<replicas>', 'replication factor, 1 to 16', wholeNumber('<replicas>', 1, 16))
     .argument('<path...>', 'mesh paths')
-    .option('-R, --recursive', 'apply to all files in directories')
+    .option('-R, --recursive', 'apply to all files in directories; / includes the trash')
   return withAction(
     command,
     ['shoal fs setrep 2 /data/old.csv'],
@@ -163,7 +163,10 @@ function touch(): Command {
     .description('Update modification times or create empty files.')
     .argument('<path...>', 'mesh paths')
     .option('-c, --no-create', 'do not create files')
-    .option('-t, --time <time>', 'use this time, such as 2026-11-22 (local midnight) or 2026-11-22T19:04:05Z')
+    .option(
+      '-t, --time <time>',
+      'use this time, such as 2026-11-22 (local midnight), 2026-11-22T19:04:05Z, or @ and Unix seconds',
+    )
   return withAction(
     command,
     ['shoal fs touch /data/_SUCCESS'],
@@ -176,7 +179,9 @@ function touch(): Command {
 
 function df(): Command {
   const command = withHumanSizes(
-    new Command('df').description('Show capacity, used and free space per peer.'),
+    new Command('df').description(
+      'Show capacity, used and free space per peer. Peers that share a disk each report it.',
+    ),
   ).option('-b, --bytes', 'sizes in bytes')
   return withAction(command, ['shoal fs df'], async (_args, options, settings) => {
     const { showDisks } = await import('../../files/admin.ts')

@@ -52,8 +52,10 @@ function rm(): Command {
 
 function concat(): Command {
   const command = new Command('concat')
-    .description('Append files to another in their directory, and remove them.')
-    .argument('<target>', 'mesh file that grows')
+    .description(
+      'Move the content of files to the end of another. The sources are removed atomically, and no data is copied. They must be distinct, non-empty files in the directory of the target, at most 1,000.',
+    )
+    .argument('<target>', 'mesh file to append to')
     .argument('<source...>', 'mesh files, in order')
   const examples = ["shoal fs concat /logs/all.log '/logs/piece-*'"]
   return withAction(command, examples, async ([target, ...sources], _options, settings) => {
@@ -64,7 +66,9 @@ function concat(): Command {
 
 function truncate(): Command {
   const command = new Command('truncate')
-    .description('Shorten files. Their old versions stay in the trash for one day.')
+    .description(
+      'Shorten files. Their old versions stay in the trash for one day, from where `shoal fs undelete --to` restores them.',
+    )
     .argument('<length>', 'new length in bytes, such as 0 or 10m')
     .argument('<path...>', 'mesh files')
     .option('--skip-trash', 'delete the old versions permanently')

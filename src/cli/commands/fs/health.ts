@@ -9,7 +9,7 @@ export function healthCommands(): Command[] {
 function fsck(): Command {
   const command = new Command('fsck')
     .description(
-      'Report missing, corrupt and under-replicated partitions. Uses metadata, peer liveness and what the peers know of their disks. Exits with 0 only if everything is healthy.',
+      'Report missing, corrupt and under-replicated partitions. Reads no data: it uses metadata, peer liveness and the faults that peers have already found. Exits with 0 only if everything is healthy.',
     )
     .argument('[path]', 'file, or directory to check recursively', '/')
     .option('--files', 'also list healthy files')

@@ -43,7 +43,7 @@ function stat(): Command {
     .argument('<path...>', 'mesh paths')
     .option(
       '--format <format>',
-      'line format: %n name, %N path, %F type, %b bytes, %o partition size, %r replication factor, %y time, %Y in milliseconds, %a mode, %u owner, %g group',
+      'line format: %n name, %N path, %F type, %b bytes, %o partition size, %r replication factor, %y modification time in UTC, %Y the same in Unix milliseconds, %a mode, %u owner, %g group',
     )
   const examples = ['shoal fs stat /books/moby-dick.txt', "shoal fs stat --format '%b %n' '/books/*'"]
   return withAction(command, examples, async (args, options, settings) => {
@@ -53,7 +53,9 @@ function stat(): Command {
 }
 
 function du(): Command {
-  const command = withHumanSizes(new Command('du').description('Show disk usage.'))
+  const command = withHumanSizes(
+    new Command('du').description('Show disk usage. Prints the sizes before and after replication.'),
+  )
     .argument('[path...]', 'mesh paths (default: /)')
     .option('-s, --summary', 'print only the total of each path')
     .option('-b, --bytes', 'sizes in bytes')
@@ -94,7 +96,7 @@ function locate(): Command {
 function test(): Command {
   const command = new Command('test')
     .description(
-      'Test a path, for scripts. Exits with 0 for true, 1 for false, and 3 if the answer is unknown.',
+      'Test a path, for scripts. Exits with 0 if all given tests are true, 1 if not, and 3 if an error prevents the test.',
     )
     .argument('<path>', 'mesh path')
     .option('-e, --exists', 'the path exists (the default)')

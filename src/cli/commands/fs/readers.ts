@@ -45,7 +45,7 @@ export function readingCommands(): Command[] {
     withAction(
       withAmount(new Command('tail').description('Print the last lines (or bytes) of files.')).option(
         '-f, --follow',
-        'print appended data until Ctrl-C',
+        'print appended data until Ctrl-C; a replaced file is printed from its start',
       ),
       ['shoal fs tail -n 5 /books/moby-dick.txt', 'shoal fs tail -f /log'],
       async (args, options, settings) => {

@@ -20,7 +20,7 @@ async function prepareStreams(): Promise<void> {
 function put(): Command {
   const command = new Command('put')
     .description(
-      'Upload local files, directories, URLs or standard input. Each file becomes visible atomically.',
+      'Upload local files, directories, URLs or standard input. Each file becomes visible atomically. If the mesh path is a directory or ends with /, the sources go inside it. Symlinks and special files in a directory are skipped. If one file fails, the others are uploaded and the exit code is 1.',
     )
     .usage('[options] <local...> <path>')
     .argument(
@@ -29,10 +29,13 @@ function put(): Command {
     )
     .option('--overwrite', 'replace existing files')
     .option('--parents', 'create missing directories')
-    .option('--resume', 'keep an interrupted upload, and continue it on the next run')
+    .option(
+      '--resume',
+      'keep an interrupted upload for a day, and continue it when the same command runs again; skip files that are already uploaded',
+    )
     .option(
       '--parallel <n>',
-      'concurrent files (default: 4 to 400, by their size)',
+      'concurrent files (default: 400 for files up to 64 KiB, 64 up to 1 MiB, 4 above)',
       wholeNumber('--parallel', 1, 1_000),
     )
     .option(
@@ -42,7 +45,7 @@ function put(): Command {
     )
     .option(
       '--format <format>',
-      'where partitions may split: lines, csv (not within quotes) or binary',
+      'where partitions may split: lines, csv (not within quotes) or binary (default: csv for .csv and .tsv files, else lines)',
       formatOf,
     )
     .option('--replication <n>', 'replication factor (default: 3)', wholeNumber('--replication', 1, 16))
@@ -64,7 +67,9 @@ function put(): Command {
 
 function append(): Command {
   const command = new Command('append')
-    .description('Append local files or standard input to a file. The append is atomic.')
+    .description(
+      'Append local files or standard input to a file. The append is atomic, and a file has one writer at a time.',
+    )
     .usage('[options] <local...> <path>')
     .argument('<local...>', 'files, or - for standard input; then a file in the mesh')
     .option('-q, --quiet', 'do not show progress')
@@ -90,7 +95,7 @@ function get(): Command {
       'mesh paths; then a local file, directory, s3:// URL, or - (default: the working directory)',
     )
     .option('--overwrite', 'replace local files')
-    .option('--resume', 'skip files that are here already, and continue interrupted ones')
+    .option('--resume', 'skip local files that have the same content, and continue interrupted downloads')
     .option('--parallel <n>', 'concurrent files (default: 8)', wholeNumber('--parallel', 1, 256))
     .option('-q, --quiet', 'do not show progress')
   const examples = [
@@ -110,10 +115,12 @@ function get(): Command {
 
 function sync(): Command {
   const command = new Command('sync')
-    .description('Copy what has changed between the mesh and a local folder or S3.')
+    .description(
+      'Copy what has changed between the mesh and a local folder or S3. If one file fails, the others are copied, nothing is deleted, and the exit code is 1.',
+    )
     .argument('<source>', '/path in the mesh, file:FOLDER or s3://BUCKET/PREFIX')
-    .argument('<target>', 'the directory that gets the contents of the source')
-    .option('--delete', 'also delete what the source does not have')
+    .argument('<target>', 'directory that gets the contents of the source, in the same notation')
+    .option('--delete', 'also delete files that only the target has; in the mesh they go to the trash')
     .option('--dry-run', 'list the copies and deletions, and change nothing')
     .option('-q, --quiet', 'do not show progress')
   const examples = ['shoal fs sync /tables s3://backup/tables --delete', 'shoal fs sync file:logs /logs']
@@ -126,7 +133,9 @@ function sync(): Command {
 
 function getmerge(): Command {
   const command = new Command('getmerge')
-    .description('Concatenate files into one local file. Files in a directory are taken in name order.')
+    .description(
+      'Concatenate files into one local file. Files in a directory are taken in name order, except those that start with _ or a dot.',
+    )
     .usage('[options] <path...> <local>')
     .argument('<path...>', 'directories or files in the mesh; then a local file, or -')
     .option('--newline', 'end each file with a newline')
@@ -143,7 +152,9 @@ function getmerge(): Command {
 
 function cp(): Command {
   const command = new Command('cp')
-    .description('Copy files and directories within the mesh.')
+    .description(
+      'Copy files and directories within the mesh. Copies have the same partitioning and replication factor.',
+    )
     .usage('[options] <from...> <to>')
     .argument('<from...>', 'source paths, then the target file or directory')
     .option('--overwrite', 'replace existing files')
