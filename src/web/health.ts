@@ -13,10 +13,18 @@ export function healthRoutes({ mesh }: RouteParts): Route[] {
   }
   return [
     // The web UI of other peers probes this during failover.
-    { method: 'GET', path: '/healthz', open: true, handle: () => allowCrossOrigin(text('ok')) },
+    {
+      method: 'GET',
+      path: '/healthz',
+      description: 'Liveness probe. Returns `ok` until the peer begins to stop.',
+      open: true,
+      handle: () => allowCrossOrigin(text('ok')),
+    },
     {
       method: 'GET',
       path: '/readyz',
+      description:
+        'Readiness probe. Returns `ready` if the peer is a member of a mesh that has a leader, otherwise status 503 with the reason.',
       open: true,
       handle: async () => {
         const why = whyNotReady(await recent())

@@ -14,6 +14,9 @@ export function previewRoutes(parts: RouteParts & SqlParts): Route[] {
     {
       method: 'POST',
       path: '/api/v1/files/preview',
+      usage: '/api/v1/files/preview?path=PATH',
+      description:
+        'The first rows of a file or table: `columns`, `rows` as text, `moreRows`, `moreColumns`, `warnings`, and the `delimiter` of a CSV file.',
       scope: 'read',
       handle: context => handlePreview(parts, context),
     },

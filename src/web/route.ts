@@ -38,6 +38,10 @@ export interface Route {
   method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** `/jobs/:id/events`, `/files/*` */
   path: string
+  /** The path with its parameters, for the manual: `/files?path=PATH`. @default path */
+  usage?: string
+  /** For the manual, in Markdown. */
+  description: string
   /**
    * The least scope that a token needs. Below `full`, the route must change nothing and reveal no internal path, and
    * `--http-open read` opens a GET to everyone. @default 'full'

@@ -42,7 +42,8 @@ async function drained(response: ServerResponse, signal: AbortSignal): Promise<v
   await once(response, 'drain', { signal: deadline })
 }
 
-const STATUS: Partial<Record<string, number>> = {
+/** The HTTP status of each error code. The others get 500. */
+export const ERROR_STATUS: Partial<Record<string, number>> = {
   NOT_FOUND: 404,
   JOB_UNKNOWN: 404,
   CONFIG_INVALID: 400,
@@ -80,7 +81,7 @@ const STATUS: Partial<Record<string, number>> = {
 
 /** The status of an error that a route threw. */
 function statusOf(error: unknown): number {
-  return (error instanceof ShoalError ? STATUS[error.code] : undefined) ?? 500
+  return (error instanceof ShoalError ? ERROR_STATUS[error.code] : undefined) ?? 500
 }
 
 /** The error as `--json` prints it. */

@@ -9,19 +9,29 @@ import { meshState, MeshPoller, placementOf } from './mesh-poller.ts'
 export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {
   const poller = new MeshPoller(mesh)
   return [
-    route('mesh', ({ signal }) => meshState(mesh, signal)),
-    route('history', ({ signal }) => mesh.history({ signal })),
-    route('placement', ({ url: { searchParams }, isRestricted, signal }) => {
-      const paths = searchParams.has('path') ? searchParams.getAll('path') : ['/']
-      return isRestricted ? placementOf(mesh, paths, signal) : mesh.placement(paths, { signal })
-    }),
-    route('jobs', ({ signal }) => mesh.jobs({ signal })),
-    route('schedules', ({ signal }) => mesh.schedules({ signal })),
+    route('mesh', 'The output of `shoal status --json`, with its warnings in `worries`.', ({ signal }) =>
+      meshState(mesh, signal),
+    ),
+    route('history', 'Recent mesh events and load samples, as from `mesh.history()`.', ({ signal }) =>
+      mesh.history({ signal }),
+    ),
+    route(
+      'placement',
+      'Replica locations below each `path` parameter (default `/`), as from `mesh.placement()`.',
+      ({ url: { searchParams }, isRestricted, signal }) => {
+        const paths = searchParams.has('path') ? searchParams.getAll('path') : ['/']
+        return isRestricted ? placementOf(mesh, paths, signal) : mesh.placement(paths, { signal })
+      },
+    ),
+    route('jobs', 'The output of `shoal jobs --json`.', ({ signal }) => mesh.jobs({ signal })),
+    route('schedules', 'The output of `shoal schedule --json`.', ({ signal }) => mesh.schedules({ signal })),
     ...fileRoutes(mesh),
     ...jobRoutes(mesh),
     {
       method: 'GET',
       path: '/api/v1/live',
+      description:
+        'Server-sent events with the state of the mesh. With `job=ID`, they include the events of that job.',
       scope: 'read',
       isEndless: true,
       handle: context => ({
@@ -35,11 +45,13 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
 
 function route<Path extends keyof ApiResponses>(
   path: Path,
+  description: string,
   handle: (context: RequestContext) => Promise<ApiResponses[Path]>,
 ): Route {
   return {
     method: 'GET',
     path: `/api/v1/${path}`,
+    description,
     scope: 'read',
     handle: async context => json(await handle(context)),
   }

@@ -9,35 +9,66 @@ import { fileHead, listingOf, trashOf } from './file-browser.ts'
 export function fileRoutes(mesh: Mesh): Route[] {
   const { fs } = mesh
   return [
-    route('GET', 'files', (query, { signal }) => listingOf(mesh, pathIn(query), orderIn(query), signal)),
-    route('GET', 'files/locate', (query, { signal }) =>
-      fs.locate(pathIn(query), { consistency: 'stale', signal }),
+    route(
+      'GET',
+      'files?path=PATH',
+      'A page of a directory listing: `entry` (the path itself), its table `format`, `usage`, `entries` and `more`. Takes `after` (a name), `filter`, `sort` (`name`, `size` or `modified`) and `order` (`asc` or `desc`).',
+      (query, { signal }) => listingOf(mesh, pathIn(query), orderIn(query), signal),
     ),
-    route('GET', 'files/head', (query, { signal }) => fileHead(mesh, pathIn(query), signal)),
-    route('GET', 'trash', (query, context) => trashOf(mesh, query.get('filter') ?? '', context)),
+    route(
+      'GET',
+      'files/locate?path=PATH',
+      'The partitions of a file and their replicas, as from `mesh.fs.locate()`.',
+      (query, { signal }) => fs.locate(pathIn(query), { consistency: 'stale', signal }),
+    ),
+    route(
+      'GET',
+      'files/head?path=PATH',
+      'The first 4 KiB of a file, decompressed, in `text`. A binary file has none.',
+      (query, { signal }) => fileHead(mesh, pathIn(query), signal),
+    ),
+    route(
+      'GET',
+      'trash',
+      'The latest `entries` of the trash whose path contains `filter`, and `more`.',
+      (query, context) => trashOf(mesh, query.get('filter') ?? '', context),
+    ),
     // Unlike WebHDFS's MKDIRS, it refuses a name that is taken.
-    route('POST', 'files/mkdir', (query, { signal }) => fs.mkdir(pathIn(query), { signal })),
-    route('POST', 'files/restore', (query, { signal }) => {
-      const [deletedMs, to] = [query.get('deletedMs'), query.get('to')]
-      if (deletedMs !== null && !/^\d{1,15}$/.test(deletedMs))
-        throw badParameter('deletedMs must be that of an entry of /api/v1/trash')
-      return fs.undelete(pathIn(query), {
-        ...(deletedMs !== null && { deletedMs: Number(deletedMs) }),
-        ...(to !== null && { to }),
-        signal,
-      })
-    }),
+    route(
+      'POST',
+      'files/mkdir?path=PATH',
+      'Creates a directory. Fails if the path exists.',
+      (query, { signal }) => fs.mkdir(pathIn(query), { signal }),
+    ),
+    route(
+      'POST',
+      'files/restore?path=PATH',
+      'Restores a path from the trash. `deletedMs` selects one of several deletions, and `to` another target.',
+      (query, { signal }) => {
+        const [deletedMs, to] = [query.get('deletedMs'), query.get('to')]
+        if (deletedMs !== null && !/^\d{1,15}$/.test(deletedMs))
+          throw badParameter('deletedMs must be that of an entry of /api/v1/trash')
+        return fs.undelete(pathIn(query), {
+          ...(deletedMs !== null && { deletedMs: Number(deletedMs) }),
+          ...(to !== null && { to }),
+          signal,
+        })
+      },
+    ),
   ]
 }
 
 function route(
   method: Route['method'],
-  path: string,
+  usage: string,
+  description: string,
   handle: (query: URLSearchParams, context: RequestContext) => Promise<unknown>,
 ): Route {
   return {
     method,
-    path: `/api/v1/${path}`,
+    path: `/api/v1/${usage.split('?')[0]}`,
+    usage: `/api/v1/${usage}`,
+    description,
     scope: method === 'GET' ? 'read' : 'full',
     handle: async context => {
       const query = context.url.searchParams

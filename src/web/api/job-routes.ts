@@ -15,6 +15,8 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: PATH,
+      usage: '/api/v1/jobs/ID/events',
+      description: 'The events of a job so far, as JSON lines.',
       scope: 'read',
       handle: async context => {
         const jobId = idIn(context, 'events', 'the events of a job are at /api/v1/jobs/ID/events')
@@ -25,6 +27,8 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'POST',
       path: PATH,
+      usage: '/api/v1/jobs/ID/cancel',
+      description: 'Cancels a job, query or run, or returns status 404 if it is not running. Needs a leader.',
       handle: async context => {
         const jobId = idIn(context, 'cancel', 'a job is cancelled at /api/v1/jobs/ID/cancel')
         await fromLeader(context, signal => cancel(mesh, jobId, signal))
@@ -34,6 +38,9 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: '/api/v1/runs/*',
+      usage: '/api/v1/runs/ID/output',
+      description:
+        'The output of a run so far, as JSON lines with `attempt`, `stream` and `text`. With `follow=true`, it continues until the run ends. Needs a leader.',
       scope: 'read',
       isEndless: true,
       handle: async context => {
@@ -47,6 +54,7 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: '/api/v1/cached',
+      description: 'The cached datasets and their sizes, as from `mesh.cachedDatasets()`. Needs a leader.',
       scope: 'read',
       handle: async context => json(await fromLeader(context, signal => mesh.cachedDatasets({ signal }))),
     },

@@ -28,7 +28,19 @@ export function pageRoutes(): Route[] {
       : { headers, body: found.text }
   }
   return [
-    ...VIEWS.map((path): Route => ({ method: 'GET', path, scope: 'read', handle: view })),
-    { method: 'GET', path: '/page/*', scope: 'read', handle: file },
+    ...VIEWS.map((path): Route => ({
+      method: 'GET',
+      path,
+      description: 'The web UI.',
+      scope: 'read',
+      handle: view,
+    })),
+    {
+      method: 'GET',
+      path: '/page/*',
+      description: 'Scripts and styles of the web UI.',
+      scope: 'read',
+      handle: file,
+    },
   ]
 }

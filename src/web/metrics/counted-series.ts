@@ -28,20 +28,20 @@ export function countRequests(registry: Registry): RequestWatcher {
   const registers = [registry]
   const operations = new Counter({
     name: 'shoal_file_operations_total',
-    help: 'Operations on files that this peer answered; the outcome is ok or the code of the error.',
+    help: 'File operations that this peer served. The outcome is `ok` or the error code.',
     labelNames: ['operation', 'outcome'],
     registers,
   })
   const durations = new Histogram({
     name: 'shoal_file_operation_duration_seconds',
-    help: 'Time from the request of an operation on files to its last byte.',
+    help: 'Duration of file operations, from the request to the last byte.',
     labelNames: ['operation'],
     buckets: SECONDS,
     registers,
   })
   const served = new Counter({
     name: 'shoal_served_bytes_total',
-    help: 'Bytes of data in the requests that this peer answered, and in its replies.',
+    help: 'Payload of the requests that this peer served (`in`) and of its responses (`out`). The kinds are `file`, `block`, `shuffle`, `kept` (cached partitions), `result`, `broadcast` (with the rows of parallelize) and `log`.',
     labelNames: ['kind', 'direction'],
     registers,
   })
@@ -75,19 +75,19 @@ export function countJobs(registry: Registry): (event: JobEvent) => void {
   const registers = [registry]
   const jobs = new Counter({
     name: 'shoal_jobs_total',
-    help: 'Jobs that ended while this peer led.',
+    help: 'Jobs that ended while this peer was the leader: `done`, `failed` or `cancelled`.',
     labelNames: ['outcome'],
     registers,
   })
   const durations = new Histogram({
     name: 'shoal_job_duration_seconds',
-    help: 'Time that jobs took under this leader.',
+    help: 'Duration of the jobs that ended while this peer was the leader.',
     buckets: SECONDS,
     registers,
   })
   const retries = new Counter({
     name: 'shoal_task_retries_total',
-    help: 'Attempts beyond the first of their task, in jobs that ended while this peer led.',
+    help: 'Task attempts after the first, in jobs that ended while this peer was the leader.',
     registers,
   })
   for (const outcome of ['done', 'failed', 'cancelled']) jobs.inc({ outcome }, 0)

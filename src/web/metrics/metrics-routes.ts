@@ -1,6 +1,6 @@
 import { Counter, Gauge, Registry } from 'prom-client'
 import { METERS, type MeterReading } from '../../node/index.ts'
-import type { Route, RouteParts } from '../route.ts'
+import { text, type Route, type RouteParts } from '../route.ts'
 import { countJobs, countRequests } from './counted-series.ts'
 import { COLLECTED_SERIES } from './collected-series.ts'
 
@@ -10,15 +10,16 @@ import { COLLECTED_SERIES } from './collected-series.ts'
  */
 export function metricsRoutes({ mesh }: RouteParts): Route[] {
   const meter = METERS.get(mesh)
-  if (meter === undefined) return []
   const counted = new Registry()
-  meter.watch(countRequests(counted), countJobs(counted))
+  meter?.watch(countRequests(counted), countJobs(counted))
   return [
     {
       method: 'GET',
       path: '/metrics',
+      description: "This peer's metrics, in the Prometheus text format. Needs no leader.",
       scope: 'metrics',
       handle: async ({ signal }) => {
+        if (meter === undefined) return text('Only a peer has metrics.', 404)
         const all = Registry.merge([registryOf(await meter.read(signal)), counted])
         return { headers: { 'content-type': all.contentType }, body: await all.metrics() }
       },
@@ -26,17 +27,20 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
   ]
 }
 
-/** Each scrape gets its own registry, so that concurrent scrapes do not mix their values. */
-function registryOf(reading: MeterReading): Registry {
+/** Each scrape gets its own registry, so that concurrent scrapes do not mix their values. The manual passes no reading. */
+export function registryOf(reading?: MeterReading): Registry {
   const registry = new Registry()
   const registers = [registry]
-  const { name: peer, meshId: mesh, version } = reading.status
   const labelNames = ['peer', 'mesh', 'version']
-  new Gauge({ name: 'shoal_info', help: 'Always 1; the labels name this peer.', labelNames, registers }).set(
-    { peer, mesh, version },
-    1,
-  )
-  for (const [name, series] of Object.entries(COLLECTED_SERIES)) {
+  const info = new Gauge({
+    name: 'shoal_info',
+    help: 'Always 1. The labels identify this peer.',
+    labelNames,
+    registers,
+  })
+  if (reading !== undefined)
+    info.labels(reading.status.name, reading.status.meshId, reading.status.version).set(1)
+  for (const [name, series] of Object.values(COLLECTED_SERIES).flatMap(area => Object.entries(area))) {
     const options = {
       name,
       help: series.help,
@@ -44,6 +48,7 @@ function registryOf(reading: MeterReading): Registry {
       registers,
     }
     const metric = name.endsWith('_total') ? new Counter(options) : new Gauge(options)
+    if (reading === undefined) continue
     if ('label' in series) {
       for (const [key, value] of Object.entries(series.read(reading)))
         metric.inc({ [series.label]: key }, value)

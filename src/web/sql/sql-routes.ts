@@ -30,11 +30,21 @@ const UPLOAD = 'the upload of the query'
 /** `POST /api/v1/sql`, and the list of tables. The peer only moves bytes: even the body is parsed in the query process. */
 export function sqlRoutes(parts: SqlParts): Route[] {
   return [
-    { method: 'POST', path: PATH, scope: 'read', handle: context => handleQuery(parts, context), onError },
+    {
+      method: 'POST',
+      path: PATH,
+      description:
+        'Runs SQL and streams the result. Statements that write need the full token. Disconnecting cancels the query.',
+      scope: 'read',
+      handle: context => handleQuery(parts, context),
+      onError,
+    },
     // POST, because anonymous readers may GET, and must not start processes.
     {
       method: 'POST',
       path: '/api/v1/tables',
+      description:
+        'Lists the stored tables and views, each with `name`, `type` and `columns`, or with `error` if its columns cannot be read. Takes no body.',
       scope: 'read',
       handle: context => handleTables(parts, context),
       onError,

@@ -14,7 +14,7 @@ import * as changes from './changes.ts'
 import * as lookups from './lookups.ts'
 
 /** No mutation may be listed under GET, which a `read` token and `--http-open read` allow. */
-const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = {
+export const OPERATIONS = {
   GET: {
     OPEN: open,
     GETFILESTATUS: lookups.getFileStatus,
@@ -48,7 +48,7 @@ const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = 
   },
   POST: { APPEND: append, CONCAT: changes.concat, TRUNCATE: changes.truncate },
   DELETE: { DELETE: changes.remove, DELETESNAPSHOT: changes.deleteSnapshot },
-}
+} satisfies Record<Route['method'], Record<string, Operation>>
 
 /** HDFS operations that have no equivalent in the mesh. */
 const UNSUPPORTED = /ACL|XATTR|LINK|STORAGE|ECPOLIC|ECCODECS|SNAPSHOT|DELEGATIONTOKEN|TRASHROOTS/
@@ -65,7 +65,8 @@ export class Operations {
   async handle(method: Route['method'], context: RequestContext): Promise<Reply> {
     const call = callOf(this.#mesh, context)
     const op = call.query.required('op').toUpperCase()
-    const operation = OPERATIONS[method][op]
+    const operations: Partial<Record<string, Operation>> = OPERATIONS[method]
+    const operation = operations[op]
     if (operation === undefined) return unknown(method, op)
     if (isDataRequest(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', context.signal)
     // A retry is safe, because nothing is sent before the operation returns.

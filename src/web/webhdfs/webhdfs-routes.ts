@@ -11,6 +11,8 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
   const route = (method: Route['method'], path: string): Route => ({
     method,
     path,
+    usage: `${PREFIX}/PATH?op=OPERATION`,
+    description: method === 'GET' ? 'Reads files and metadata.' : 'Changes files and metadata.',
     scope: method === 'GET' ? 'read' : 'full',
     // Clients do not fail over in the second step of a transfer.
     isContinuation: url => url.searchParams.get('data') === 'true',

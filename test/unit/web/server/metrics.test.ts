@@ -95,9 +95,8 @@ test('jobs, tasks and workers are counted by how they end', async () => {
       .toBeGreaterThan(0)
 })
 
-test('the docs name every series and no other; alerts and dashboard use only those', async () => {
+test('the example alerts and dashboard use only series that are served', async () => {
   const served = new Set((await scrape()).match(/(?<=^# HELP )\w+/gm))
-  expect(new Set(namesIn('docs/guides/monitoring.md'))).toEqual(served)
   const used = ['alerts.yml', 'dashboard.json'].flatMap(name => namesIn(`examples/monitoring/${name}`))
   expect(used.filter(name => !served.has(name))).toEqual([])
 })
