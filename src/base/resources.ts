@@ -3,12 +3,13 @@ import { invalidOption } from './errors.ts'
 /** Amounts by label, such as `{ gpu: 1 }`: what a peer has, or what each task of a stage needs. */
 export type Resources = Readonly<Record<string, number>>
 
+/** Limits of custom resources, such as `gpu=1`. */
 export const RESOURCES = {
   /** The most labels on one peer or RDD. This bounds the size of gossip messages. */
   labelsMax: 32,
-  /** Such as `gpu` and `nvidia.com/gpu`. Flags and tables separate labels by `,`, `=` and blanks. */
+  /** The syntax of a label, such as `gpu` or `nvidia.com/gpu`. Flags and tables separate labels by `,`, `=` and blanks. */
   label: /^[A-Za-z][\w./-]{0,62}$/,
-  /** Sums of such amounts stay exact. */
+  /** The largest amount, so that sums stay exact. */
   amountMax: 1_000_000_000,
 } as const
 

@@ -1,4 +1,4 @@
-/** Arcs of the hash ring. Fixed at genesis: every peer of a mesh must use the same. Enough for 1,000 peers. */
+/** Slots of the hash ring: enough for 1,000 peers. The number is fixed when a mesh is created. */
 export const SLOT_COUNT = 4096
 /** The default replication factor. A block survives the loss of two replicas. */
 export const REPLICATION = 3
@@ -7,18 +7,19 @@ export const REPLICATION = 3
 export const SMALL_BLOCK_BYTES = 65_536
 /** Limits of one batched read of small files or blocks. */
 export const SMALL_READS = {
-  /** Even with the longest paths, this many fit into the request's head. */
+  /** Files per batch. Even with the longest paths, this many fit into the request's head. */
   files: 128,
+  /** Blocks per batch. */
   blocks: 512,
-  /** The peer holds all of these bytes in memory at once. */
+  /** Bytes per batch. The peer holds all of them in memory at once. */
   bytes: 1024 * 1024,
 } as const
 
 /** Small files in one request of a client and in one log entry, and small blocks in one request to their owner. */
 export const BATCH_FILES_MAX = 100
-/** Total content size of such a batch. */
+/** Total content size of a batch of small files. */
 export const BATCH_BYTES_MAX = 1_048_576
-/** Total path size of such a batch, so that the log entry fits with 16 holders for each file. */
+/** Total path size of a batch of small files, so that the log entry fits with 16 holders for each file. */
 export const BATCH_PATHS_BYTES_MAX = 65_536
 /** Fewer blocks for one peer are sent singly and stored as separate files, which workers can read directly. */
 export const PACK_BLOCKS_MIN = 4
@@ -40,8 +41,9 @@ export const TAIL_MERGES = {
   smallRatio: 32,
 } as const
 
+/** Limits of the replicated namespace. */
 export const NAMESPACE_DEFAULTS = {
-  /** Must equal the slot table's. */
+  /** Slots of the hash ring. It must equal the count of the slot table. */
   slotCount: SLOT_COUNT,
   /** Open writes; more are refused with BUSY. Bounds the replicated state that writers can pin. */
   leasesMax: 10_000,
@@ -59,7 +61,7 @@ export const NAMESPACE_DEFAULTS = {
   outputPartsMax: 10_000,
   /** Snapshots of one directory. */
   snapshotsPerDirectoryMax: 1_024,
-  /** Snapshots of the mesh. */
+  /** Snapshots in the whole mesh. */
   snapshotsMax: 65_536,
   /** Entries deleted per `expunge`, to bound its apply time; it deletes at least one whole removal. */
   expungeMax: 10_000,
@@ -84,7 +86,9 @@ export const TRASH_AGE_MS = 86_400_000
  */
 export const AGED_BETWEEN_TERMS_MS = 10_000
 
+/** Re-replication and rebalancing, which the leader plans. */
 export const REPAIR_DEFAULTS = {
+  /** Slots of the hash ring. */
   slotCount: SLOT_COUNT,
   /** Owners per slot; fewer if there are fewer peers. */
   replication: REPLICATION,
@@ -97,8 +101,9 @@ export const REPAIR_DEFAULTS = {
   copiesMax: 256,
   /** Block copies in flight into one peer, and out of one, so that repair does not saturate it. */
   copiesPerPeerMax: 4,
-  /** Separate limits for blocks with a single live replica, so that they never queue behind others. */
+  /** A separate `copiesMax` for blocks with a single live replica, so that they never queue behind others. */
   urgentCopiesMax: 256,
+  /** A separate `copiesPerPeerMax` for those blocks. */
   urgentCopiesPerPeerMax: 16,
   /** The fraction of slots that may be moving at once; the table refuses more than a quarter. */
   movingShareMax: 0.25,
@@ -123,6 +128,7 @@ export function copyDeadlineMs(sizeBytes: number): number {
   return Math.ceil((sizeBytes * 1_000) / COPY_BYTES_PER_SECOND_MIN)
 }
 
+/** Limits of a peer's block store. */
 export const BLOCK_STORE_DEFAULTS = {
   /** Largest block accepted. */
   blockBytesMax: 2 ** 31, // twice the splitter's hard limit
@@ -131,6 +137,7 @@ export const BLOCK_STORE_DEFAULTS = {
 }
 export type BlockStoreOptions = typeof BLOCK_STORE_DEFAULTS
 
+/** Writing, reading and scrubbing files. */
 export const FILE_DEFAULTS = {
   /** Default target partition size: large enough to amortise a task, small enough to distribute. */
   partitionBytes: 32 * 2 ** 20,
@@ -196,7 +203,7 @@ export const FILE_DEFAULTS = {
   orphanGraceMs: 600_000,
   /** Delay before deleting a block of a removed file or abandoned write, for reads in progress. */
   removedGraceMs: 15_000,
-  /** How often the disk is compared with the namespace. With the value above, removed files free the disk within a minute. */
+  /** How often the disk is compared with the namespace. With `removedGraceMs`, deleted files free the disk within a minute. */
   orphanSweepMs: 15_000,
   /** Interval for comparing this peer's blocks in the log with those on its disk. */
   auditMs: 60_000,

@@ -11,13 +11,13 @@ export const membershipDefaults = {
   probeTimeoutMs: 500,
   /** Timeout of an indirect probe. Longer than the direct one because it takes four hops. */
   indirectTimeoutMs: 1_000,
-  /** Helpers asked when a direct ping fails. */
+  /** Peers that are asked to probe indirectly when a direct ping fails. */
   helpers: 3,
   /** Limit on probes in flight besides the periodic one; further ones are skipped. */
   probesMax: 16,
-  /** Pings forwarded for others at the same time; more are ignored, the asker has other helpers. */
+  /** Concurrent indirect probes for other peers. Further requests are ignored, since the sender has other helpers. */
   relaysMax: 64,
-  /** Shortest time from suspicion to death, for up to ten members; × log10(members) above. */
+  /** Shortest time from suspicion to death. Above ten members it is multiplied by log10(members). */
   suspicionMs: 4_000,
   /** Ratio of the longest suspicion timeout, which applies with a single accuser, to the shortest. */
   suspicionMaxFactor: 3,
@@ -44,9 +44,9 @@ export const membershipDefaults = {
   joinRetryMs: 1_000,
   /** Locally originated updates are batched for this long before they are published. */
   publishIntervalMs: 200,
-  /** One batch of updates, on the topic or on a ping (it holds at least one). */
+  /** Size limit of a batch of updates, published or piggybacked on a ping. A batch holds at least one. */
   batchBytes: 1_024,
-  /** Batches published at one time; the rest waits for the next. */
+  /** Batches published per interval. The rest wait for the next one. */
   publishBatchesMax: 8,
   /** Minimum interval between syncs with senders that are unknown or considered dead. */
   strangerSyncIntervalMs: 200,
@@ -58,8 +58,9 @@ export const membershipDefaults = {
   membersMax: 10_000,
   /** Dead-to-alive transitions within `flapWindowMs` that put a member into quarantine. */
   flapTurns: 3,
+  /** The window in which those transitions are counted. */
   flapWindowMs: 300_000,
-  /** The first quarantine: no new replicas, tasks or votes; each further one lasts twice as long. */
+  /** Length of the first quarantine, in which a member gets no new replicas, tasks or vote. It doubles each time. */
   quarantineMs: 60_000,
   /** The longest quarantine, and how long a member must stay stable to reset the backoff. */
   quarantineMaxMs: 600_000,
@@ -80,16 +81,17 @@ export const raftDefaults = {
    * failed. Below this, a slow disk causes no election.
    */
   writeStallMs: 5_000,
-  /** Leader to voters. A fifth of the shortest election timeout: four may be lost. */
+  /** Interval of heartbeats to voters. It is a fifth of the shortest election timeout, so four may be lost. */
   heartbeatMs: 300,
-  /** To learners, which never campaign. In the tree, new entries are batched for half of it. */
+  /** Interval of heartbeats to learners, which never campaign. In the tree, new entries are batched for half of it. */
   learnerHeartbeatMs: 900,
   /** Up to this many live peers the leader replicates to all; with more, the learners form a tree. */
   directPeersMax: 8,
   /** Average number of children of a peer in that tree. */
   treeFanout: 6,
-  /** Election timeouts are uniform in [min, max): long enough for a GC pause and a lazy gossip hop. */
+  /** Lower bound of the random election timeout: long enough for a GC pause and a lazy gossip hop. */
   electionMinMs: 1_500,
+  /** Upper bound of the random election timeout. */
   electionMaxMs: 3_000,
   /**
    * CheckQuorum window: a leader steps down if no majority answered within it, and peers that heard a leader within it
@@ -100,26 +102,26 @@ export const raftDefaults = {
   earlyElectionMs: 250,
   /** Interval of a leader's announcements over gossip; up to 12 times as long while nothing changes. */
   announceMs: 5_000,
-  /** Entries of one append. */
+  /** Entry limit of one append. */
   appendEntriesMax: 256,
   /**
    * Byte limit of one append (which holds at least one entry), and of a peer's unacknowledged appends, since heartbeats
    * queue behind them on a slow link. It must fit a message head.
    */
   appendBytesMax: 131_072,
-  /** Appends without a reply per peer; then the leader waits. */
+  /** Unacknowledged appends per peer, after which the leader waits. */
   inflightMax: 8,
-  /** A larger command is refused with TOO_LARGE: bulk belongs in blocks, and one entry must not delay heartbeats. */
+  /** Size limit of a command, so that one entry cannot delay heartbeats. A larger one is refused with TOO_LARGE. */
   entryBytesMax: 262_144,
   /** Entries not committed yet; more proposals are refused with BUSY. */
   uncommittedMax: 4_096,
   /** Bytes not committed yet; more proposals are refused with BUSY. */
   uncommittedBytesMax: 16_777_216,
-  /** Reads waiting for their round; more are refused. */
+  /** Reads that wait for a round of heartbeats to confirm the leader. More are refused. */
   readsMax: 4_096,
-  /** The state machine is snapshotted after this many applied entries … */
+  /** The state machine is snapshotted after this many applied entries. */
   snapshotEntries: 10_000,
-  /** … or this many bytes of them, whichever comes first. Bounds the log in memory and on disk. */
+  /** It is also snapshotted after this many bytes of entries, which bounds the log in memory and on disk. */
   snapshotBytes: 33_554_432,
   /** Entries retained before a snapshot, so that a slightly lagging peer needs no snapshot. */
   trailingEntries: 1_000,
@@ -171,9 +173,9 @@ export const diskSpaceDefaults = {
    * disables it.
    */
   reserveBytes: 67_108_864,
-  /** With a smaller share of the disk free, a leader hands over to a voter with more … */
+  /** With a smaller fraction of its disk free, a leader hands over to a voter that has more. */
   lowShare: 0.05,
-  /** … but this much is enough on any disk. */
+  /** This much free space is enough on any disk, whatever `lowShare` says. */
   lowBytesMax: 2_147_483_648,
   /** Interval at which free space is checked and a released reserve is recreated. */
   spaceCheckMs: 5_000,

@@ -15,7 +15,7 @@ export interface BodyBudgetLimits {
 
 /** Limits of one frame channel. */
 export const CHANNEL_LIMITS = {
-  /** Head of one request, reply or one-way message; larger things are bodies. TOO_LARGE where it is sent. */
+  /** Size limit of the head of a message. Larger data is sent as a body; a larger head fails with TOO_LARGE at the sender. */
   headBytesMax: MIB,
   /** An in-memory body up to this size is inlined in its head's frame, which saves a round trip. */
   inlineBodyBytesMax: 64 * KIB,
@@ -68,17 +68,23 @@ export const BODY_WINDOW_BYTES = 2 * MIB
 /** The guaranteed window of an admitted body. */
 export const BODY_WINDOW_BYTES_MIN = 64 * KIB
 
-/** Together they bound what remotes can make this process hold: 100 MiB. */
+/** Inbound message bodies by class. Together they limit what remotes can make this process hold to 100 MiB. */
 export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
+  /** Clients' transfers of files, plans and broadcasts. */
   ingress: { bodiesMax: 64, bytesMax: 16 * MIB },
-  // Each of these also holds bytes until its successor acknowledges them.
+  /** Blocks with several further peers in their pipeline. Their bytes are held until the next one acknowledges them. */
   'pipeline-head': { bodiesMax: 32, bytesMax: 10 * MIB },
+  /** Blocks with one further peer in their pipeline. */
   'pipeline-middle': { bodiesMax: 32, bytesMax: 10 * MIB },
+  /** Replicas that this peer stores without forwarding them. */
   replica: { bodiesMax: 64, bytesMax: 16 * MIB },
+  /** Blocks and map outputs that this peer reads from others, and bodies without a class. */
   fetch: { bodiesMax: 256, bytesMax: 32 * MIB },
+  /** Job results, job events and profiles. */
   result: { bodiesMax: 64, bytesMax: 16 * MIB },
 }
 
+/** The codes of `shoal invite`, and joining with them. */
 export const INVITATIONS = {
   /** How long the code of `shoal invite` works, in log time. */
   validMs: 3_600_000,
@@ -98,7 +104,7 @@ export const INVITATIONS = {
   dialMs: 12_000,
 } as const
 
-/** The pacing of handshakes. Overload stretches all of these times. */
+/** The pacing of handshakes. All of these times are extended under overload. */
 export const HANDSHAKES = {
   /** Handshakes at a time, separately for dials, bulk dials, inbound peers and inbound clients. More wait in order. */
   concurrency: 4,
@@ -120,10 +126,11 @@ export const HANDSHAKES = {
   failureExpiryMs: 30_000,
 } as const
 
+/** Dialling, relays and idle connections. */
 export const TRANSPORT_LIMITS = {
-  /** One dial with TLS and admission (measured: p95 33 ms). */
+  /** The timeout of one dial, including TLS and admission. */
   dialTimeoutMs: 5_000,
-  /** The dial of a bulk connection, which runs in the background on a saturated link. */
+  /** The dial timeout of a bulk connection, which is opened in the background on a saturated link. */
   bulkDialTimeoutMs: 10_000,
   /** The delay before the next address of a peer is dialled in parallel (RFC 8305). */
   nextAddressMs: 250,
@@ -133,7 +140,7 @@ export const TRANSPORT_LIMITS = {
   relayAfterMs: 2_000,
   /** How long a member may take to say whether it reaches a peer. */
   relayAskMs: 3_000,
-  /** The search for a relay, and the dial through it. */
+  /** The timeout for finding a relay and dialling through it. */
   relayDialTimeoutMs: 15_000,
   /** The pause after a failed search doubles up to this. */
   relayPauseMaxMs: 8_000,
@@ -149,7 +156,7 @@ export const TRANSPORT_LIMITS = {
   idleConnectionsMax: 4,
   /** One-way messages that wait for a dial, per target; the oldest are dropped. */
   notesWaitingMax: 64,
-  /** Attached clients; more are refused with BUSY, so that they cannot keep other peers out. */
+  /** Connected clients. More are refused with BUSY, so that they cannot lock out other peers. */
   clientsMax: 1_000,
   /** Addresses remembered per peer; the oldest are dropped. */
   addressesPerPeerMax: 16,
@@ -168,6 +175,7 @@ export const GOSSIP_HEARTBEAT = {
   idleMs: 10_000,
 } as const
 
+/** Discovery of members on the LAN by multicast DNS. */
 export const MDNS = {
   /** How often a peer checks whether its address has changed or it has lost its mesh. */
   checkMs: 3_000,

@@ -1,14 +1,10 @@
-/** Limits and timers of the process: unit, reason, what happens at the bound. */
-
+/** Running tasks on a peer, and reporting their results. */
 export const EXECUTOR = {
   /** The delay before a peer pre-starts its first worker, so that the rest of start-up goes first. */
   warmUpAfterMs: 500,
   /** How long a cancelled task may take to stop before its worker is killed: enough to finish a slice of work. */
   cancelGraceMs: 200,
-  /**
-   * The same for a worker's first task with packages. If killed while loading them, it would lose to a speculative
-   * attempt in every job.
-   */
+  /** `cancelGraceMs` for a worker's first task with packages. If killed while loading them, it would lose to a speculative attempt in every job. */
   loadGraceMs: 30_000,
   /** How many workers may exit before starting a task. Then the task goes to another peer. */
   startTriesMax: 3,
@@ -75,6 +71,7 @@ export const EXECUTOR = {
   errorItemCharsMax: 256,
 } as const
 
+/** Requests that a peer forwards to the leader. */
 export const LEADER_CALL = {
   /** The initial delay of the exponential backoff, which has jitter. */
   retryMinMs: 50,
@@ -84,12 +81,13 @@ export const LEADER_CALL = {
    * How long a peer waits for a leader before it fails with NO_QUORUM. It is short, so that callers learn of it soon.
    */
   quorumWaitMs: 3_000,
-  /** The same while a file is being stored: giving up would throw away what was sent. */
+  /** `quorumWaitMs` while a file is being stored, when giving up would discard the upload. */
   storingWaitMs: 10_000,
   /** The idle timeout of one attempt. */
   tryTimeoutMs: 10_000,
 } as const
 
+/** A client's retries while there is no leader. */
 export const LEADER_RETRY = {
   /** How long a client retries while no leader answers. An election takes a second or two, longer on a busy machine. */
   waitMs: 10_000,
@@ -97,6 +95,7 @@ export const LEADER_RETRY = {
   pauseMs: 100,
 } as const
 
+/** The program that submits a job. */
 export const JOB_CLIENT = {
   /** How long an exiting program tries to report its closed jobs to the leader. */
   closeTimeoutMs: 1_000,
@@ -106,6 +105,7 @@ export const JOB_CLIENT = {
   spoolBytes: 32 * 1024 * 1024,
 } as const
 
+/** The leader's side of jobs. */
 export const JOB_LEADER = {
   /** How often the leader checks leases and registers new executors. */
   tickMs: 500,
@@ -134,9 +134,9 @@ export const JOB_LEADER = {
   runTimeoutMs: 10_000,
 } as const
 
-/** Files of the mesh that last as long as a session: local files that datasets read, elements of streams, and stored results. */
+/** Temporary files of a session: local files that datasets read, elements of streams, and stored results. */
 export const SESSION_FILES = {
-  /** Each session has a folder below this one. */
+  /** Each session has a directory below this one. */
   folder: '/.sessions',
   /**
    * Replicas of each local file and stream. If both are lost, the session's datasets fail; it still has the originals.
@@ -170,7 +170,7 @@ export const SNAPSHOT_LEASES = {
   renewEveryMs: 20_000,
   /** The leader deletes a snapshot whose lease has not been renewed for this long. */
   leaseMs: 300_000,
-  /** The timeout for deleting one. After that, the leader's next sweep tries again. */
+  /** The timeout for deleting a snapshot. After that, the leader's next sweep tries again. */
   releaseTimeoutMs: 10_000,
 } as const
 
@@ -196,6 +196,7 @@ export const EVENT_LOG = {
   bytesMax: 256 * 1024 * 1024,
 } as const
 
+/** Replication of job events to other peers. */
 export const EVENT_REPLICAS = {
   /** Peers to which the leader replicates the events of jobs. */
   peers: 2,
@@ -211,6 +212,7 @@ export const EVENT_REPLICAS = {
   releaseEveryMs: 60_000,
 } as const
 
+/** Reading a job's events. */
 export const EVENT_READER = {
   /** Peers that are asked for a job's events: the leader, the voters, then others. Few ever lead. */
   peersMax: 16,
@@ -218,6 +220,7 @@ export const EVENT_READER = {
   pauseMs: 250,
 } as const
 
+/** A peer's copy of the replicated log and the namespace. */
 export const MESH_LOG = {
   /** The heap that one file or directory takes on each peer, measured with single-partition files. */
   nameBytes: 530,
@@ -231,6 +234,7 @@ export const MESH_LOG = {
   applyTimeoutMs: 10_000,
 } as const
 
+/** Collecting the health of all peers, for `shoal status` and `shoal report`. */
 export const REPORT = {
   /** How long a peer may take to report its vitals. */
   peerTimeoutMs: 2_000,
@@ -252,12 +256,13 @@ export const REPORT = {
   slowRttMs: 100,
   /** Peers queried concurrently. */
   parallel: 32,
-  /** Peers in one answer: about half a kilobyte each. */
+  /** Peers in one page of the reply, at about half a kilobyte each. */
   pagePeers: 200,
   /** Processor time is measured over the last one to two of these windows. */
   cpuWindowMs: 5_000,
 } as const
 
+/** The load samples and events of `mesh.history()`. */
 export const HISTORY = {
   /** How often a peer samples its load, memory and disk. */
   sampleEveryMs: 2_000,
@@ -269,6 +274,7 @@ export const HISTORY = {
   debounceMs: 50,
 } as const
 
+/** Limits of `mesh.placement()`. */
 export const PLACEMENT = {
   /** Paths in one request of `mesh.placement()`; more are refused. */
   pathsMax: 100,
@@ -280,6 +286,7 @@ export const PLACEMENT = {
   pathBytesMax: 256 * 1024,
 } as const
 
+/** Recording membership changes in the replicated log. */
 export const MEMBER_RECONCILER = {
   /** How often the leader compares gossip's view with the log's. */
   intervalMs: 250,
@@ -291,6 +298,7 @@ export const MEMBER_RECONCILER = {
   leftListedMs: 7 * 86_400_000,
 } as const
 
+/** Raising the protocol version of the mesh after an upgrade. */
 export const VERSION_MONITOR = {
   /** How often the leader checks, during an upgrade, whether all peers support a newer version. */
   everyMs: 2_000,
@@ -298,17 +306,19 @@ export const VERSION_MONITOR = {
   downGraceMs: 120_000,
 } as const
 
+/** Jobs that need a newer protocol version than the mesh uses. */
 export const VERSION_GATE = {
-  /** How long a job waits for peers whose version is unknown to answer or to be marked down. Then it is TOO_OLD. */
+  /** How long a job waits for peers of unknown version to answer or to be marked down. Then it fails with TOO_OLD. */
   waitMs: 30_000,
-  /** Pause between two requests for the version meanwhile. */
+  /** The delay between requests for the version during that wait. */
   pauseMs: 250,
 } as const
 
+/** A peer's start and stop, and the division of its memory. */
 export const PEER = {
   /** The default listen address: loopback, on any free port. */
   listen: ['/ip4/127.0.0.1/tcp/0'],
-  /** How long the first start on a data directory waits for other peers to show their release. */
+  /** How long the first start on a data directory waits for other peers to report their release. */
   upgradeCheckMs: 5_000,
   /** How often a peer checks its interfaces for changed addresses. */
   addressCheckMs: 1_000,
@@ -366,6 +376,7 @@ export const PEER = {
   drainCheckTimeoutMs: 30_000,
 } as const
 
+/** The driver of detached jobs, which runs on the leader. */
 export const DETACHED_DRIVER = {
   /** How often the leader renews the sessions of detached jobs, which have no client. */
   renewEveryMs: 5_000,
@@ -386,6 +397,7 @@ export const DETACHED_DRIVER = {
   orphanMs: 600_000,
 } as const
 
+/** A client's failover to another peer. */
 export const FAILOVER = {
   /** Attempts at a request whose peer is lost, each through the currently attached peer. */
   triesMax: 6,
@@ -395,6 +407,7 @@ export const FAILOVER = {
   retryMaxMs: 5_000,
 } as const
 
+/** Requests about detached jobs. */
 export const DETACHED_CLIENT = {
   /** How long the answer may take beyond the time that the peer was asked to wait. */
   answerTimeoutMs: 30_000,
@@ -402,6 +415,7 @@ export const DETACHED_CLIENT = {
   triesMax: 12,
 } as const
 
+/** CPU profiles of workers. */
 export const PROFILES = {
   /** A worker ends a CPU profile after this time. A task that still runs starts the next one. */
   durationMs: 60_000,

@@ -1,5 +1,4 @@
-/** Options and limits of the job engine: unit, reason, and what happens at the bound. */
-
+/** Task scheduling, retries and speculative execution. */
 export const SCHEDULER = {
   /**
    * The session lease, renewed every third of it. On expiry the session's jobs are cancelled and its outputs dropped.
@@ -9,7 +8,7 @@ export const SCHEDULER = {
   orphanMs: 15_000,
   /** How long a running job waits for a peer with its resources before it fails. Enough for a restart. */
   resourceWaitMs: 60_000,
-  /** Failures by the user's code before the job fails (Spark's `spark.task.maxFailures`). */
+  /** Failures of user code in one task before the job fails (Spark's `spark.task.maxFailures`). */
   userFailuresMax: 4,
   /** Lost inputs, and writes that failed during failovers, per task before the job fails. Prevents endless retries. */
   fetchFailuresMax: 16,
@@ -118,11 +117,11 @@ export const JOB_EVENTS = {
   taskEventsMax: 20_000,
   /** How long a finished job waits for its last task reports, which may trail the results. */
   lateMs: 500,
-  /** Characters of an error in an event; the rest is cut. */
+  /** Characters of an error message in an event. The rest is truncated. */
   messageMax: 500,
   /** Characters of an error's stack in an event. */
   stackMax: 2_000,
-  /** Files that the events of a job name as read by its stages. */
+  /** Input files that the events of a job list. */
   readsMax: 50,
   /** Events in one message to the requester; older ones are dropped, and can be read from the log. */
   pushedMax: 100,
@@ -138,20 +137,23 @@ export const JOB_EVENTS = {
   skewTimes: 5,
   /** Finished tasks that a stage needs for a meaningful median. */
   skewTasksMin: 4,
-  /** Below these records, bytes or ms, skew is harmless and not reported. */
+  /** Below this many records, skew in records is harmless and not reported. */
   skewRecordsMin: 10_000,
+  /** The same threshold for skew in bytes. */
   skewBytesMin: 1024 * 1024,
+  /** The same threshold for skew in run time. */
   skewTimeMinMs: 1_000,
   /** The most skewed partitions that are reported per stage, worst first. */
   skewReportedMax: 3,
 } as const
 
+/** Limits of plans, results and the job history. */
 export const JOBS = {
   /** Classes that one context may register. They are sent with every plan. */
   classesMax: 1_000,
   /** Packages that the closures of one job may name; more is refused with the plan. */
   packagesMax: 1_000,
-  /** Ended jobs that stay listed; the oldest go first. */
+  /** Ended jobs that stay listed. The oldest are evicted. */
   historyMax: 200,
   /** Starts and ends of jobs in one log entry; more go into the next. */
   changesMax: 64,
@@ -163,7 +165,7 @@ export const JOBS = {
   offersMax: 64,
   /** A plan up to this size is sent with the first tasks. A larger one is fetched from the leader by its hash. */
   inlinePlanBytes: 64 * 1024,
-  /** A plan larger than this is refused: data belongs into files or a broadcast. */
+  /** A larger plan is refused. Large data belongs in files or a broadcast. */
   planBytesMax: 256 * 1024 * 1024,
   /** Partitions of one RDD. A plan with more is refused, since the leader needs a few hundred bytes per task. */
   partitionsMax: 100_000,
@@ -177,7 +179,7 @@ export const JOBS = {
   waitingResultBytes: 64 * 1024 * 1024,
 } as const
 
-/** What the mesh stores about a query, to show it. The requester cuts what is longer. */
+/** What the mesh stores about a query for display. Longer values are truncated. */
 export const QUERIES = {
   /** Characters of its text in the events of each of its jobs. */
   textChars: 16_000,
@@ -187,15 +189,16 @@ export const QUERIES = {
   stepsMax: 64,
   /** Inputs that are shown of one step. */
   inputsMax: 16,
-  /** Cancelled queries whose next job a leader refuses; the oldest go first. */
+  /** Cancelled queries that a leader remembers, to refuse their next job. The oldest are evicted. */
   cancelledMax: 1_000,
 } as const
 
+/** Limits of detached jobs. */
 export const DETACHED = {
-  /** The default retention of a result that is not taken. */
+  /** The default retention of a result that is not fetched. */
   ttlMs: 86_400_000,
   /** The longest retention that a job may ask for. */
   ttlMaxMs: 30 * 86_400_000,
-  /** Detached jobs that run or whose results wait; one more is refused (BUSY): each has a record on every peer. */
+  /** Detached jobs that are running or have a retained result. Each has a record on every peer, so more are refused with BUSY. */
   jobsMax: 1_000,
 } as const

@@ -1,5 +1,4 @@
 /** Limits and timers of the HTTP server. */
-
 export const HTTP_SERVER = {
   /** Default listen address. */
   host: '127.0.0.1',
@@ -42,6 +41,7 @@ export const HTTP_SERVER = {
   readyAgeMs: 500,
 } as const
 
+/** Limits of WebHDFS. */
 export const WEBHDFS = {
   /** Concurrent reads per peer, each with up to 4 MiB in flight. A further one gets a RetriableException. */
   readsMax: 256,
@@ -58,19 +58,21 @@ export const WEBHDFS = {
   blockBytesMax: 2 ** 30,
 } as const
 
+/** Limits of the web UI's file previews. */
 export const PREVIEW = {
   /** How long the preview of a file may take, with its wait for a query process; then it gets status 504. */
   timeoutMs: 60_000,
-  /** Files of a directory that is no Delta table. Each is opened for the schema, so a larger one has no preview. */
+  /** Files in a directory that is not a Delta table. Each is opened for the schema, so a larger one has no preview. */
   filesMax: 1_000,
   /** Stored bytes of a JSON document, which is read whole. A larger one has no preview. */
   documentBytes: 8 * 2 ** 20,
-  /** A larger .json file is taken for a document, not for JSON lines, if its first line has more bytes. */
+  /** A larger .json file is treated as a document, not as JSON lines, if its first line is longer than this. */
   firstLineBytes: 2 ** 20,
   /** Bytes of a preview; a larger one gets status 413. */
   responseBytes: 32 * 2 ** 20,
 } as const
 
+/** Limits of SQL over HTTP, for each peer. */
 export const SQL_API = {
   /** Bytes of the body of a request; more get status 413. */
   bodyBytes: 4 * 2 ** 20,

@@ -1,5 +1,6 @@
 import { Worker, type MessagePort } from 'node:worker_threads'
 
+/** Threads that take checksums and TLS off the main thread. */
 export const HELPER_THREADS = {
   /** Bytes within `windowMs` after which their checksums, or a pair's TLS, move to a thread. Fewer do not repay its start. */
   afterBytes: 32 * 2 ** 20,

@@ -2,7 +2,7 @@
 
 const DAY_MS = 86_400_000
 
-/** Bundles in the mesh. */
+/** Bundles in the mesh: the packages and files that a program sends to the peers. */
 export const BUNDLES = {
   /** The directory of manifests, named by their SHA-256. */
   manifests: '/.packages/bundles',

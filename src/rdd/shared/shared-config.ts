@@ -1,5 +1,4 @@
-/** Bounds of shared variables and of what tasks print: unit, reason, and what happens at the bound. */
-
+/** Distributing broadcast values along chains of peers. */
 export const BROADCAST = {
   /** The largest serialized value. Larger ones are refused, and belong in a file. */
   valueBytesMax: 1024 * 1024 * 1024,
@@ -29,7 +28,7 @@ export const BROADCAST = {
   destroyedMax: 10_000,
 } as const
 
-/** The rows of `parallelize` that are too many for a plan. */
+/** The rows of `parallelize`, when they are too large to be sent in the plan. */
 export const ROWS = {
   /** In a mesh on loopback, rows up to this size stay in the plan: there, pulling them costs more than copying them. */
   oneMachineBytes: 4 * 1024 * 1024,
@@ -47,15 +46,17 @@ export const ROWS = {
   blockBytes: 4 * 1024 * 1024,
 } as const
 
+/** Limits on what tasks print. */
 export const TASK_OUTPUT = {
   /** Lines that an attempt may print in a burst. */
   taskBurst: 200,
   /** The sustained rate per attempt. Excess lines are counted and dropped. */
   taskPerSecond: 100,
-  /** The same limits for all tasks of a job, at the requester. */
+  /** Lines that all tasks of a job may print in a burst, counted at the requester. */
   jobBurst: 1_000,
+  /** The sustained rate per job. */
   jobPerSecond: 500,
-  /** Characters of one line; the rest is cut. */
+  /** Characters of one line. The rest is truncated. */
   lineCharsMax: 4_096,
   /** The longest that a line waits for its batch to fill. */
   lingerMs: 100,
@@ -79,6 +80,7 @@ export const TASK_OUTPUT = {
   storedCharsMax: 2_000_000,
 } as const
 
+/** Sending accumulator updates to the requester. */
 export const ACCUMULATOR = {
   /** The serialized size of one task's updates. More fails the task: such data should be a result. */
   updateBytesMax: 16 * 1024 * 1024,

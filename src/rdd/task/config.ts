@@ -1,12 +1,11 @@
-/** Bounds and measured sizes of the engine inside a worker. None of them may depend on the peer: equal
- * plans must give equal bytes everywhere. */
+/** The engine inside a worker. No value may depend on the peer, because equal plans must give equal bytes everywhere. */
 export const ENGINE = {
   /**
    * Elements that a generated loop takes per call. Cancellation is checked between calls, and one long call of newly
    * compiled functions can stay at half speed.
    */
   sliceElements: 1024,
-  /** Bytes of text decoded at once: strings of this size die young. A longer line makes its block grow. */
+  /** Bytes of text decoded at once. Strings of this size are collected cheaply. A block grows to hold a longer line. */
   textBlockBytes: 64 * 1024,
   /** Bytes read beyond a split at first, to finish its last line: nearly every line ends there. */
   readBeyondBytes: 64 * 1024,
@@ -22,7 +21,7 @@ export const ENGINE = {
   releaseTextBlocks: 256,
   /** The same for decoded batches, which are up to 1 MiB each. */
   releaseRowBlocks: 32,
-  /** Fewer keys are sorted by comparing, which needs no arrays of digits. */
+  /** Fewer keys get a comparison sort, which needs none of the arrays of a radix sort. */
   radixKeysMin: 16_384,
   /** Characters of saved text that are encoded at once. */
   saveChunkChars: 64 * 1024,

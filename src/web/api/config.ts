@@ -1,5 +1,4 @@
 /** Limits and timers of the web UI's API. */
-
 export const PAGE = {
   /** How often a peer polls the mesh state, once for all open pages. With none open it does not poll. */
   meshEveryMs: 2_000,

@@ -1,3 +1,4 @@
+/** Fetching map outputs from the peers that hold them. */
 export const SHUFFLE = {
   /** Holders that one task reads at a time. With more, it reads the maps in consecutive ranges. */
   openHoldersMax: 256,
@@ -7,7 +8,7 @@ export const SHUFFLE = {
   requestPartitionsMax: 64,
   /** The fraction of an inline reply that the partitions of a request are expected to fill. */
   replyFill: 0.8,
-  /** Retries without progress of a fetch that overload may have failed. Then it is FETCH_FAILED. */
+  /** Retries without progress of a fetch that may have failed from overload. Then it fails with FETCH_FAILED. */
   retriesMax: 4,
   /** The initial backoff of those retries. */
   retryMs: 100,

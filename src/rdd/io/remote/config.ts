@@ -26,8 +26,9 @@ export const REMOTE = {
   retryMaxMs: 10_000,
   /** The idle timeout, after which a request is retried. */
   idleTimeoutMs: 60_000,
-  /** For uploading a part, or completing an upload. */
+  /** The timeout for uploading a part, or completing an upload. */
   writeTimeoutMs: 600_000,
+  /** Redirects that one request follows. */
   redirectsMax: 10,
   /** A download without range support is stored in the session, in files of this size. */
   copyPieceBytes: 16 * 2 ** 20,

@@ -22,6 +22,7 @@ export interface SqlTuning {
   reuse: boolean
 }
 
+/** The defaults of the planner's thresholds. */
 export const TUNING: SqlTuning = {
   wholeBytes: 16 * MIB,
   broadcastBytes: 64 * MIB,

@@ -1,7 +1,7 @@
 import type { ShoalError } from '../../../base/errors.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 
-/** The planner holds one sheet in memory at a time, at about 200 bytes a cell. */
+/** Limits of Excel workbooks. The planner holds one sheet in memory at a time, at about 200 bytes a cell. */
 export const WORKBOOK_LIMITS = {
   /** The total stored size of a table's workbooks. */
   storedBytes: 256 * 2 ** 20,
@@ -12,7 +12,7 @@ export const WORKBOOK_LIMITS = {
   decompressedBytes: 256 * 2 ** 20,
   /** Rows times columns of the rectangle around a sheet's values. */
   cells: 5_000_000,
-  /** DuckDB needs a buffer for each column of a Parquet file. */
+  /** Columns of a sheet. DuckDB needs a buffer for each column of a Parquet file. */
   columns: 2000,
 } as const
 
