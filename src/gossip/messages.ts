@@ -333,7 +333,7 @@ const raftSnapshotHead = z.object({
 export type RaftSnapshotHead = z.infer<typeof raftSnapshotHead>
 export type SnapshotMeta = RaftSnapshotHead['snapshot']
 
-/** The state machine's bytes follow as the body, `sizeBytes` of them. */
+/** The state machine's bytes follow as the body, `sizeBytes` of them. An outdated snapshot is ignored. */
 export const raftSnapshotType = message({
   name: 'gossip.raft.snapshot',
   request: raftSnapshotHead,

@@ -19,6 +19,7 @@ export const namespaceUndelete = message({
   reply: z.object({ path: z.string(), index }),
 })
 
+/** Deletes what has been in the trash for at least `ageMs`. */
 export const namespaceExpunge = message({
   name: 'dht.namespace.expunge',
   from: 'everyone',
@@ -110,6 +111,7 @@ export const namespaceSetReplication = message({
   reply: z.object({ files: count, index }),
 })
 
+/** Mode, owner and group are stored, but not enforced. */
 export const namespaceSetAttributes = message({
   name: 'dht.namespace.attributes',
   from: 'everyone',

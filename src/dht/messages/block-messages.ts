@@ -66,7 +66,8 @@ export type ReplicaOutcome = z.infer<typeof replicaOutcome>
 
 /**
  * Body: a block, which the receiver stores and forwards as it arrives. The reply has the outcomes of its own and the
- * downstream replicas; the sender continues with any peer that it omits. Fenced like `dht.block.write`.
+ * downstream replicas; the sender continues with any peer that it omits. Fenced like `dht.block.write`. A repetition skips
+ * the bytes that the receiver has.
  */
 export const blockPipe = message({
   name: 'dht.block.pipe',
@@ -87,7 +88,7 @@ export const blockAck = message({
   reply: z.void(),
 })
 
-/** From the writer: the block is aborted, so its pipeline will not be recovered. */
+/** From the writer: the block is aborted, so its pipeline will not be recovered. If this is lost, the owners time out. */
 export const blockAbort = message({
   name: 'dht.block.abort',
   from: 'peers',
@@ -105,7 +106,8 @@ export const blockRead = message({
 })
 
 /**
- * The receiver verifies its replica or pulls one from a holder, and replies once it is on disk with this size and hash.
+ * The receiver verifies its replica or pulls one from a holder, and replies once it is on disk with this size and hash. A
+ * repetition joins a copy that is under way.
  */
 export const blockCopy = message({
   name: 'dht.block.copy',

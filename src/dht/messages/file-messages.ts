@@ -85,7 +85,10 @@ const putReply = z.object({
 })
 export type PutReply = z.infer<typeof putReply>
 
-/** Body: the file's content. Unless the file is small, a bad path is refused before any byte is read. */
+/**
+ * Body: the file's content. Unless the file is small, a bad path is refused before any byte is read. Not idempotent: without
+ * `token`, a repetition writes a new version.
+ */
 export const filePut = message({
   name: 'dht.file.put',
   from: 'everyone',
@@ -95,8 +98,8 @@ export const filePut = message({
 })
 
 /**
- * Body: the concatenated small files. `exists`: the path is taken. `alone`: the file was not stored, and the client
- * must send it with `dht.file.put`, which stores it or reports the error.
+ * Body: the concatenated small files. `exists`: the path is taken. `alone`: the file was not stored, and the client must
+ * send it with `dht.file.put`, which stores it or reports the error. A repetition writes new versions.
  */
 export const filePutMany = message({
   name: 'dht.file.put.many',
@@ -122,7 +125,7 @@ const appendReply = putReply.extend({
   appended: count,
 })
 
-/** Body: the bytes to append. A bad path or a concurrent append is refused before any byte is read. */
+/** Body: the bytes to append. A bad path or a concurrent append is refused before any byte is read. Not idempotent. */
 export const fileAppend = message({
   name: 'dht.file.append',
   from: 'everyone',

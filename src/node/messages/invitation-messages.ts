@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 
-/** Makes a peer generate an invitation secret. It replies once the secret's hash is committed. */
+/** Makes a peer generate an invitation secret. It replies once the secret's hash is committed. Not idempotent. */
 export const createInvitation = message({
   name: 'node.invitation.create',
   from: 'everyone',

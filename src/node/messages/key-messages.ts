@@ -9,7 +9,7 @@ export const keyRound = message({
   reply: z.object({ round: z.int().nonnegative() }),
 })
 
-/** Makes a peer apply a step of a key rotation (key-rotation.machine.ts). */
+/** Makes a peer apply a step of a key rotation (key-rotation.machine.ts). A step of an earlier round is refused. */
 export const keyStep = message({
   name: 'node.key.step',
   from: 'everyone',

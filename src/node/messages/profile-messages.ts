@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 
-/** Ends the CPU profiles of a session's tasks. The body is a packed `workerProfiles`. */
+/** Ends the CPU profiles of a session's tasks. The body is a packed `workerProfiles`, the same until they expire. */
 export const fetchProfiles = message({
   name: 'node.profiles',
   from: 'everyone',

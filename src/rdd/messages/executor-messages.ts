@@ -7,8 +7,9 @@ import { broadcastRef, bundle, packageNeeds, runtimeEnv } from '../plan/schema/p
 import { endedOutcome, packedLocations, requester, stage, taskId } from '../plan/schema/task-schema.ts'
 import { cacheChange, nothing } from './message-fields.ts'
 
-/** Messages between the leader and executors. */
+/** Messages between the leader and executors. An executor rejects a `term` below the newest it has seen (STALE_LEADER). */
 
+/** A batch of tasks of one stage. An attempt that the executor already has is not started again. */
 export const runTasks = message({
   name: 'rdd.task.run',
   from: 'peers',
@@ -78,6 +79,7 @@ export const checkPackages = message({
   }),
 })
 
+/** Executor → leader. The body of the reply is the plan with this hash. */
 export const fetchPlan = message({
   name: 'rdd.job.plan',
   from: 'peers',
@@ -100,6 +102,7 @@ export const recallTasks = message({
   reply: nothing,
 })
 
+/** Executor → leader, repeated until it is answered. Each attempt counts once. */
 export const tasksEnded = message({
   name: 'rdd.task.ended',
   from: 'peers',
@@ -124,7 +127,7 @@ export const partitionsCached = message({
   reply: nothing,
 })
 
-/** The requester has attached to another peer. Results that it has not accepted must be offered there. */
+/** The requester has moved to another peer, where unaccepted results must be offered. The highest epoch counts. */
 export const moveRequester = message({
   name: 'rdd.job.requester',
   from: 'peers',
@@ -147,6 +150,7 @@ export const forgetJob = message({
   reply: nothing,
 })
 
+/** Drops the session's map outputs and cached partitions. */
 export const forgetSession = message({
   name: 'rdd.session.forget',
   from: 'peers',

@@ -27,7 +27,7 @@ export const jobEvents = message({
   }),
 })
 
-/** Leader → peer: the latest events of all jobs, as JSON lines in the body. Batches count from 0 in each term. */
+/** Leader → peer: recent events of all jobs, as JSON lines in the body. `term` and `batch` (from 0) reveal duplicates. */
 export const replicateEvents = message({
   name: 'rdd.job.events.replicate',
   from: 'peers',

@@ -84,6 +84,7 @@ export const unpersist = message({
   reply: nothing,
 })
 
+/** Leader → requester: the events and the end of a job. The newest update counts. */
 export const jobUpdate = message({
   name: 'rdd.job.update',
   from: 'peers',

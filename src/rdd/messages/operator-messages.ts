@@ -3,6 +3,7 @@ import { message } from '../../base/transport.ts'
 
 /** Messages for tools that manage jobs but run none. They load no plan schema. */
 
+/** A repetition fails with JOB_UNKNOWN. For a query, the first end counts. */
 export const cancelJob = message({
   name: 'rdd.job.cancel',
   from: 'everyone',

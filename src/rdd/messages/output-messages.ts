@@ -76,6 +76,7 @@ export const resultReady = message({
   reply: z.object({ taken: z.array(z.boolean()).max(JOBS.offersMax) }),
 })
 
+/** Requester → executor. The body of the reply is a sealed result. */
 export const fetchResult = message({
   name: 'rdd.result.fetch',
   from: 'everyone',

@@ -26,7 +26,7 @@ const printedBatch = z.object({
 })
 export type PrintedBatch = z.infer<typeof printedBatch>
 
-/** Executor → requester: lines of attempts of one job, in order. Before the attempt's result, or the report of its failure. */
+/** Executor → requester: printed lines of one job, in order and at least once, before their attempt's result or failure. */
 export const taskOutput = message({
   name: 'rdd.task.output',
   from: 'peers',
@@ -34,7 +34,7 @@ export const taskOutput = message({
   reply: z.object({}),
 })
 
-/** Executor → leader: the same lines, for the job's events. */
+/** Executor → leader: the same lines, for the job's events. A repetition is stored again. */
 export const taskPrinted = message({
   name: 'rdd.task.printed',
   from: 'peers',
