@@ -35,12 +35,12 @@ describe.each([
     const postgres = usePostgres()
 
     test('examples/nightly gives the tables and the report of a plain loop', async () => {
-      expect(await failuresOf('23 nightly', round => playNightly(cluster(), postgres(), round))).toEqual([])
+      expect(await failuresOf('nightly', round => playNightly(cluster(), postgres(), round))).toEqual([])
     })
   })
 
   test('a training loop resumes, and gives the weights of a plain loop', async () => {
-    expect(await failuresOf('24 training', round => playTraining(cluster(), round))).toEqual([])
+    expect(await failuresOf('training', round => playTraining(cluster(), round))).toEqual([])
   })
 })
 

@@ -18,9 +18,8 @@ const MOVING_MAX = SIM_SLOTS / 4
 const USELESS_MS = 20_000
 
 /**
- * What the mesh promises about files and their copies, told by looking at all disks and states from outside
- * (invariants 6, 13–16 and 19 of the protocols page). Keeps a state of its own, fed with each entry as the first peer
- * applies it: that is what the mesh has agreed upon.
+ * What the mesh promises about files and their copies, told by looking at all disks and states from outside. Keeps a
+ * state of its own, fed with each entry as the first peer applies it: that is what the mesh has agreed upon.
  */
 export class MeshChecker {
   readonly truth = new ReplicatedState({ slotCount: SIM_SLOTS })

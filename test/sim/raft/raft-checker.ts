@@ -21,7 +21,7 @@ interface View {
 }
 
 /**
- * What Raft promises, told by looking at all peers from outside (invariants 1–9 and 11 of the protocols page).
+ * What Raft promises, told by looking at all peers from outside.
  * "The leader has every committed entry" holds only for entries committed in lower terms: a delayed winner of an older
  * term is legal.
  */
