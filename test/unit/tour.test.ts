@@ -21,7 +21,9 @@ test('every stop of the tour names what to read', () => {
 test.each(stops)('$path has what the tour names', ({ path, toRead, text }) => {
   const source = readFileSync(new URL(path, TOUR), 'utf8')
   const declares = (name: string): boolean =>
-    new RegExp(String.raw`(?:function\*?|class|interface) ${name}\b|^  (?:async )?\*?${name}[<(]`, 'm').test(source)
+    new RegExp(String.raw`(?:function\*?|class|interface) ${name}\b|^  (?:async )?\*?${name}[<(]`, 'm').test(
+      source,
+    )
   expect(namesIn(toRead, /`(#?\w+)`/g).filter(name => !declares(name))).toEqual([])
   // The text also names helpers that the file imports. Names of the public API are not the file's own.
   const helpers = namesIn(text, /`(#\w+|[A-Za-z][a-z]+[A-Z]\w+)`/g).filter(name => name !== 'textFile')
