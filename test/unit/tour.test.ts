@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
 const TOUR = new URL('../../docs/internals/tour.md', import.meta.url)
+const OPERATORS = new Set(['textFile', 'flatMap', 'reduceByKey'])
 
 /** Each stop is a heading that links a file, a line that names what to read there, and its text. */
 const stops = Array.from(
@@ -25,7 +26,7 @@ test.each(stops)('$path has what the tour names', ({ path, toRead, text }) => {
       source,
     )
   expect(namesIn(toRead, /`(#?\w+)`/g).filter(name => !declares(name))).toEqual([])
-  // The text also names helpers that the file imports. Names of the public API are not the file's own.
-  const helpers = namesIn(text, /`(#\w+|[A-Za-z][a-z]+[A-Z]\w+)`/g).filter(name => name !== 'textFile')
-  expect(helpers.filter(name => !source.includes(name))).toEqual([])
+  // The text also names helpers that the file uses, and the program's operators, which it need not.
+  const helpers = namesIn(text, /`(#\w+|[A-Za-z][a-z]+[A-Z]\w+)`/g)
+  expect(helpers.filter(name => !source.includes(name) && !OPERATORS.has(name))).toEqual([])
 })
