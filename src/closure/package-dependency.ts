@@ -1,7 +1,8 @@
 /** A package that closures depend on. */
 export interface PackageDependency {
+  /** The name of the package. */
   name: string
-  /** The version of the package where the closure was captured; undefined when the package is not there. */
+  /** Its version in the program that captured the closure; undefined if it is not installed there. */
   version?: string
   /**
    * The real path of its folder in the program. If set, the package is shipped; otherwise peers must have it installed.

@@ -8,15 +8,16 @@ export interface ShippedHandle {
 }
 
 /**
- * A broadcast or accumulator. Capture serializes its id instead of its value, and deserialization resolves the id
- * through the running task.
+ * The base class of broadcast variables and accumulators. A closure that captures one is serialized with its id instead
+ * of its value.
  */
 export abstract class SharedHandle {
+  /** Identifies the shared variable. */
   abstract readonly id: string
-  /** @throws if the variable can no longer be used */
+  /** @throws if the variable can no longer be used @internal */
   abstract shipped(): ShippedHandle
 
-  /** The packages that its value depends on. */
+  /** The packages that the value depends on, which Shoal sends along with it. */
   get packages(): readonly PackageDependency[] {
     return []
   }

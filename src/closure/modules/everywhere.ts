@@ -29,11 +29,13 @@ const calls = new Map<string, number>()
 let lastCallId = 0
 
 /**
- * Calls a function now, and once on each worker before the worker runs tasks of this program. Use it in an entry file or a
- * cell, which workers never run, to configure a package or to make a value that cannot be serialized. Closures may capture
- * the result, or what it resolves to, and each worker then uses its own.
- * @example const Row = everywhere(() => z.object({ n: z.number() }))
- * @throws CLOSURE_REFUSED when the function itself cannot be serialized
+ * Calls a function now, and once on each worker before that worker runs tasks of this program. Use it to configure a
+ * package, or to create a value that cannot be serialized, in code that workers never run: an entry file or a notebook
+ * cell. Closures may capture the result, or what it resolves to, and each worker then uses its own.
+ * @throws CLOSURE_REFUSED if the function cannot be serialized, or uses a broadcast variable or an accumulator
+ * @example
+ * const plural = everywhere(() => new Intl.PluralRules('en'))
+ * await mesh.parallelize([1, 2]).map(n => plural.select(n)).collect() // → [ 'one', 'other' ]
  */
 export function everywhere<T>(make: () => T): T {
   if (typeof make !== 'function') {

@@ -44,24 +44,35 @@ export interface ContextExtension {
   tableSink: TableSink
 }
 
+/** Options of `jsonLines`. */
 interface JsonLinesOptions extends TextFileOptions, JsonOptions, BadRecordOptions {}
 
+/** Options of a context. */
 export interface DatasetOptions {
   runner: JobRunner
   files: FileResolver
-  /** Accepts detached jobs. @default none: they are refused */
+  /** Submits detached jobs, which are rejected without it. `connect()` provides one. */
   detacher?: Detacher
-  /** The default partition count of parallelize and range. It does not depend on the size of the mesh. @default 8 */
+  /**
+   * The default number of partitions of `parallelize` and `range`. It does not depend on the size of the mesh.
+   * @default 8
+   */
   defaultPartitions?: number
-  /** The default of the actions' option `speculation`. @default true */
+  /** The default of {@link ActionOptions.speculation}. @default true */
   speculation?: boolean
-  /** Bytes of one captured closure before it is refused. @default 1 MiB */
+  /**
+   * The size limit of a serialized closure. A larger one fails with CLOSURE_REFUSED; broadcast large values instead.
+   * @default 1 MiB
+   */
   maxClosureBytes?: number
-  /** Global object to look up free names of functions in: a REPL's context. */
+  /** The global object in which the free variables of functions are looked up, such as the context of a REPL. */
   globals?: object
-  /** Environment variables, further packages and files for tasks. */
+  /** Environment variables, additional packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
-  /** Receives warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
+  /**
+   * Receives warnings, such as those about captured functions, unknown options and malformed input.
+   * @default process.emitWarning
+   */
   onWarning?: (text: string) => void
 }
 
@@ -71,7 +82,13 @@ const TEXT_PARTITIONS_MIN = 2
 /** The internals of a context, for the subclass that extends it. */
 export let environmentOf: (context: DatasetContext) => DatasetEnvironment
 
-/** Creates RDDs, like Spark's SparkContext. Programs get its subclass `SqlContext`, which adds queries and tables. */
+/**
+ * Creates RDDs and shared variables, like Spark's SparkContext. The results of `connect()` and `createLocal()` have all
+ * of its methods.
+ *
+ * Methods that read files are lazy: the first action looks the files up, and later actions read the same versions. They
+ * accept the same paths as {@link DatasetContext.textFile}.
+ */
 export class DatasetContext {
   readonly #environment: DatasetEnvironment
   readonly #variables: SharedVariables
@@ -120,8 +137,12 @@ export class DatasetContext {
   }
 
   /**
-   * A copy of local data in `numSlices` partitions; slice i is floor(i·n/s) … floor((i+1)·n/s).
-   * @throws VALUE_REFUSED for values that cannot be serialized, such as functions.
+   * Creates an RDD from local data, which is copied at the call.
+   * @param numSlices The number of partitions, `defaultPartitions` by default. Of n elements in s partitions, partition
+   * i starts at index ⌊i·n/s⌋.
+   * @throws VALUE_REFUSED for a value that cannot be serialized, such as a function
+   * @example
+   * await mesh.parallelize([1, 2, 3, 4, 5], 2).glom().collect() // → [ [ 1, 2 ], [ 3, 4, 5 ] ]
    */
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
     takeUndeclared()
@@ -131,11 +152,14 @@ export class DatasetContext {
   }
 
   /**
-   * Reads a stream or any other iterable to its end, now and only once. It may exceed memory, since it is spooled with
-   * backpressure into files of the mesh that last for this session. Partitions are in order, with about equal element
-   * counts.
-   * @throws the source's error; the signal's reason, after which the source is closed; VALUE_REFUSED for unserializable
-   * values
+   * Creates an RDD from a stream or any other iterable, which it reads to the end now, exactly once. The data may
+   * exceed memory: it is written with backpressure to temporary mesh files that last as long as the connection. The
+   * partitions are in order and of about equal length.
+   * @param options Its `signal` aborts reading and closes the source.
+   * @throws the error of the source; VALUE_REFUSED for a value that cannot be serialized
+   * @example
+   * const letters = await mesh.fromAsync(ReadableStream.from(['a', 'b', 'c']))
+   * await letters.collect() // → [ 'a', 'b', 'c' ]
    */
   async fromAsync<T extends Row>(
     source: AsyncIterable<T> | Iterable<T>,
@@ -146,30 +170,51 @@ export class DatasetContext {
     return this.#made(await sources.fromAsync(source, numSlices ?? defaultPartitions, files, options))
   }
 
+  /**
+   * Creates an RDD without elements or partitions.
+   * @example
+   * await mesh.emptyRDD().count() // → 0
+   */
   emptyRDD<T = never>(): RDD<T> {
     return this.#made(sources.emptyRDD())
   }
 
-  /** Whole numbers from `start` up or down to, not including, `end`; `range(end)` counts from 0. */
+  /**
+   * Creates an RDD of the integers from `start` up to, but not including, `end`. `range(end)` starts at 0, and a
+   * negative `step` counts down.
+   * @param numSlices The number of partitions, `defaultPartitions` by default.
+   * @example
+   * await mesh.range(3).collect() // → [ 0, 1, 2 ]
+   * await mesh.range(10, 0, -4).collect() // → [ 10, 6, 2 ]
+   */
   range(start: number, end?: number, step = 1, numSlices?: number): RDD<number> {
     const [from, to] = end === undefined ? [0, start] : [start, end]
     return this.#made(sources.range(from, to, step, numSlices ?? this.#environment.defaultPartitions))
   }
 
   /**
-   * The lines of mesh files, in order, without line endings. A path may be a directory (its files, except `_…` and
-   * `.…`), a glob (`*`, `?`, `[…]`, `{…}`), a comma-separated list, or an array. A `file:` path
-   * (`file:///var/log/*.log`, `file:a.txt`) is local, and is uploaded for this session. Compressed and UTF-16 files are
-   * one partition each. The first action resolves the files, and later ones read the same version. @param options A
-   * number: `minPartitions`.
+   * Reads the lines of text files, in order and without line endings. gzip and zstd are detected from the content. A
+   * compressed or UTF-16 file is one partition.
+   * @param path A file; a directory, for all files below it except names that begin with `_` or `.`; a glob (`*`, `**`,
+   * `?`, `[…]`, `{a,b}`); or a comma-separated list or an array of these. A path may also be an `s3://` or `https://`
+   * URL. A `file:` path is on this machine, and is uploaded for as long as the connection lasts.
+   * @param options A number stands for `minPartitions`.
+   * @example
+   * await mesh.fs.put('/in/poem.txt', Buffer.from('one fish\ntwo fish\n'), { parents: true })
+   * await mesh.textFile('/in/poem.txt').collect() // → [ 'one fish', 'two fish' ]
    */
   textFile(path: string | readonly string[], options?: number | TextFileOptions): RDD<string> {
     return this.#made(sources.textFile(path, textOptions(options), this.#textPartitions))
   }
 
   /**
-   * Pairs [path, text] of whole files. Small files share a partition.
-   * @param options A number: `minPartitions`, if there are enough files. @default defaultPartitions
+   * Reads each file as one pair `[path, text]`. Small files share a partition.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @param options A number stands for `minPartitions`, the approximate number of partitions if there are enough files.
+   * Its default is `defaultPartitions`.
+   * @example
+   * await mesh.fs.put('/in/notes/a.txt', Buffer.from('hello'), { parents: true })
+   * await mesh.wholeTextFiles('/in/notes').collect() // → [ [ '/in/notes/a.txt', 'hello' ] ]
    */
   wholeTextFiles(
     path: string | readonly string[],
@@ -180,13 +225,28 @@ export class DatasetContext {
     return this.#made(sources.wholeFiles('wholeTextFiles', path, partitions, given))
   }
 
-  /** Pairs [path, bytes], as they are stored. */
+  /**
+   * Reads each file as one pair `[path, bytes]`, without decompressing it. Small files share a partition.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @param minPartitions The approximate number of partitions if there are enough files; `defaultPartitions` by
+   * default.
+   * @example
+   * await mesh.fs.put('/in/blobs/a.bin', Uint8Array.of(1, 2, 3), { parents: true })
+   * await mesh.binaryFiles('/in/blobs').mapValues(bytes => bytes.length).collect() // → [ [ '/in/blobs/a.bin', 3 ] ]
+   */
   binaryFiles(path: string | readonly string[], minPartitions?: number): RDD<Pair<string, Uint8Array>> {
     const partitions = minPartitions ?? this.#environment.defaultPartitions
     return this.#made(sources.wholeFiles('binaryFiles', path, partitions))
   }
 
-  /** Records of `recordLength` bytes each. @throws BAD_CONTENT (as the job's error) when a file does not end with a whole one */
+  /**
+   * Reads files as records of `recordLength` bytes each. A file that ends with an incomplete record fails the job with
+   * BAD_CONTENT.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @example
+   * await mesh.fs.put('/in/records.bin', Uint8Array.of(1, 2, 3, 4), { parents: true })
+   * await mesh.binaryRecords('/in/records.bin', 2).map(bytes => [...bytes]).collect() // → [ [ 1, 2 ], [ 3, 4 ] ]
+   */
   binaryRecords(
     path: string | readonly string[],
     recordLength: number,
@@ -195,50 +255,114 @@ export class DatasetContext {
     return this.#made(sources.binaryRecords(path, recordLength, options))
   }
 
-  /** Reads the output of saveAsObjectFile, with one partition per file. */
+  /**
+   * Reads what {@link RDD.saveAsObjectFile} has written, with one partition for each file. `T` is not checked.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @example
+   * await mesh.parallelize([new Map([['a', 1]])]).saveAsObjectFile('/in/maps')
+   * await mesh.objectFile<Map<string, number>>('/in/maps').first() // → Map(1) { 'a' => 1 }
+   */
   objectFile<T = unknown>(path: string | readonly string[], options?: CorruptFileOptions): RDD<T> {
     return this.#made(sources.objectFile(path, options))
   }
 
   /**
-   * Records of CSV files (RFC 4180): objects if the columns have names (`header`, `columns`), else arrays of strings.
-   * `Row` is not checked. The blocks of a file are read in parallel. @throws BAD_CONTENT, naming the file, for malformed CSV
+   * Reads CSV files (RFC 4180) as objects whose properties are named by `columns`. A malformed record fails the job
+   * with BAD_CONTENT, which gives its file and line.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @example
+   * await mesh.fs.put('/in/routes.csv', Buffer.from('LIS,OSL\n'), { parents: true })
+   * await mesh.csv('/in/routes.csv', { columns: ['from', 'to'] }).collect() // → [ { from: 'LIS', to: 'OSL' } ]
    */
   csv<const Name>(
     path: string | readonly string[],
     options: CsvOptions & { columns: readonly Name[] },
   ): RDD<Record<NoInfer<Name> & string, string> & Record<string, string>>
+  /**
+   * Reads CSV files (RFC 4180) as objects whose properties are named by the header or by `columns`. Values are strings
+   * unless you pass `types`; then state their types as `Row`, which is not checked. A malformed record fails the job
+   * with BAD_CONTENT, which gives its file and line.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @example
+   * await mesh.fs.put('/in/prices.csv', Buffer.from('item,price\nfig,2.5\n'), { parents: true })
+   * const prices = mesh.csv<{ item: string; price: number }>('/in/prices.csv', { header: true, types: true })
+   * await prices.collect() // → [ { item: 'fig', price: 2.5 } ]
+   */
   csv<Row = Record<string, string>>(
     path: string | readonly string[],
     options: CsvOptions & ({ header: true } | { columns: readonly string[] }),
   ): RDD<NoInfer<Row>>
+  /**
+   * Reads CSV files (RFC 4180) as arrays of strings. Pass `header: true` or `columns` to get objects. A malformed
+   * record fails the job with BAD_CONTENT, which gives its file and line.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @example
+   * await mesh.fs.put('/in/plain.csv', Buffer.from('a,"b,c"\n'), { parents: true })
+   * await mesh.csv('/in/plain.csv').collect() // → [ [ 'a', 'b,c' ] ]
+   */
   csv<Row = string[]>(path: string | readonly string[], options?: CsvOptions): RDD<NoInfer<Row>>
   csv(path: string | readonly string[], options: CsvOptions = {}): RDD<string[] | Record<string, string>> {
     return this.#made(sources.csv(path, options, this.#environment.files))
   }
 
-  /** The values of JSON Lines files. Empty lines are skipped. */
+  /**
+   * Reads the JSON value on each line, and skips empty lines. Integers beyond 2^53 become bigints, and `NaN` and
+   * `Infinity` are accepted. `T` is not checked. An invalid line fails the job with BAD_CONTENT, which gives its file
+   * and line.
+   * @param path As for {@link DatasetContext.textFile}.
+   * @param options A number stands for `minPartitions`.
+   * @example
+   * await mesh.fs.put('/in/users.jsonl', Buffer.from('{"id":1}\n{"id":2}\n'), { parents: true })
+   * await mesh.jsonLines<{ id: number }>('/in/users.jsonl').collect() // → [ { id: 1 }, { id: 2 } ]
+   */
   jsonLines<T = unknown>(path: string | readonly string[], options?: number | JsonLinesOptions): RDD<T> {
     return this.#made(sources.jsonLines(path, textOptions(options), this.#textPartitions))
   }
 
   /**
-   * A read-only value that each peer fetches once, from other peers, instead of with every closure. Functions read it
-   * as `b.value`. It may be anything that a function can capture, up to 1 GiB. It is serialized now, and sent on first
-   * use.
-   * @throws VALUE_REFUSED, CLOSURE_REFUSED for values that cannot be serialized
+   * Creates a read-only value that each peer receives once, instead of with every closure. It is serialized now, and
+   * sent when a job first uses it.
+   * @param value Anything that a closure can capture, up to 1 GiB, but no other broadcast variable or accumulator.
+   * @throws VALUE_REFUSED or CLOSURE_REFUSED if it cannot be serialized
+   * @example
+   * const prices = mesh.broadcast(new Map([['fig', 3], ['pear', 4]]))
+   * await mesh.parallelize(['pear', 'fig']).map(item => prices.value.get(item)).collect() // → [ 4, 3 ]
    */
   broadcast<T>(value: T): Broadcast<T> {
     return this.#variables.makeBroadcast(value, this.#environment.classes.ids)
   }
 
   /**
-   * A total that tasks add to with `add(term)` and that is read here, as `value`, when the action has resolved: a sum of
-   * numbers or bigints, a list of what was added, or what `{ zero, add, merge }` makes. Each task counts once.
+   * Creates a sum of numbers that tasks add to, and that this program reads once the action has resolved.
+   * @example
+   * const blanks = mesh.accumulator(0)
+   * await mesh.parallelize(['a', '', '']).forEach(line => blanks.add(line === '' ? 1 : 0))
+   * blanks.value // → 2
    */
   accumulator(initial: number): Accumulator<number>
+  /**
+   * Creates a sum of bigints that tasks add to, and that this program reads once the action has resolved.
+   * @example
+   * const total = mesh.accumulator(0n)
+   * await mesh.parallelize([1n, 2n]).forEach(n => total.add(n))
+   * total.value // → 3n
+   */
   accumulator(initial: bigint): Accumulator<bigint>
+  /**
+   * Creates an array that tasks append to, and that this program reads once the action has resolved.
+   * @example
+   * const invalid = mesh.accumulator<string>([])
+   * await mesh.parallelize(['1', 'x']).forEach(text => /^\d+$/.test(text) || invalid.add(text))
+   * invalid.value // → [ 'x' ]
+   */
   accumulator<T>(initial: readonly T[]): Accumulator<T[], T>
+  /**
+   * Creates an accumulator with your own functions, whose total this program reads once the action has resolved.
+   * @example
+   * const largest = mesh.accumulator<number>({ zero: 0, add: (a, n) => Math.max(a, n), merge: (a, b) => Math.max(a, b) })
+   * await mesh.parallelize([3, 9, 4]).forEach(n => largest.add(n))
+   * largest.value // → 9
+   */
   accumulator<V, T = V>(param: AccumulatorParam<V, T>): Accumulator<V, T>
   accumulator(given: unknown): unknown {
     if (typeof given === 'number' || typeof given === 'bigint') return this.#variables.makeSum(given)
@@ -248,15 +372,23 @@ export class DatasetContext {
     return this.#variables.makeCustom(given)
   }
 
+  /**
+   * Concatenates any number of RDDs, as {@link RDD.union} does. Lazy; does not shuffle.
+   * @example
+   * await mesh.union([mesh.range(2), mesh.range(3)]).collect() // → [ 0, 1, 0, 1, 2 ]
+   */
   union<T>(datasets: readonly RDD<T>[]): RDD<T> {
     const [first, ...others] = datasets
     return first === undefined ? this.emptyRDD<T>() : first.union(...others)
   }
 
   /**
-   * Applies a function, which may be async, to the given partitions, and returns the results in that order. Other
-   * partitions are not computed.
-   * @param partitions Indexes from 0. @default all
+   * Calls a function, which may be async, with an iterator over each of the given partitions, and concatenates the
+   * iterables that it returns, in that order. Other partitions are not computed. Action; does not shuffle.
+   * @param partitions Indexes from 0; all partitions by default.
+   * @example
+   * const numbers = mesh.parallelize([1, 2, 3, 4, 5, 6], 3)
+   * await mesh.runJob(numbers, part => [part.toArray()], [2, 0]) // → [ [ 5, 6 ], [ 1, 2 ] ]
    */
   async runJob<T, U extends Row>(
     rdd: RDD<T>,
@@ -267,7 +399,7 @@ export class DatasetContext {
     return runJob(insideOf(rdd), partitionFunc, partitions, options)
   }
 
-  /** The currently persisted RDDs, by id. */
+  /** Returns the RDDs of this context that are marked for caching, by their {@link RDD.id}. */
   getPersistentRDDs(): Map<number, RDD<unknown>> {
     return new Map(this.#environment.persisted)
   }
@@ -279,33 +411,51 @@ export class DatasetContext {
 
   /**
    * Registers classes, so that their instances keep their class when rows are shuffled, spilled, cached or collected.
-   * Other instances become plain objects. All functions of a job share the class, so `instanceof` works everywhere. An
-   * instance is rebuilt from its own enumerable fields, without running a constructor. Register a class before those
-   * whose methods use it.
-   * @throws CLOSURE_REFUSED for #private state, subclasses of Map, Array, Error…, and classes that cannot be captured
+   * Instances of other classes become plain objects. An instance is rebuilt from its own enumerable fields, without
+   * calling the constructor. All functions of a job share the class, so `instanceof` works everywhere. Register a class
+   * before those whose methods use it.
+   * @throws CLOSURE_REFUSED for a class with #private members, a subclass of a built-in such as Map, Array or Error, or
+   * a class that cannot be serialized
+   * @example
+   * class Point { x = 0 }
+   * mesh.registerClass(Point)
+   * await mesh.range(1).map(() => new Point()).collect() // → [ Point { x: 0 } ]
    */
   registerClass(...classes: (abstract new (...args: never[]) => object)[]): void {
     for (const type of classes) this.#environment.classes.add(type, this.#environment.capture)
   }
 
-  /** Puts subsequent actions into this group. Without an id, clears the group. */
+  /**
+   * Puts all later actions of this context into a group, which {@link DatasetContext.cancelJobGroup} can cancel.
+   * Without arguments, it clears the group.
+   * @param description Precedes the names of these jobs in job lists.
+   */
   setJobGroup(groupId?: string, description?: string): void {
     this.#environment.runner.set(groupId, description)
   }
 
-  /** Adds a tag to subsequent actions. The option `tags` tags a single action. */
+  /**
+   * Tags all later actions of this context. To tag a single action, use {@link ActionOptions.tags}.
+   * @example
+   * mesh.addJobTag('nightly')
+   * mesh.getJobTags() // → Set(1) { 'nightly' }
+   * mesh.removeJobTag('nightly')
+   */
   addJobTag(tag: string): void {
     this.#environment.runner.tags.add(tag)
   }
 
+  /** Stops adding this tag to later actions. Running jobs keep it. */
   removeJobTag(tag: string): void {
     this.#environment.runner.tags.delete(tag)
   }
 
+  /** Returns a copy of the tags that later actions get. */
   getJobTags(): Set<string> {
     return new Set(this.#environment.runner.tags)
   }
 
+  /** Stops adding any tags to later actions. Running jobs keep theirs. */
   clearJobTags(): void {
     this.#environment.runner.tags.clear()
   }
@@ -317,11 +467,21 @@ export class DatasetContext {
     return this.#environment.runner.cancel(`group ${groupId}`, ({ group }) => group === groupId)
   }
 
+  /**
+   * Cancels this context's running jobs with the tag, and returns their number. Their actions reject with CANCELLED.
+   * @example
+   * const rows = mesh.range(100_000).toLocalIterator({ tags: ['preview'] })
+   * await rows.next()
+   * mesh.cancelJobsWithTag('preview') // → 1
+   */
   cancelJobsWithTag(tag: string): number {
     return this.#environment.runner.cancel(`tag ${tag}`, ({ tags }) => tags.includes(tag))
   }
 
-  /** Cancels all running jobs of this context, but not those of other contexts. */
+  /**
+   * Cancels all running jobs of this context, and returns their number. Their actions reject with CANCELLED. Detached
+   * jobs and those of other contexts continue.
+   */
   cancelAllJobs(): number {
     return this.#environment.runner.cancel('this context')
   }

@@ -18,9 +18,10 @@ export function derived({ environment }: Dataset, lineage: Lineage): Dataset {
   return { environment, lineage }
 }
 
+/** A key and its value. RDDs of pairs have additional methods, such as `reduceByKey` and `join`. */
 export type Pair<K, V> = readonly [K, V]
 
-/** The type of which a literal is a value: folding many `1`s (`as const`) gives a number, not a 1. */
+/** Widens a literal type to its primitive type, so that reducing many `1`s gives a `number`. */
 export type Widen<T> = T extends number
   ? number
   : T extends string
@@ -46,14 +47,14 @@ export type PromisedKey<P> = 0 extends 1 & P ? never : P
 /** `never` if the keys are promises. `R` if the key function only throws. */
 export type NotAwaited<P, R> = [P] extends [never] ? R : never
 
-/** The result of a function over a partition. */
+/** The result of a function over a partition or a batch: an iterable, an async iterable, or a promise of either. */
 export type Rows<U> = Iterable<U> | AsyncIterable<U> | PromiseLike<Iterable<U> | AsyncIterable<U>>
 
-/** What the functions of mapPartitions get: an iterator, with its helpers (`map`, `filter`, `take`, …). */
+/** An iterator over one partition. It has the iterator helpers, such as `map`, `filter` and `toArray`. */
 export type Elements<T> = IteratorObject<T, undefined, unknown>
 
 /**
- * Constraint of an operator's result type that keeps `[word, 1]` a pair: with a tuple in sight TypeScript infers
- * `[string, number]` where it would infer `(string | number)[]`. Allows every type.
+ * Any value. As a constraint, it makes TypeScript infer the pair `[string, number]` for `[word, 1]`, instead of
+ * `(string | number)[]`.
  */
 export type Row = Pair<unknown, unknown> | {} | null | undefined

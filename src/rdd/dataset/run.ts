@@ -9,18 +9,22 @@ import { isPromise, notAwaited } from '../../rows/values/awaited.ts'
 import type { Dataset } from './dataset.ts'
 import type { LabelledPlan } from './job-groups.ts'
 
-/** The optional last parameter of every action. */
+/** The optional last argument of every action. Its `signal` cancels the job. */
 export interface ActionOptions extends AbortOptions {
-  /** For job lists and progress. @default the action's name */
+  /** The name of the job in job lists and progress reports. @default the name of the action */
   name?: string
-  /** A task that runs longer is ended; one that does so on a second peer too ends the job with TASK_TIMEOUT. @default no limit */
+  /**
+   * The time limit of each task. If a task exceeds it on two peers, the job fails with TASK_TIMEOUT.
+   * @default no limit
+   */
   taskTimeoutMs?: number
   /**
-   * False disables speculative execution. Stages with `forEach*`, `mapAsync`, `flatMapAsync` or `pipe` never use it.
-   * @default that of `connect()`, true
+   * Whether a task that is much slower than the others may also be started on a second peer. It applies to the action's
+   * helper jobs too. Stages with `forEach*`, `mapAsync`, `flatMapAsync`, `mapBatches` or `pipe` never speculate.
+   * @default the option of connect(), which is true by default
    */
   speculation?: boolean
-  /** For `cancelJobsWithTag`, in addition to the context's tags. */
+  /** Tags by which `cancelJobsWithTag` finds the job, in addition to those from `addJobTag`. */
   tags?: readonly string[]
 }
 

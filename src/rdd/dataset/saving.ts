@@ -20,15 +20,21 @@ import type { ActionOptions } from './run.ts'
 export interface OutputOptions extends ModeOptions {
   /** The same as `mode: 'overwrite'`. @default false */
   overwrite?: boolean
-  /** The replication factor, 1–16. @default the mesh's, 3 */
+  /**
+   * The replication factor of the files, from 1 to 16. The peer that writes a file stores a replica of its first
+   * partition.
+   * @default 3
+   */
   replication?: number
 }
 
 /** What `saveAsBinaryFiles` writes. A string is written as UTF-8. */
 export type FileContent = ArrayBufferView | ArrayBuffer | string
 
+/** Options of all actions that save files. */
 export interface SaveOptions extends ActionOptions, OutputOptions {}
 
+/** Options of the actions that save text, JSON lines, CSV or object files. */
 export interface CompressedSaveOptions extends SaveOptions, CompressionOptions {}
 
 /** @param more Modes that only this operator has. @throws PLAN_INVALID */

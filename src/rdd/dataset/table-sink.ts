@@ -12,29 +12,50 @@ export interface TableSink {
   isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
 }
 
+/** What `saveAsTable` does if the table exists. See {@link TableSaveOptions.mode}. */
 export type TableMode = 'errorIfExists' | 'append' | 'overwrite' | 'overwritePartitions' | 'ignore'
 
+/** Options of `saveAsTable`. */
 export interface TableSaveOptions extends ActionOptions {
   /**
-   * What happens when the table exists: 'append' adds the rows, 'overwrite' replaces its rows and columns, 'overwritePartitions'
-   * replaces the partitions that get rows, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS
+   * What happens if the table exists:
+   * - `'errorIfExists'` fails with ALREADY_EXISTS.
+   * - `'append'` adds the rows. Columns are matched by name, and missing ones are NULL.
+   * - `'overwrite'` replaces the rows and the columns. Earlier versions stay readable until VACUUM.
+   * - `'overwritePartitions'` replaces the partitions that get rows. Columns are matched as for an append.
+   * - `'ignore'` saves nothing.
+   * @default 'errorIfExists'
    */
   mode?: TableMode
   /** The same as `mode: 'overwrite'`. @default false */
   overwrite?: boolean
-  /** The partition columns of a new table. @default those of the table, if it exists */
+  /**
+   * The partition columns. Only `mode: 'overwrite'` can change those of an existing table, and `[]` removes them.
+   * @default those of the existing table, or none
+   */
   partitionBy?: string | readonly string[]
-  /** Copies of the data files, 1–16. @default the mesh's, 3 */
+  /** The replication factor of the data files, from 1 to 16. The log has the mesh's default. @default 3 */
   replication?: number
-  /** With `mode: 'overwrite'`, replaces only the rows that satisfy this SQL condition. All new rows must satisfy it. */
+  /**
+   * With `mode: 'overwrite'`, replaces only the rows that satisfy this SQL condition, and matches columns as for an
+   * append. A new row that does not satisfy it fails the save with SQL_INVALID. The condition uses the query's
+   * `timeZone`, and UTC for an RDD.
+   */
   replaceWhere?: string
-  /** As in Spark, 'dynamic' turns `mode: 'overwrite'` into 'overwritePartitions'. @default 'static' */
+  /** As in Spark, `'dynamic'` turns `mode: 'overwrite'` into `'overwritePartitions'`. @default 'static' */
   partitionOverwriteMode?: 'static' | 'dynamic'
-  /** Keeps the table's columns, and adds those of the rows that it lacks. @default false */
+  /**
+   * Adds the columns that the table lacks, as nullable ones, and keeps its own, even with `mode: 'overwrite'`. It
+   * changes no type, and adds no field to a struct.
+   * @default false
+   */
   mergeSchema?: boolean
-  /** Identifies the application for `txnVersion`. */
+  /** The name of the application that `txnVersion` belongs to. */
   txnAppId?: string
-  /** The save is skipped if the application has already saved this number, or a higher one, to the table. */
+  /**
+   * A non-negative integer that the commit records for `txnAppId`. The save is skipped if the table already has this
+   * number or a higher one, so a repeated run appends nothing twice.
+   */
   txnVersion?: number
 }
 
@@ -42,7 +63,7 @@ export interface TableSaveOptions extends ActionOptions {
 export interface SavedTable {
   /** The table's version after the save. */
   version: number
-  /** The rows that were saved. */
+  /** The number of rows that were saved. */
   rowCount: number
   /** True if `mode: 'ignore'` or `txnVersion` has prevented the save. */
   skipped: boolean

@@ -45,24 +45,37 @@ export interface Inferring {
   encoding?: ParquetEncoding
 }
 
+/** How saved files are compressed. */
 export interface CompressionOptions {
   /**
-   * Compresses each part file, and names it `….gz` or `….zst`. Readers detect the codec from the content. @default not
-   * compressed
+   * Compresses each part file, and adds `.gz` or `.zst` to its name. A compressed file is read as one partition.
+   * @default none
    */
   codec?: SaveCodec
 }
 
+/** How a save treats an existing path. */
 export interface ModeOptions {
   /**
-   * What happens when the path exists, as in Spark: 'append' adds files to the directory, 'overwrite' moves it to the trash in the
-   * moment when the new one appears, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS before anything runs
+   * What happens if the path exists. In every mode, a job that fails leaves a mesh directory as it was.
+   * - `'errorIfExists'` fails with ALREADY_EXISTS before anything runs.
+   * - `'overwrite'` moves the whole old directory to the trash at the commit.
+   * - `'append'` adds files with unique names. The format and the partition columns must match, but other columns are
+   *   not compared. It rejects a Delta table.
+   * - `'ignore'` runs nothing and saves nothing.
+   * @default 'errorIfExists'
    */
   mode?: SaveMode
 }
 
+/** How saved rows are divided into folders. */
 export interface PartitionOptions {
-  /** Columns whose values name folders, as in `year=2025/month=1/part-00000.parquet`. The files do not have them. @default none */
+  /**
+   * Up to 32 columns whose values name Hive-style folders, as in `year=2025/month=1/part-00000.parquet`. They are left
+   * out of the files; SQL reads them back from the folders, and RDD sources do with `folderColumns`. Each task writes
+   * one file for each of its folders, so shuffle by these columns first to get fewer files.
+   * @default none
+   */
   partitionBy?: string | readonly string[]
 }
 

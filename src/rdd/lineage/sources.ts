@@ -61,8 +61,12 @@ export function range(start: number, end: number, step: number, numSlices: numbe
   return { op: 'range', ...origin(label), start, step, count, partitions }
 }
 
+/** Options of `textFile`. */
 export interface TextFileOptions extends TextDecodingOptions, CorruptFileOptions {
-  /** Blocks are split further to reach this number of partitions. @default 2 */
+  /**
+   * The least number of partitions. The stored partitions of uncompressed files are split further to reach it.
+   * @default 2
+   */
   minPartitions?: number
 }
 

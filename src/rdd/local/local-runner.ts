@@ -26,8 +26,9 @@ import type { FragmentSource } from '../engine/branch-runner.ts'
 
 export interface LocalRunnerOptions {
   files?: LocalFiles
+  /** Environment variables, additional packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
-  /** Bytes a task may hold in tables and buffers before TASK_MEMORY. @default 256 MiB */
+  /** How much a task may hold in hash tables and buffers before it fails with TASK_MEMORY. @default 256 MiB */
   memoryLimitBytes?: number
 }
 

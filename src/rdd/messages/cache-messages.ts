@@ -2,20 +2,30 @@ import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { count } from '../plan/schema/fields.ts'
 
-const sizes = { partitions: count, memoryBytes: count, diskBytes: count }
+const sizes = {
+  /** The number of distinct partitions that are cached. */
+  partitions: count,
+  /** Their size in memory. */
+  memoryBytes: count,
+  /** Their size on disk. */
+  diskBytes: count,
+}
 
 const cachedDataset = z.object({
+  /** Identifies the cached data. */
   fingerprint: z.string(),
+  /** The session of the program that owns it. */
   session: z.string(),
   /** The RDD's display name. Empty if this leader has seen no job that uses it. */
   label: z.string(),
-  /** `partitions` counts those that are cached at least once. */
   ...sizes,
+  /** The number of cached partitions, counting every replica. */
   copies: count,
-  /** The remaining fields appear only in the list of all datasets. */
+  /** The number of partitions of the RDD. This and the next fields appear only in the list of all datasets. */
   partitionsTotal: count.exactOptional(),
   /** Where the program made the dataset, as "job.ts:12". */
   callSite: z.string().exactOptional(),
+  /** What each peer stores. */
   peers: z.array(z.object({ peerId: z.string(), ...sizes })).exactOptional(),
 })
 

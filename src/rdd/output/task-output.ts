@@ -42,18 +42,30 @@ export const taskPrinted = message({
   reply: z.object({}),
 })
 
+/** The task attempt that printed something. */
 interface OutputSource {
+  /** The id of the job. */
   jobId: string
-  /** The job's name. */
+  /** The name of the job. */
   name: string
+  /** The stage of the task, from 0. */
   stage: number
+  /** The partition of the task, from 0. */
   partition: number
-  /** Counts from 0 under each leader. */
+  /** The attempt, from 0. The count starts again under a new leader. */
   attempt: number
+  /** The id of the peer that ran the task. */
   peer: string
+  /** The name of that peer. */
   peerName: string
 }
 
+/**
+ * What `onTaskOutput` receives when tasks write to the console, stdout or stderr. Its `type` is one of these:
+ * - `'line'`: one line of `text`. `level` is the method of `console`, or the stream.
+ * - `'suppressed'`: the number of `lines` that were dropped because the attempt exceeded its rate limit.
+ * - `'job-suppressed'`: the same for the rate limit of the whole job.
+ */
 export type TaskOutput =
   | ({ type: 'line'; level: OutputLevel; text: string } & OutputSource)
   /** Lines of one attempt beyond its rate. */
@@ -61,7 +73,13 @@ export type TaskOutput =
   /** Lines of all tasks of a job beyond the job's rate. */
   | { type: 'job-suppressed'; lines: number; jobId: string; name: string }
 
-/** `[3 map · stage 0 · partition 2 · p1] text`, without a line end. */
+/**
+ * Formats task output as Shoal prints it by default, without a line ending.
+ * @example
+ * const task = { jobId: '1f0c/3', name: 'forEach', stage: 0, partition: 2, attempt: 0, peer: '12D3', peerName: 'p1' }
+ * const line = formatTaskOutput({ type: 'line', level: 'log', text: 'hello', ...task })
+ * line // → '[3 forEach · stage 0 · partition 2 · p1] hello'
+ */
 export function formatTaskOutput(output: TaskOutput): string {
   const job = `${output.jobId.slice(output.jobId.lastIndexOf('/') + 1)} ${output.name}`
   if (output.type === 'job-suppressed') return `[${job}] … ${lines(output.lines)} of its tasks left out`

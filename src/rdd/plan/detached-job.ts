@@ -80,61 +80,93 @@ export function resumeAdvice(
 
 /** The status of a detached job. */
 export interface DetachedStatus {
+  /** The id of the job. */
   jobId: string
+  /** The name from `detached({ name })`, or that of the action. */
   name: string
+  /** Whether the job is still running, or how it ended. */
   status: 'running' | 'done' | 'failed' | 'cancelled'
-  /** Milliseconds since the epoch. */
+  /** When the job started, in milliseconds since the epoch. */
   startedMs: number
+  /** When it ended, in milliseconds since the epoch. */
   endedMs?: number
   /** Why it failed or was cancelled. */
   reason?: string
-  /** Parts that are finished and durable: no crash makes them run again. */
+  /** How many partitions are finished, and how many there are. A finished one is durable, and is never recomputed. */
   parts: { done: number; of: number }
   /** The output directory of a save. */
   path?: string
-  /** The result, or the finished parts of a failed save, stay until then. */
+  /**
+   * When the result, or the finished parts of a failed save, will expire, in milliseconds since the epoch. Time during
+   * which the mesh is down postpones it.
+   */
   keptUntilMs?: number
   /** For a resumable save: how many parts are finished, when they expire, and the command to resume. */
   advice?: string
 }
 
+/** Options of {@link DetachedJob.result}. */
 export interface ResultOptions extends AbortOptions {
-  /** Retains the result for other readers until it expires. @default false: it is deleted once fully read */
+  /** Retains the result for other readers until it expires, instead of deleting it once it is read. @default false */
   keep?: boolean
 }
 
-/** A job that outlives this program. Other programs get it with `mesh.detachedJob(jobId)`. */
+/**
+ * The handle of a job that outlives its program. {@link RDD.detached} submits one, and any program can get its handle
+ * with `mesh.detachedJob(jobId)`.
+ * @example
+ * const { jobId } = await mesh.range(4).detached().reduce((a, b) => a + b)
+ * await mesh.detachedJob<number>(jobId).result() // → 6
+ */
 export interface DetachedJob<R> {
+  /** The id of the job, such as `1f0c9a2b3d4e/1`. */
   readonly jobId: string
-  /** @throws JOB_UNKNOWN if the job ended long ago or never existed */
+  /**
+   * Returns the current status and progress.
+   * @throws JOB_UNKNOWN if the job never existed or has left the history
+   */
   status(options?: AbortOptions): Promise<DetachedStatus>
-  /** Resolves when it is done. @throws what it failed with, JOB_CANCELLED, JOB_UNKNOWN */
+  /**
+   * Resolves when the job has succeeded. Aborting `signal` stops the wait, not the job.
+   * @throws the error of the job, JOB_CANCELLED or JOB_UNKNOWN
+   */
   wait(options?: AbortOptions): Promise<void>
   /**
-   * Waits for the job and returns the action's result, or undefined for a save. Taking the result deletes it from the
-   * mesh, but this object retains it. @throws as `wait`; RESULT_GONE if it was already taken or has expired
+   * Waits for the job, and returns the result of its action, or undefined for a save. This deletes the result from the
+   * mesh unless `keep` is set, but this handle can return it again.
+   * @throws the errors of `wait`; RESULT_GONE if the result was already fetched or has expired
    */
   result(options?: ResultOptions): Promise<R>
   /**
-   * Cancels the job, or removes the parts of a failed save. @throws JOB_UNKNOWN if it is neither running nor resumable
+   * Cancels the job, or removes the finished parts of a failed save.
+   * @throws JOB_UNKNOWN if the job is neither running nor resumable
    */
   cancel(reason?: string, options?: AbortOptions): Promise<void>
   /**
-   * Has the mesh compute the missing parts of a failed save, under the same id. Resolves when the job runs again, and does
-   * nothing if it runs already.
-   * @throws RESUME_REFUSED when an input has changed, the parts are gone, or the job is no failed save; JOB_UNKNOWN
+   * Resumes a failed save: the job keeps its id and its stored plan, and computes only the missing parts. It resolves
+   * once the job runs again, and does nothing if it is already running.
+   * @throws RESUME_REFUSED if an input has changed, the parts have expired, or the job is not a failed save;
+   * JOB_UNKNOWN
    */
   resume(options?: AbortOptions): Promise<void>
 }
 
+/** Options of {@link RDD.detached}. Its `signal` aborts the submission, but does not cancel a job that was accepted. */
 export interface DetachOptions extends AbortOptions {
-  /** For job lists. @default the action's name */
+  /** The name of the job in job lists. @default the name of the action */
   name?: string
-  /** As for every action: a task that runs longer is ended. @default no limit */
+  /** The time limit of each task, as in {@link ActionOptions.taskTimeoutMs}. @default no limit */
   taskTimeoutMs?: number
-  /** As for every action: false turns speculative attempts off. @default that of `connect()`, true */
+  /**
+   * Whether slow tasks may also be started on a second peer, as in {@link ActionOptions.speculation}.
+   * @default the option of connect(), which is true by default
+   */
   speculation?: boolean
-  /** How long a result waits to be taken, or a failed save to be resumed. @default DETACHED.ttlMs, a day */
+  /**
+   * How long the mesh retains a result that nobody has fetched, or the finished parts of a failed save: at most 30
+   * days. Only time during which the mesh is running counts.
+   * @default 86_400_000 (one day)
+   */
   ttlMs?: number
 }
 

@@ -38,6 +38,7 @@ export type QueryPlan = z.infer<typeof queryPlan>
 
 /** In the record of each job of a query. All peers store it, so it is short. */
 export const jobQuery = z.object({
+  /** The same for all jobs of the query. */
   id: z.string().max(QUERIES.nameChars),
   /** The start of the SQL text, on one line. */
   text: z.string().max(QUERIES.nameChars),
@@ -45,8 +46,9 @@ export const jobQuery = z.object({
   leadMs: count,
   /** From `setJobGroup`. */
   group: z.string().max(QUERIES.nameChars).exactOptional(),
-  /** The step that the job runs, and the tasks of that step. */
+  /** The step that the job runs. */
   step: count.exactOptional(),
+  /** The number of tasks of that step. */
   tasks: count,
   /** The query is not over when this job is done. */
   hasNext: z.literal(true).exactOptional(),

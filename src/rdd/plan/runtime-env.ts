@@ -3,15 +3,32 @@ import { ShoalError } from '../../base/errors.ts'
 import type { OptionNames } from '../known-options.ts'
 import type * as schema from './schema/plan-schema.ts'
 
-/** What the tasks of a program need beside their closures. */
+/**
+ * What the tasks of a program need in addition to their closures and the packages that these import.
+ * @example
+ * await using mesh = await connect({ runtimeEnv: { envVars: { TAX_RATE: '19' } } })
+ * await mesh.range(1).map(() => process.env['TAX_RATE']).first() // → '19'
+ */
 export interface RuntimeEnvOptions {
-  /** Environment variables for its tasks. No others are sent, and these appear in no log, event or page. */
+  /**
+   * Environment variables that tasks get in addition to those of their peer, up to 128 KiB in total. Shoal writes the
+   * values to no log, event or page. `TZ` changes the time zone of tasks, which is otherwise the program's. They are
+   * set after the worker has started, so `NODE_OPTIONS` and `LD_LIBRARY_PATH` affect only the commands that a task
+   * starts.
+   */
   envVars?: Readonly<Record<string, string>>
-  /** Installed packages that no import leads to, such as a plug-in that is named by a string. */
+  /** Installed packages to send although no import refers to them, such as a plugin that is named by a string. */
   packages?: readonly string[]
-  /** Files and glob patterns, relative to the working directory. Tasks find them under the same relative paths. */
+  /**
+   * Files, directories and globs to send, relative to the working directory at `connect()`. Tasks find them under the
+   * same relative paths, except on peers with `--tasks threads`.
+   */
   files?: readonly string[]
-  /** `import`: workers run each module of the program that imports a package which a function uses. @default 'auto' */
+  /**
+   * Which of the program's own modules also run on workers. `'auto'` runs those that the job appears to need, such as
+   * one that configures a package. `'import'` runs every module that imports a package which the job uses.
+   * @default 'auto'
+   */
   modules?: 'auto' | 'import'
 }
 

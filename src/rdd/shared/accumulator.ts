@@ -3,14 +3,13 @@ import { SharedHandle, type ShippedHandle } from '../../closure/index.ts'
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR } from './shared-config.ts'
 
-/**
- * Defines a custom accumulator. `add` updates a task's partial value, and `merge` combines partial values at the
- * requester. Both return the new total, and may mutate the old one.
- */
+/** Defines a custom accumulator with totals of type `V` and terms of type `T`. Both functions may mutate `total`. */
 export interface AccumulatorParam<V, T = V> {
-  /** The identity value. Each task starts with a copy, or with the function's result. */
+  /** The neutral value. Each task starts from a copy of it, or from the result of the function. */
   zero: V | (() => V)
+  /** Adds a term to a total, and returns the new total. It runs wherever `add` is called, usually in tasks. */
   add: (total: V, term: T) => V
+  /** Adds the total of one task to that of the program, and returns the new total. It runs in the program. */
   merge: (total: V, other: V) => V
 }
 
@@ -23,17 +22,19 @@ export type AccumulatorKind =
   | { zero: Uint8Array | (() => unknown); add: (total: unknown, term: unknown) => unknown }
 
 /**
- * A total that tasks add to and only the requester reads. Each task's updates count once, even if it is retried
- * (docs/guides/shared-variables.md).
+ * A total that tasks add to and only the program reads; create one with `mesh.accumulator`. Failed and duplicate
+ * attempts of a task do not count, and the updates of a stage are merged in partition order. One task may add at most
+ * 16 MiB. Detached jobs cannot use accumulators.
  */
 export class Accumulator<V, T = V> extends SharedHandle {
+  /** Identifies the accumulator in error messages. */
   readonly id: string
   readonly #kind: AccumulatorKind
   readonly #add: (total: V, term: T) => V
   readonly #merge: (total: V, other: V) => V
   #value: V
 
-  /** Made by `context.accumulator(…)`. */
+  /** Programs call `mesh.accumulator` instead. */
   constructor(options: {
     id: string
     kind: AccumulatorKind
@@ -49,20 +50,28 @@ export class Accumulator<V, T = V> extends SharedHandle {
     this.#value = options.initial
   }
 
-  /** The total of local additions and finished tasks. Throws ACCUMULATOR_READ in a task. */
+  /**
+   * The total so far, which is exact once the action has resolved.
+   * @throws ACCUMULATOR_READ in a task
+   */
   get value(): V {
     return this.#value
   }
 
+  /**
+   * Adds a term, in a task or in the program.
+   * @throws VALUE_REFUSED if a sum of numbers or bigints gets a term of another type
+   */
   add(term: T): void {
     this.#value = this.#add(this.#value, term)
   }
 
-  /** Merges one task's partial value. */
+  /** Merges one task's partial value. @internal */
   merge(share: V): void {
     this.#value = this.#merge(this.#value, share)
   }
 
+  /** @internal */
   override shipped(): ShippedHandle {
     return { what: 'accumulator', of: this.#kind }
   }

@@ -33,11 +33,14 @@ interface BroadcastOwner {
 }
 
 /**
- * A read-only value that is sent once per peer instead of with every closure. Functions capture the handle and read
- * `b.value`. The value is serialized on creation, so tasks do not see later changes.
+ * A read-only value that each peer receives once, instead of with every closure; create one with `mesh.broadcast`.
+ * Functions capture this handle and read its `value`. The value is serialized on creation, so tasks do not see later
+ * changes.
  */
 export class Broadcast<T> extends SharedHandle {
+  /** Identifies the broadcast variable in the mesh. */
   readonly id: string
+  /** The size of the serialized value. */
   readonly sizeBytes: number
   readonly #owner: BroadcastOwner
   readonly #ref: BroadcastRef
@@ -45,7 +48,7 @@ export class Broadcast<T> extends SharedHandle {
   #bytes: Uint8Array | undefined
   #generation = 0
 
-  /** Made by `context.broadcast(value)`. */
+  /** Programs call `mesh.broadcast` instead. */
   constructor(options: { id: string; value: T; bytes: Uint8Array; owner: BroadcastOwner }) {
     super()
     const { id, value, bytes, owner } = options
@@ -57,20 +60,27 @@ export class Broadcast<T> extends SharedHandle {
     this.#ref = refOf(id, bytes)
   }
 
-  /** @throws BROADCAST_DESTROYED */
+  /**
+   * The original value in the program, and the worker's own copy in a task. Do not modify it there: later tasks on the
+   * same worker would see the change, and others would not.
+   * @throws BROADCAST_DESTROYED after `destroy()`
+   */
   get value(): T {
     this.#source()
     return this.#value as T
   }
 
-  /** Drops the copies on all peers. The next job that uses it sends it again. */
+  /** Drops the copies on all peers. A running or later job that needs the value fetches it again. */
   unpersist(): void {
     const { ref, generation } = this.#source()
     this.#generation += 1
     this.#owner.drop(ref, generation, false)
   }
 
-  /** Drops it everywhere, permanently: later jobs that use it fail. Idempotent. */
+  /**
+   * Removes the value permanently. Jobs that still use it fail with BROADCAST_DESTROYED, except detached ones, which
+   * have their own copy. Further calls do nothing.
+   */
   destroy(): void {
     if (this.#bytes === undefined) return
     this.#bytes = undefined
@@ -78,25 +88,28 @@ export class Broadcast<T> extends SharedHandle {
     this.#owner.drop(this.#ref, this.#generation, true)
   }
 
-  /** Undefined when it is destroyed. */
+  /** Undefined when it is destroyed. @internal */
   source(): BroadcastSource | undefined {
     return this.#bytes === undefined ? undefined : this.#source()
   }
 
-  /** The value to embed in the plan of a detached job. @throws BROADCAST_DESTROYED */
+  /** The value to embed in the plan of a detached job. @throws BROADCAST_DESTROYED @internal */
   carried(): { id: string; bytes: Uint8Array } {
     return { id: this.id, bytes: this.#source().bytes }
   }
 
+  /** @internal */
   override shipped(): ShippedHandle {
     this.#source()
     return { what: 'broadcast', of: undefined }
   }
 
+  /** The packages that the value depends on, which Shoal sends along with it. */
   override get packages(): readonly PackageDependency[] {
     return packagesInBytes.get(this.#source().bytes) ?? []
   }
 
+  /** @internal */
   get ref(): BroadcastRef {
     return this.#ref
   }

@@ -3,22 +3,25 @@ import { counted } from '../../base/units.ts'
 import { ShoalError, invariant } from '../../base/errors.ts'
 import { EXAMPLES_MAX, type DropReport } from './drop-report.ts'
 
+/** A record that `mode: 'dropMalformed'` has dropped. */
 export interface MalformedRecord {
+  /** The file that contains it. */
   path: string
-  /** The line of the file on which the record begins, from 1. */
+  /** The line on which it begins, counted from 1 in the decompressed file. */
   line: number
+  /** What is wrong with it. */
   reason: string
   /** The first 200 characters of the record. */
   text: string
 }
 
-/** What `{ mode: 'dropMalformed' }` and `{ ignoreCorruptFiles: true }` leave out. */
+/** The result of `rdd.badRecords()`: what `mode: 'dropMalformed'` and `ignoreCorruptFiles` skip. */
 export interface BadRecords {
-  /** Malformed records. Rows that were lost with corrupt files cannot be counted. */
+  /** The exact number of malformed records. Rows that were lost with corrupt files cannot be counted. */
   count: number
-  /** The first 20 of them, in the order of the files and their lines. */
+  /** The first 20 malformed records, in the order of the files and their lines. */
   examples: MalformedRecord[]
-  /** All files that were skipped, in whole or in part. */
+  /** All files that were skipped in whole or in part, each with the reason. */
   corruptFiles: { path: string; reason: string }[]
 }
 

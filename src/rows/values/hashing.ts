@@ -115,8 +115,14 @@ export function bucketOf(hash: number, partitions: number): number {
 }
 
 /**
- * Like PySpark's portable_hash: equal keys have the same hash on every peer. A partition function can hash part of a
- * key to co-locate the rows that share that part.
+ * Hashes a key by value to an unsigned 32-bit integer, like PySpark's `portable_hash`. Equal keys have the same hash on
+ * every peer. A partition function can hash a part of the key, so that the pairs which share this part are in one
+ * partition.
+ * @throws VALUE_REFUSED for a value that cannot be compared by content, such as a function
+ * @example
+ * const visits = mesh.parallelize([[['Oslo', 2024], 5], [['Oslo', 2025], 7]] as const)
+ * const byTown = visits.partitionBy(4, ([town]) => portableHash(town))
+ * await byTown.values().glom().filter(part => part.length > 0).collect() // → [ [ 5, 7 ] ]
  */
 export function portableHash(key: unknown): number {
   return bucketOf(hashKey(key), 2 ** 32)

@@ -1,15 +1,22 @@
-/** The result of stats(). */
+/** The result of `rdd.stats()`. */
 export interface Stats {
+  /** The number of elements. */
   count: number
+  /** Their sum; 0 for an empty RDD. */
   sum: number
+  /** The arithmetic mean; 0 for an empty RDD, as in PySpark. */
   mean: number
+  /** The smallest element; Infinity for an empty RDD. */
   min: number
+  /** The largest element; -Infinity for an empty RDD. */
   max: number
-  /** The population variance. NaN for an empty dataset, as are the next three. */
+  /** The population variance, which divides by the count; NaN for an empty RDD. */
   variance: number
+  /** The square root of `variance`. */
   stdev: number
-  /** Divides by count − 1. NaN for fewer than two values. */
+  /** The sample variance, which divides by the count − 1; NaN for fewer than two elements. */
   sampleVariance: number
+  /** The square root of `sampleVariance`. */
   sampleStdev: number
 }
 

@@ -2,13 +2,17 @@ import { invalid } from '../../lineage/arguments.ts'
 
 /** Estimators with confidence intervals, from a subset of the partitions. */
 
-/** An estimate. With probability `confidence` the true value is in [low, high]. */
+/** The estimate of an approximate action, with its confidence interval. */
 export interface BoundedNumber {
+  /** The estimate. */
   mean: number
+  /** The lower bound of the interval. */
   low: number
+  /** The upper bound of the interval. */
   high: number
+  /** The probability that the true value is in the interval. */
   confidence: number
-  /** True when every partition was seen: then all three are the exact value. */
+  /** Whether all partitions finished in time. Then `mean`, `low` and `high` are the exact value. */
   isFinal: boolean
 }
 

@@ -22,9 +22,17 @@ import { withRowTypes } from '../row-types.ts'
 import type { FileContent, OutputOptions } from '../saving.ts'
 
 /**
- * The actions that can run without a client. Each resolves when the mesh has accepted the job; its helper jobs (samples
- * for sorts, counts for indexes) have run by then. Captured values are read when the action is called. All may reject
- * with NO_QUORUM, CLOSURE_REFUSED or PLAN_INVALID, and saves also with ALREADY_EXISTS.
+ * The actions that run without a client, from {@link RDD.detached}. Each resolves to a {@link DetachedJob} once the
+ * mesh has accepted the job. Helper jobs, such as sampling for a sort, run before that, and captured values are read at
+ * the call.
+ *
+ * An action may reject with NO_QUORUM or CLOSURE_REFUSED, and a save with ALREADY_EXISTS. It rejects with PLAN_INVALID
+ * if the RDD uses something that ends with this program: an accumulator, a local file, a stream, a local checkpoint, or
+ * a checkpoint without a path.
+ * @example
+ * const job = await mesh.range(3).detached().saveAsTextFile('/out/detached')
+ * await job.wait()
+ * await mesh.textFile('/out/detached').collect() // → [ '0', '1', '2' ]
  */
 export class DetachedActions<T> {
   readonly #dataset: Dataset
@@ -38,6 +46,7 @@ export class DetachedActions<T> {
     )
   }
 
+  /** Programs call {@link RDD.detached} instead. */
   constructor(dataset: Dataset, options: DetachOptions) {
     const { ttlMs = DETACHED.ttlMs } = options
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1 || ttlMs > DETACHED.ttlMaxMs)
@@ -46,6 +55,7 @@ export class DetachedActions<T> {
     this.#options = { ...options, ttlMs }
   }
 
+  /** Submits {@link RDD.saveAsTextFile} as a detached job. */
   async saveAsTextFile(
     path: string,
     options?: OutputOptions & CompressionOptions,
@@ -53,6 +63,7 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, textSink(options), options)
   }
 
+  /** Submits {@link RDD.saveAsObjectFile} as a detached job. */
   async saveAsObjectFile(
     path: string,
     options?: OutputOptions & CompressionOptions,
@@ -60,6 +71,7 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, objectSink(options), options)
   }
 
+  /** Submits {@link RDD.saveAsJsonLines} as a detached job. */
   async saveAsJsonLines(
     path: string,
     options?: OutputOptions & CompressionOptions & PartitionOptions,
@@ -67,6 +79,10 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, jsonLinesSink(options), options)
   }
 
+  /**
+   * Submits {@link RDD.saveAsCsv} as a detached job. Declare the `columns` of a long save: to infer them, the results
+   * of your functions pass through a shuffle, and no part is durable until all are computed.
+   */
   async saveAsCsv(
     path: string,
     options?: OutputOptions & CompressionOptions & PartitionOptions & CsvSaveOptions,
@@ -74,6 +90,10 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, csvSink(options), options)
   }
 
+  /**
+   * Submits {@link RDD.saveAsParquet} as a detached job. Declare the `columns` of a long save: to infer them, the
+   * results of your functions pass through a shuffle, and no part is durable until all are computed.
+   */
   async saveAsParquet(
     path: string,
     options?: OutputOptions & PartitionOptions & ParquetSaveOptions,
@@ -83,6 +103,7 @@ export class DetachedActions<T> {
     return detachSaving(dataset, this.#options, path, parquetSink(options, inference), options)
   }
 
+  /** Submits {@link RDD.saveAsBinaryFiles} as a detached job. */
   async saveAsBinaryFiles(
     this: DetachedActions<Pair<string, FileContent>>,
     path: string,
@@ -91,36 +112,39 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, binarySink(), options)
   }
 
-  /** All elements, in partition order. */
+  /** Submits {@link RDD.collect} as a detached job. */
   async collect(): Promise<DetachedJob<T[]>> {
     return detach(this.#dataset, this.#options, results.collect<T>())
   }
 
+  /** Submits {@link RDD.count} as a detached job. */
   async count(): Promise<DetachedJob<number>> {
     return detach(this.#dataset, this.#options, results.count())
   }
 
-  /** Calls `fn` with each element on the peers, at least once: a retried task repeats its partition. */
+  /** Submits {@link RDD.forEach} as a detached job. A task that is retried repeats its calls. */
   async forEach(fn: (element: T) => unknown): Promise<DetachedJob<void>> {
     return detach(this.#dataset, this.#options, results.forEach(this.#dataset, fn))
   }
 
-  /** The same once for each partition. */
+  /** Submits {@link RDD.forEachPartition} as a detached job. A task that is retried repeats its call. */
   async forEachPartition(fn: (elements: Elements<T>) => unknown): Promise<DetachedJob<void>> {
     return detach(this.#dataset, this.#options, results.forEachPartition(this.#dataset, fn))
   }
 
-  /** `fn` should be associative. For an empty RDD, `result()` rejects with EMPTY_RDD. */
+  /** Submits {@link RDD.reduce} as a detached job. For an empty RDD, `result()` rejects with EMPTY_RDD. */
   async reduce(fn: (left: T, right: T) => T): Promise<DetachedJob<T>> {
     return detach(this.#dataset, this.#options, results.reduce(this.#dataset, fn))
   }
 
-  /** `zero` is copied for each partition: it must be neutral. */
+  /** Submits {@link RDD.fold} as a detached job. `zero` must be neutral, because each partition starts from a copy. */
   async fold(zero: T, fn: (left: T, right: T) => T): Promise<DetachedJob<T>> {
     return detach(this.#dataset, this.#options, results.aggregate(this.#dataset, zero, fn, fn, 'fold'))
   }
 
-  /** `seqOp` folds each partition into a copy of `zero`. `combOp` merges the results of adjacent partitions. */
+  /**
+   * Submits {@link RDD.aggregate} as a detached job. `zero` must be neutral, because each partition starts from a copy.
+   */
   async aggregate<U>(
     zero: U,
     seqOp: (accumulated: U, element: T) => U,

@@ -1,8 +1,9 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { ActionOptions } from '../run.ts'
 
-/** A cancellable promise. After `cancel` it rejects with CANCELLED. */
+/** The promise of an action's result, with a method that cancels the action. */
 export interface FutureAction<T> extends Promise<T> {
+  /** Cancels the job. The promise then rejects with CANCELLED, and the message includes `reason`. */
   cancel(reason?: string): void
 }
 

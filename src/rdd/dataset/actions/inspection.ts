@@ -8,9 +8,11 @@ import { inferredDelimiters } from './inferred-delimiters.ts'
 
 /** Inspects a dataset without running a job. Its files are resolved. */
 
-/** How pairs find their partition. */
+/** How the pairs of an RDD are assigned to partitions. */
 export interface Partitioner {
+  /** By the hash of the key, by sorted key ranges, or by a partition function. */
   kind: 'hash' | 'range' | 'custom'
+  /** The number of partitions. */
   numPartitions: number
 }
 

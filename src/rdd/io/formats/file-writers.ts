@@ -21,6 +21,7 @@ import { typedFolder } from './parquet/typed-folder.ts'
 import { lineText } from './plain-text.ts'
 import type { Chunks, StreamContext, StreamFunction, BuiltinFactory } from '../../task/stream-step.ts'
 
+/** A compression codec for saved text, JSON lines, CSV and object files. */
 export type SaveCodec = 'gzip' | 'zstd'
 export type Bytes = AsyncIterable<Uint8Array>
 

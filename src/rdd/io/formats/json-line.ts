@@ -24,13 +24,18 @@ const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
 /** A temporary suffix for escaped keys during parsing. */
 const KEY_SUFFIX = /\ue001\ue000+\ue001$/
 
+/** Options for reading JSON lines. */
 export interface JsonOptions {
   /**
-   * For numbers with a fraction or an exponent: 'string' preserves all digits. @default numbers, with a warning if
-   * digits are lost
+   * The type of numbers with a fraction or an exponent. `'string'` preserves all digits, and `'number'` rounds to a
+   * double. Without the option, they are numbers, and lost digits cause a warning.
    */
   decimals?: 'number' | 'string'
-  /** Adds partition columns from folder names: `year` in `/sales/year=2025/a.jsonl`. @default false */
+  /**
+   * Adds the partition columns in folder names to each row, as strings or null: `year` for `/sales/year=2025/a.jsonl`.
+   * Without the option, a warning names the columns that are omitted.
+   * @default false
+   */
   folderColumns?: boolean
 }
 

@@ -7,19 +7,31 @@ import { operatorFn, type Operand } from '../operand.ts'
 /** Operators that call asynchronous functions and external commands. */
 
 interface RetryOptions {
-  /** How often a call that throws is repeated, with exponential backoff. @default 0 */
+  /**
+   * How often a call that throws or rejects is repeated before the task fails with the last error. The first wait is
+   * 100 to 200 ms, and the range doubles with each retry, up to 5 to 10 s. A call that hangs needs a timeout of its
+   * own.
+   * @default 0
+   */
   retries?: number
 }
 
+/** Options of `mapAsync`, `flatMapAsync` and `forEachAsync`. */
 export interface AsyncOptions extends RetryOptions {
-  /** Concurrent calls per partition. @default 16 */
+  /** The most calls at once in each partition, including those that wait for a retry. @default 16 */
   concurrency?: number
 }
 
+/** Options of `mapBatches`. `retries` applies to `setup` too. */
 export interface BatchOptions<Resource = unknown> extends RetryOptions {
-  /** Rows in each call. The last batch of a partition may have fewer. @default 64 */
+  /** The number of rows in each call. The last batch of a partition may have fewer, but none is empty. @default 64 */
   batchSize?: number
-  /** Loads what all calls need, such as a model. It runs once for each worker and program, and may be async. */
+  /**
+   * Loads what all calls need, such as a model or a connection pool, and may be async. It runs when a worker gets its
+   * first batch. The worker reuses the result for later tasks and actions of this program, as long as the function and
+   * its captured values are the same. A worker keeps the four most recently used results, and calls
+   * `Symbol.asyncDispose` or `Symbol.dispose` of one that it evicts. A failure is not cached.
+   */
   setup?: () => Resource
 }
 

@@ -58,6 +58,7 @@ export function randomSplit(
   })
 }
 
+/** The fraction to sample for each key: a Map, or an object if the keys are strings. */
 export type Fractions<K> = ReadonlyMap<K, number> | Readonly<Record<string, number>>
 
 export function sampleByKey(

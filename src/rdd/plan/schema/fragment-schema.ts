@@ -3,24 +3,33 @@ import { bytes, count, text } from './fields.ts'
 
 /** The parts of a plan that describe stored files and SQL fragments. Public types are interfaces, for their documentation. */
 
+/** A column of a table or of a query's result. */
 export interface Column {
+  /** The name of the column. */
   name: string
-  /** As DuckDB names it: 'DECIMAL(15,2)'. */
+  /** Its SQL type as DuckDB spells it, such as `DECIMAL(15,2)`. */
   type: string
 }
 
-/** How values of SQL become values of JavaScript. */
+/** How SQL values are converted to JavaScript values. */
 export interface RowOptions {
-  /** Whole numbers of more than 32 bits: 'number' fails, naming the column, beyond 2^53. @default 'bigint' */
+  /**
+   * The type of integers with more than 32 bits. With `'number'`, a value beyond 2^53 fails the query.
+   * @default 'bigint'
+   */
   integers?: 'bigint' | 'number'
-  /** 'string' gives all digits. @default 'number', which fails, naming the column, where it would change a digit */
+  /**
+   * The type of decimals. With `'number'`, a value that would lose a digit fails the query; `'string'` preserves all
+   * digits.
+   * @default 'number'
+   */
   decimals?: 'number' | 'string'
   /**
-   * Dates and timestamps: 'string' gives DuckDB's text, with all digits, and 'date' rounds down to the millisecond.
-   * @default as 'date', but with a warning if digits are lost
+   * The type of dates and timestamps. `'date'` gives a Date, rounded down to the millisecond; `'string'` gives DuckDB's
+   * text, with all digits. Without the option, they are Dates, and lost digits cause a warning.
    */
   dates?: 'date' | 'string'
-  /** Every value is DuckDB's text of it, or null. @default false */
+  /** Returns every value that is not null as DuckDB's text for it. @default false */
   asText?: boolean
 }
 

@@ -2,7 +2,7 @@
 export interface NumberNotation {
   /** The decimal separator. @default '.' */
   decimal?: '.' | ','
-  /** The separator between thousands; ' ' stands for no-break spaces, too. @default none */
+  /** The thousands separator, which must differ from `decimal`. `' '` also matches no-break spaces. @default none */
   thousands?: ',' | '.' | ' ' | "'"
 }
 

@@ -3,42 +3,70 @@ import type { BadRecordOptions } from '../bad-record-options.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
+/**
+ * Options of `csv`. If an option is not set and the file appears to need it, the values are read as written, and a
+ * warning names the option. Setting it explicitly, even to its default, turns that warning off.
+ */
 export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecordOptions {
-  /** The first record of each file names the columns: rows are objects. @default false: rows are arrays of strings */
+  /**
+   * Takes the column names from the first record of each file, so that rows are objects. Duplicate names become `name`
+   * and `name_2`, and a missing one `column_3`.
+   * @default false
+   */
   header?: boolean
-  /** Column names for files without a header. */
+  /** Column names for files without a header, so that rows are objects. */
   columns?: readonly string[]
   /**
-   * One character. @default ','. With `header`: the one that a leading `sep=;` line declares, or the first line's tab
-   * or semicolon if it has no unquoted comma
+   * The ASCII character between values. If it is not set and `header` is true, a first line `sep=;` sets it for that
+   * file, and so does a header that has tabs or semicolons but no unquoted comma.
+   * @default ','
    */
   delimiter?: string
-  /** One character; '' disables quoting. @default '"' */
+  /** The ASCII character that encloses values. `''` disables quoting. @default '"' */
   quote?: string
-  /** Escapes a quote inside quotes: '\\' in files from Spark. @default the quote, doubled */
+  /**
+   * The ASCII character that escapes a quote inside quotes. Pass `'\\'` for files that Spark wrote.
+   * @default the quote character
+   */
   escape?: string
-  /** Values may have newlines: a file that was not stored with `format: 'csv'` is then read by one task. @default false */
+  /**
+   * Set it if quoted values contain newlines. Each file is then one partition, unless it was stored with
+   * `format: 'csv'`. With `mode: 'dropMalformed'`, an explicit false ends every record at its line, as in Spark.
+   * @default false
+   */
   multiLine?: boolean
   /**
-   * Adds partition columns from folder names: `year` in `/sales/year=2025/a.csv`. Requires column names. @default false
+   * Adds the partition columns in folder names to each row, as strings or null: `year` for `/sales/year=2025/a.csv`. It
+   * requires `header` or `columns`.
+   * @default false
    */
   folderColumns?: boolean
   /**
-   * The column types. `true` infers them from the first 256 KiB of each file; ids such as 007 stay strings. Empty
-   * values become null, except in string columns. @default false: all values are strings
+   * The types of the columns, by name or by position. `true` infers numbers, booleans and dates from the first 256 KiB
+   * of a file, like Spark's `inferSchema`; `007` and integers beyond 2^53 remain strings. With types, an empty value is
+   * null except in string columns, a date without a time zone is in UTC, and a value of the wrong type makes its record
+   * malformed. Without them, all values are strings.
+   * @default false
    */
   types?: boolean | readonly CsvType[] | Readonly<Record<string, CsvType>>
-  /** Infers the types of the columns that `types` does not name. @default false: they are text */
+  /** Infers the types of the columns that `types` does not declare, which are otherwise strings. @default false */
   infer?: boolean
-  /** Values that mean null, such as 'n/a', in columns of any type. @default none */
+  /** Values to read as null in columns of any type, such as `['n/a']`. @default [] */
   nullValues?: readonly string[]
-  /** Lines to skip at the start of each file. @default 0, with a warning about a likely title */
+  /**
+   * The number of lines to skip at the start of each file, such as a title above the header; at most 10,000.
+   * @default 0
+   */
   skip?: number
-  /** Rows to skip at the end of each file, not counting empty ones. @default 0, with a warning about a likely total */
+  /**
+   * The number of non-empty rows to skip at the end of each file, such as a total; at most 10,000. They must all be in
+   * the file's last partition.
+   * @default 0
+   */
   skipFooter?: number
-  /** Skips empty rows, and trailing columns without a name or values. @default false, with a warning about them */
+  /** Skips rows of only delimiters, and trailing columns that have neither a name nor values. @default false */
   skipEmpty?: boolean
-  /** Removes the spaces around names and values. @default false, with a warning where they look like padding */
+  /** Removes the spaces around names and values, including quoted ones. @default false */
   trim?: boolean
 }
 

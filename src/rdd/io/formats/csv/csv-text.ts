@@ -3,18 +3,25 @@ import { escapeFormula } from '../formulas.ts'
 import { jsonText, numberText } from '../json-text.ts'
 import { isRecord, inferSchema, shallowCopy, type RowSchema } from '../schema/row-schema.ts'
 
+/** Options for writing CSV. */
 export interface CsvSaveOptions {
   /** Starts each part file with the column names, which are `column_1`, `column_2`, … for array rows. @default false */
   header?: boolean
-  /** Names and order of the columns. Other properties of object rows are omitted. @default inferred from the rows */
+  /**
+   * The names and order of the columns. Other properties of the rows are omitted. Declaring them saves a pass over the
+   * rows.
+   * @default inferred from the rows
+   */
   columns?: readonly string[]
-  /** @default ',' */
+  /** The character between values. @default ',' */
   delimiter?: string
-  /** @default '"' */
+  /** The character that encloses a value which contains a delimiter, a quote or a newline. @default '"' */
   quote?: string
   /**
-   * Puts an apostrophe before text and column names that begin with `=`, `+`, `-`, `@`, a tab or a carriage return, so that
-   * spreadsheets do not evaluate them. Numbers stay as they are. @default false
+   * Puts an apostrophe before strings and column names that begin with `=`, `+`, `-`, `@`, a tab or a carriage return,
+   * so that spreadsheets do not evaluate them. Numbers are unchanged, including the string `-5`. All other readers see
+   * the apostrophe as part of the value.
+   * @default false
    */
   escapeFormulas?: boolean
 }

@@ -6,11 +6,12 @@ export const CSV_TYPES = ['string', 'number', 'bigint', 'boolean', 'date'] as co
 /** The type of a CSV column. */
 export type CsvType = (typeof CSV_TYPES)[number]
 
-/** How a file writes values. */
+/** How a CSV file writes numbers and dates. */
 export interface ValueNotation extends NumberNotation {
   /**
-   * For dates that are not ISO 8601: a `strptime` format such as '%d.%m.%Y', or 'excel' for serial numbers in columns
-   * that `types` declares as dates
+   * A format of dates to read in addition to ISO 8601, such as `'%d.%m.%Y'`. Its fields are
+   * `%Y %y %m %b %B %d %H %I %p %M %S %f %z`, as in `strptime`; `%y` is 1969 to 2068. `'excel'` reads serial numbers in
+   * the columns that `types` declares as dates.
    */
   dateFormat?: string
 }

@@ -17,18 +17,21 @@ export interface SchemaOptions {
    */
   types?: Readonly<Record<string, ParquetType>>
   /**
-   * Infers lists, structs and maps for arrays, objects and Maps, instead of JSON text.
-   * @default JSON text, with a warning where it enters a query or a table
+   * Infers lists, structs and maps for arrays, objects and Maps, up to 32 levels deep and with 1,000 fields each.
+   * Otherwise they become JSON text, which causes a warning in a query or a table unless you pass false.
+   * @default false
    */
   nested?: boolean
 }
 
+/** Options for writing Parquet. */
 export interface ParquetSaveOptions extends SchemaOptions {
-  /** @default 'SNAPPY' */
+  /** The compression codec of the pages. @default 'SNAPPY' */
   codec?: 'UNCOMPRESSED' | 'SNAPPY' | 'GZIP' | 'ZSTD'
   /**
-   * The rows per row group, which the writer and readers hold in memory.
-   * @default 65_536, or fewer if they take 32 MiB, or their lists and structs have 500,000 values
+   * The number of rows in each row group, which the writer and readers hold in memory. Without the option, a row group
+   * also ends at 32 MiB or 500,000 nested values.
+   * @default 65_536
    */
   rowGroupRows?: number
 }

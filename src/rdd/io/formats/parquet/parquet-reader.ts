@@ -14,12 +14,17 @@ import { ParquetValueError, type ParquetValueOptions } from './parquet-values.ts
 import { storedNames } from './stored-names.ts'
 import { fileRows, type TableRows } from './table-rows.ts'
 
+/** Options of `parquet`. */
 export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
-  /** The columns to read. @default all */
+  /** The columns to return. No others are read (projection pushdown). @default all */
   columns?: readonly string[]
-  /** Adds partition columns from folder names: `year` in `/sales/year=2025/a.parquet`. @default false */
+  /**
+   * Adds the partition columns in folder names to each row, as strings or null: `year` for
+   * `/sales/year=2025/a.parquet`. Without this option or `columns`, a warning names the columns that are omitted.
+   * @default false
+   */
   folderColumns?: boolean
-  /** The version of a Delta table. @default the latest */
+  /** The version to read, if the path is a Delta table. @default the latest */
   version?: number
 }
 

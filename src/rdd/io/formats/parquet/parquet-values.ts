@@ -1,16 +1,21 @@
 import type { SchemaElement } from 'hyparquet'
 
+/** How Parquet values are converted to JavaScript values. */
 export interface ParquetValueOptions {
-  /** For 64-bit integers: 'number' returns numbers, and fails with the column's name beyond 2^53. @default 'bigint' */
+  /** The type of 64-bit integers. With `'number'`, a value beyond 2^53 fails the job. @default 'bigint' */
   integers?: 'bigint' | 'number'
   /**
-   * For decimals: 'string' preserves all digits. @default 'number', which fails with the column's name if digits would
-   * be lost
+   * The type of decimals. With `'number'`, a value that would lose a digit fails the job; `'string'` preserves all
+   * digits.
+   * @default 'number'
    */
   decimals?: 'number' | 'string'
-  /** Timestamps are rounded down to the millisecond. 'date' accepts that without a warning. */
+  /** Timestamps become Dates, rounded down to the millisecond. `'date'` turns off the warning about lost digits. */
   dates?: 'date'
-  /** For binary columns that are not annotated as text: 'string' decodes them as UTF-8. @default 'bytes' */
+  /**
+   * The type of binary columns that are not annotated as strings: a Uint8Array, or a string decoded as UTF-8.
+   * @default 'bytes'
+   */
   binary?: 'bytes' | 'string'
 }
 
