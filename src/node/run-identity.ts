@@ -6,11 +6,11 @@ import { z } from 'zod'
  * and its writes, begins with the run and the attempt. That links jobs to their run, and lets the log fence old attempts.
  */
 
-/** The run that a submitted program belongs to. */
+/** One execution of a submitted program. {@link currentRun} returns it. */
 export interface Run {
-  /** As `shoal jobs` lists it. All attempts share it. */
+  /** The id that `shoal jobs` shows. All attempts share it. */
   id: string
-  /** 1 at first, and one more for each restart or retry. */
+  /** Starts at 1, and grows with each restart or retry. */
   attempt: number
   /** When the schedule was due, or else when the run was submitted or triggered. All attempts share it. */
   scheduledAt: Date
@@ -34,10 +34,12 @@ export function newRunId(): string {
 }
 
 /**
- * Describes the run that this program, or this task of it, belongs to.
- * @returns undefined unless the program was started by `shoal submit`
+ * Returns the run that this program or task belongs to, or undefined unless `shoal submit` started the program. Take
+ * dates from it instead of the clock, so that a retry processes the same period. Subprocesses find the same values in
+ * `SHOAL_RUN_ID`, `SHOAL_RUN_ATTEMPT` and `SHOAL_RUN_SCHEDULED_AT`.
  * @example
- * const day = (currentRun()?.scheduledAt ?? new Date()).toISOString().slice(0, 10)
+ * const time = currentRun()?.scheduledAt ?? new Date('2025-06-01')
+ * time.toISOString().slice(0, 10) // → '2025-06-01'
  */
 export function currentRun(): Run | undefined {
   const {

@@ -5,9 +5,13 @@ type Reading = 'get' | 'text' | 'head' | 'tail' | 'ls' | 'stat' | 'glob' | 'walk
 type Changing = 'put' | 'append' | 'mkdir' | 'mv' | 'rename' | 'rm'
 type Copying = 'cp' | 'cpTree' | 'upload' | 'uploadTree' | 'download' | 'downloadTree'
 
-/** What `connect()` and `createLocal()` have in common. A job that takes this type runs on a mesh and in a unit test. */
+/**
+ * What {@link connect} and {@link createLocal} have in common. A job that takes this type runs on a mesh and in a unit
+ * test.
+ */
 export interface ShoalContext extends SqlContext, AsyncDisposable {
   /** The methods of `mesh.fs` that do not depend on replicas, snapshots or the trash. */
   readonly fs: Pick<FileSystem, Reading | Changing | Copying>
+  /** Cancels running jobs, and releases the context's resources. */
   close(): Promise<void>
 }

@@ -1,7 +1,9 @@
 import { ShoalError } from '../errors.ts'
 import { slowdown } from './overload.ts'
 
+/** The option that every asynchronous call takes. */
 export interface AbortOptions {
+  /** Cancels the call when it aborts. */
   signal?: AbortSignal | undefined
 }
 

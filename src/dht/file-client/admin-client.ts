@@ -18,20 +18,29 @@ import {
   type SnapshotStatus,
 } from '../messages/admin-messages.ts'
 
+/** The options of calls that read metadata. */
 interface QueryOptions extends AbortOptions {
-  /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */
+  /** `stale` reads the attached peer's local metadata, and works without a leader. @default 'linearizable' */
   consistency?: 'linearizable' | 'stale'
 }
 
-/** The administrative part of `FileClient`: trash, quotas, snapshots, replication and attributes. */
+/** The operations on the trash, quotas, snapshots, replication factors and attributes. */
 export class AdminClient {
   readonly #requests: FileRequests
 
+  /** @internal */
   constructor(requests: FileRequests) {
     this.#requests = requests
   }
 
-  /** Lists the trash, oldest first. */
+  /**
+   * Lists what was removed in the last day, oldest first.
+   * @example
+   * await mesh.fs.put('/trashed.txt', 'one')
+   * await mesh.fs.rm('/trashed.txt')
+   * const entries = await mesh.fs.trash()
+   * entries.some(entry => entry.path === '/trashed.txt') // → true
+   */
   async trash(options: QueryOptions = {}): Promise<TrashEntry[]> {
     const { signal, ...head } = options
     const all: TrashEntry[] = []
@@ -45,22 +54,42 @@ export class AdminClient {
   }
 
   /**
-   * Restores an entry from the trash to its original path, or to `to`, creating missing directories.
-   * @param path the original path, which may be inside a removed directory
-   * @param options.deletedMs selects the removal. @default the latest that contains the path
+   * Restores a file or directory from the trash, and creates missing parents. `path` is its original path, which may be
+   * inside a removed directory.
+   * @example
+   * await mesh.fs.put('/undelete.txt', 'one')
+   * await mesh.fs.rm('/undelete.txt')
+   * await mesh.fs.undelete('/undelete.txt')
+   * await mesh.textFile('/undelete.txt').collect() // → [ 'one' ]
    */
   async undelete(
     path: string,
-    options: AbortOptions & { deletedMs?: number; to?: string } = {},
-  ): Promise<{ path: string }> {
+    options: AbortOptions & {
+      /** Selects a removal by its `deletedMs` in the trash. @default the latest that contains the path */
+      deletedMs?: number
+      /** Where to restore it. @default its original path */
+      to?: string
+    } = {},
+  ): Promise<{
+    /** The restored path. */
+    path: string
+  }> {
     const { signal, ...head } = options
     return this.#requests.change(namespaceUndelete, { path, ...head }, signal)
   }
 
-  /** Permanently deletes trash entries of at least this age. @param options.ageMs @default 0: all of them */
+  /** Empties the trash permanently. Jobs that still read a removed or truncated file can then fail. */
   async expunge(
-    options: AbortOptions & { ageMs?: number } = {},
-  ): Promise<{ entries: number; files: number }> {
+    options: AbortOptions & {
+      /** Deletes only entries of at least this age. @default 0 */
+      ageMs?: number
+    } = {},
+  ): Promise<{
+    /** The number of trash entries deleted. */
+    entries: number
+    /** The number of files in them. */
+    files: number
+  }> {
     const { signal, ageMs = 0 } = options
     const total = { entries: 0, files: 0 }
     for (;;) {
@@ -72,36 +101,64 @@ export class AdminClient {
     }
   }
 
+  /**
+   * Returns the quotas of a directory, and how much of them is used.
+   * @example
+   * await mesh.fs.put('/quota/a.txt', 'one', { parents: true })
+   * const { names } = await mesh.fs.quota('/quota')
+   * names.used // → 2
+   */
   async quota(path: string, options: QueryOptions = {}): Promise<QuotaStatus> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceQuota, { path, ...head }, signal)
   }
 
   /**
-   * Sets the quotas of a directory tree. Null clears a limit, and an omitted one is unchanged.
-   * @param limits.names files and directories, including this one
-   * @param limits.bytes file sizes times their replication factors
+   * Sets the quotas of a directory tree. `null` clears a limit, and an omitted one is unchanged.
+   * @example
+   * await mesh.fs.mkdir('/set-quota')
+   * await mesh.fs.setQuota('/set-quota', { names: 1 })
+   * await mesh.fs.put('/set-quota/a.txt', 'one').catch(error => error.code) // → 'QUOTA_EXCEEDED'
    */
   async setQuota(
     path: string,
-    limits: { names?: number | null; bytes?: number | null },
+    limits: {
+      /** The maximum number of files and directories, including this one. */
+      names?: number | null
+      /** The maximum of the file sizes times their replication factors. */
+      bytes?: number | null
+    },
     options: AbortOptions = {},
   ): Promise<void> {
     await this.#requests.change(namespaceSetQuota, { path, ...limits }, options.signal)
   }
 
-  /** Creates a read-only snapshot at `<directory>/.snapshot/<name>`. @param name @default the time in UTC */
+  /**
+   * Creates a read-only snapshot at `<directory>/.snapshot/<name>`. It copies no data. The default name is the time in
+   * UTC.
+   * @example
+   * await mesh.fs.put('/snap/a.txt', 'old', { parents: true })
+   * await mesh.fs.createSnapshot('/snap', 'monday')
+   * await mesh.fs.put('/snap/a.txt', 'new', { overwrite: true })
+   * await mesh.textFile('/snap/.snapshot/monday/a.txt').collect() // → [ 'old' ]
+   */
   async createSnapshot(
     directory: string,
     name: string = snapshotName(),
     options: AbortOptions = {},
-  ): Promise<{ path: string; name: string }> {
+  ): Promise<{
+    /** Where the snapshot can be read. */
+    path: string
+    /** The name of the snapshot. */
+    name: string
+  }> {
     const request = { path: directory, name, action: 'create' as const }
     const { path } = await this.#requests.change(namespaceSnapshot, request, options.signal)
     invariant(path !== undefined, 'a new snapshot has a path')
     return { path, name }
   }
 
+  /** Renames a snapshot of a directory. */
   async renameSnapshot(
     directory: string,
     name: string,
@@ -112,49 +169,110 @@ export class AdminClient {
     await this.#requests.change(namespaceSnapshot, request, options.signal)
   }
 
+  /** Deletes a snapshot, which frees the data that only it refers to. */
   async deleteSnapshot(directory: string, name: string, options: AbortOptions = {}): Promise<void> {
     const request = { path: directory, name, action: 'delete' as const }
     await this.#requests.change(namespaceSnapshot, request, options.signal)
   }
 
-  /** Oldest first. */
+  /**
+   * Lists the snapshots of a directory, oldest first.
+   * @example
+   * await mesh.fs.mkdir('/snapshots')
+   * await mesh.fs.createSnapshot('/snapshots', 'monday')
+   * const [{ path }] = await mesh.fs.snapshots('/snapshots')
+   * path // → '/snapshots/.snapshot/monday'
+   */
   async snapshots(directory: string, options: QueryOptions = {}): Promise<SnapshotStatus[]> {
     const { signal, ...head } = options
     return (await this.#requests.ask(namespaceSnapshots, { path: directory, ...head }, signal)).snapshots
   }
 
-  /** Sets the replication factor, 1–16; repair then adds or removes replicas. A directory needs `recursive`. */
+  /**
+   * Sets the replication factor, from 1 to 16. Replicas are added or removed in the background.
+   * @example
+   * await mesh.fs.put('/setrep.txt', 'one')
+   * await mesh.fs.setReplication('/setrep.txt', 2)
+   * const { replication } = await mesh.fs.stat('/setrep.txt')
+   * replication // → 2
+   */
   async setReplication(
     path: string,
     replication: number,
-    options: AbortOptions & { recursive?: boolean } = {},
-  ): Promise<{ files: number }> {
+    options: AbortOptions & {
+      /** Changes all files below a directory, which is required for one. @default false */
+      recursive?: boolean
+    } = {},
+  ): Promise<{
+    /** The number of files changed. */
+    files: number
+  }> {
     const { signal, ...head } = options
     const request = { path, replication, ...head }
     return this.#requests.change(namespaceSetReplication, request, signal)
   }
 
-  /** Sets metadata that is stored but not enforced. An empty owner or group clears it. */
+  /**
+   * Sets the mode, owner, group or modification time. Permissions are stored but not enforced.
+   * @example
+   * await mesh.fs.put('/owned.txt', 'one')
+   * await mesh.fs.setAttributes('/owned.txt', { owner: 'reports', mode: 0o640 })
+   * const { owner } = await mesh.fs.stat('/owned.txt')
+   * owner // → 'reports'
+   */
   async setAttributes(
     path: string,
-    attributes: { mode?: number; owner?: string; group?: string; modifiedMs?: number; recursive?: boolean },
+    attributes: {
+      /** The permission bits, such as `0o644`. */
+      mode?: number
+      /** The owner. An empty string clears it. */
+      owner?: string
+      /** The group. An empty string clears it. */
+      group?: string
+      /** The modification time, in epoch milliseconds. */
+      modifiedMs?: number
+      /** Also changes everything below a directory. @default false */
+      recursive?: boolean
+    },
     options: AbortOptions = {},
-  ): Promise<{ entries: number }> {
+  ): Promise<{
+    /** The number of files and directories changed. */
+    entries: number
+  }> {
     const request = { path, ...attributes }
     return this.#requests.change(namespaceSetAttributes, request, options.signal)
   }
 
-  /** Sets the modification time (@default the current log time), or creates an empty file. */
+  /**
+   * Sets the modification time, or creates an empty file.
+   * @example
+   * const { created } = await mesh.fs.touch('/touched')
+   * created // → true
+   */
   async touch(
     path: string,
-    options: AbortOptions & { modifiedMs?: number; create?: boolean } = {},
-  ): Promise<{ created: boolean }> {
+    options: AbortOptions & {
+      /** The time, in epoch milliseconds. @default now */
+      modifiedMs?: number
+      /** Creates a missing file, instead of failing with NOT_FOUND. @default true */
+      create?: boolean
+    } = {},
+  ): Promise<{
+    /** True if the file was created. */
+    created: boolean
+  }> {
     const { signal, ...head } = options
     return this.#requests.change(namespaceTouch, { path, ...head }, signal)
   }
 
-  /** Lists the open writes at or below a path. With a token, returns only that write, including its blocks. */
-  async openWrites(path: string, options: QueryOptions & { token?: string } = {}): Promise<OpenWriteEntry[]> {
+  /** Lists the unfinished writes and appends at or below a path. */
+  async openWrites(
+    path: string,
+    options: QueryOptions & {
+      /** Returns only the resumable write with this token, including its blocks. */
+      token?: string
+    } = {},
+  ): Promise<OpenWriteEntry[]> {
     const { signal, ...head } = options
     const all: OpenWriteEntry[] = []
     for (let startAt = 0; ;) {

@@ -67,45 +67,56 @@ export { RepeatableContent, retryIfReplaced }
 /** Requests of one `locateSmall` in flight, so that the peer and the client work at the same time. */
 const LOCATES_AT_ONCE = 4
 
+/** The options of all calls that read files or metadata. */
 export interface ReadOptions extends AbortOptions {
-  /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */
+  /** `stale` reads the attached peer's local metadata, and works without a leader. @default 'linearizable' */
   consistency?: 'linearizable' | 'stale'
 }
 
+/** The options of `fs.put`. */
 export interface ClientPutOptions extends AbortOptions {
-  /** Atomically replace an existing file on commit. @default false: ALREADY_EXISTS */
+  /** Replaces an existing file atomically. Readers that have it open finish the old version. @default false */
   overwrite?: boolean
-  /** Create missing parent directories. @default false: NOT_FOUND */
+  /** Creates missing parent directories. @default false */
   parents?: boolean
-  /** @default 'lines' */
+  /**
+   * Where partitions end: at line ends (`lines`), at record ends (`csv`) or at exact sizes (`binary`).
+   * @default 'csv' for `.csv` and `.tsv`, otherwise 'lines'
+   */
   format?: FileFormat
-  /** @default 33_554_432 */
+  /** The target size of a partition, up to 1 GiB. @default 32 MiB */
   partitionBytes?: number
-  /** Replication factor, 1–16. @default 3 */
+  /** The replication factor, from 1 to 16. @default 3 */
   replication?: number
-  /** Makes the upload resumable, as `upload` does: 1–64 of `[0-9A-Za-z_-]`. */
+  /** Identifies a resumable write: 1 to 64 of `[0-9A-Za-z_-]`. `upload` manages this for you. */
   token?: string
   /** With a token: the number of partitions already stored, which the source omits. @default 0 */
   from?: number
-  /** With a token: retain a partial upload for a day. @default false: for a minute after the last byte */
+  /** With a token: retains a partial upload for a day. @default false: for a minute after the last byte */
   keep?: boolean
 }
 
+/** The options of `fs.get`. */
 export interface ClientGetOptions extends ReadOptions {
-  /** First byte; negative counts from the end. @default 0 */
+  /** The offset of the first byte. A negative one counts from the end. @default 0 */
   start?: number
-  /** One past the last byte. @default the end */
+  /** The offset after the last byte. @default the end of the file */
   end?: number
-  /** Read only this partition; `start` and `end` are then relative to it. */
+  /** Reads only this partition; `start` and `end` are then relative to it. */
   partition?: number
-  /** Read only this version: NOT_FOUND if the file has been replaced. */
+  /** Reads only this version, and fails with NOT_FOUND if the file has been replaced. */
   fileId?: FileId
 }
 
+/** The result of `fs.locate`. */
 export interface Located {
+  /** The version of the file. */
   fileId: FileId
+  /** The size of the file. */
   sizeBytes: number
+  /** How the file was split into partitions. */
   format?: FileFormat | undefined
+  /** Its partitions, in order. */
   partitions: PartitionPlace[]
 }
 
@@ -119,10 +130,11 @@ function formatOf(path: string): FileFormat | undefined {
   return /\.[ct]sv$/i.test(path) ? 'csv' : undefined
 }
 
-/** The file system API, shared by the command line, the REPL and programs. */
+/** The operations on files and directories that do not involve the local disk. */
 export class FileClient extends AdminClient {
   readonly #requests: FileRequests
 
+  /** @internal */
   constructor(port: FileClientPort, options: FileClientOptions = {}) {
     const requests = new FileRequests(port, options)
     super(requests)
@@ -130,9 +142,12 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Writes a file, which becomes visible atomically. If the peer is lost, text, bytes and arrays of these are written
-   * through another one, exactly once; a stream fails. A `.csv` or `.tsv` is split between records unless
-   * `format` says otherwise.
+   * Writes a file, which becomes visible atomically. If the attached peer is lost, text, bytes and arrays of these are
+   * written through another one, exactly once. A stream can be read only once, so its write fails then.
+   * @throws ALREADY_EXISTS, NOT_FOUND if the parent is missing
+   * @example
+   * const { bytes } = await mesh.fs.put('/put/a.txt', 'one\ntwo\n', { parents: true })
+   * bytes // → 8
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
     const { signal, ...head } = options
@@ -154,7 +169,7 @@ export class FileClient extends AdminClient {
     })
   }
 
-  /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. */
+  /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. @internal */
   static async putMany(
     client: FileClient,
     files: readonly { path: string; content: Uint8Array; options: ClientPutOptions }[],
@@ -169,8 +184,13 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Appends to a file atomically. It fails over as `put` does. After a stream has failed, check the file's size.
-   * Errors: NOT_FOUND, WRITE_CONFLICT while another append is open.
+   * Appends to a file atomically. The content may end inside a line or a record. It fails over as `put` does; after a
+   * stream has failed, check the file's size. If the peer crashed, its lease blocks further appends for up to 60 s.
+   * @throws NOT_FOUND, WRITE_CONFLICT while another append is open
+   * @example
+   * await mesh.fs.put('/append.log', 'one\n')
+   * const { bytes } = await mesh.fs.append('/append.log', 'two\n')
+   * bytes // → 8
    */
   async append(path: string, content: FileContent, options: AbortOptions = {}): Promise<AppendReply> {
     const { signal } = options
@@ -188,9 +208,14 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Moves the content of the sources, in order, to the end of a file, and removes them. It is one atomic step, and copies no data.
-   * As in HDFS, the sources are distinct, not empty, and in the directory of the target.
-   * Errors: NOT_FOUND, INVALID_PATH, WRITE_CONFLICT while an append to one of the files is open.
+   * Moves the content of up to 1,000 sources, in order, to the end of a file, and removes them. It is atomic, and
+   * copies no data. As in HDFS, the sources must be distinct, not empty, and in the target's directory.
+   * @throws NOT_FOUND, INVALID_PATH, WRITE_CONFLICT while an append to one of the files is open
+   * @example
+   * await mesh.fs.put('/concat-a', 'one\n')
+   * await mesh.fs.put('/concat-b', 'two\n')
+   * await mesh.fs.concat('/concat-a', ['/concat-b'])
+   * await mesh.textFile('/concat-a').collect() // → [ 'one', 'two' ]
    */
   async concat(path: string, sources: readonly string[], options: AbortOptions = {}): Promise<SpliceReply> {
     if (typeof sources === 'string')
@@ -200,14 +225,24 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Atomically shortens a file to `sizeBytes`, which gives it a new `fileId`. The old version goes to the trash, where
-   * running jobs and reads still find it; `skipTrash` deletes it permanently.
-   * Errors: NOT_FOUND, CONFIG_INVALID when the file is shorter, WRITE_CONFLICT while an append to it is open.
+   * Shortens a file atomically, which gives it a new `fileId`. The old version goes to the trash, where running jobs
+   * and reads still find it.
+   * @throws NOT_FOUND, CONFIG_INVALID if the file is shorter, WRITE_CONFLICT while an append to it is open
+   * @example
+   * await mesh.fs.put('/truncate.txt', 'one\ntwo\n')
+   * await mesh.fs.truncate('/truncate.txt', 4)
+   * await mesh.textFile('/truncate.txt').collect() // → [ 'one' ]
    */
   async truncate(
     path: string,
     sizeBytes: number,
-    { signal, skipTrash = false }: AbortOptions & { skipTrash?: boolean } = {},
+    {
+      signal,
+      skipTrash = false,
+    }: AbortOptions & {
+      /** Deletes the old version permanently. @default false */
+      skipTrash?: boolean
+    } = {},
   ): Promise<SpliceReply> {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw invalidOption('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
@@ -216,8 +251,12 @@ export class FileClient extends AdminClient {
   }
 
   /**
-   * Streams exactly the bytes of the file or range, or throws. If the peer dies, the read resumes at the next byte on
-   * another peer, provided that the file has not been replaced.
+   * Streams the bytes of a file or of a range. If the attached peer is lost, the read resumes on another one, unless
+   * the file has been replaced.
+   * @example
+   * await mesh.fs.put('/get.txt', 'one two')
+   * const chunks = await Array.fromAsync(mesh.fs.get('/get.txt', { start: 4 }))
+   * Buffer.concat(chunks).toString() // → 'two'
    */
   async *get(path: string, options: ClientGetOptions = {}): AsyncGenerator<Uint8Array, void> {
     const { signal, ...request } = options
@@ -248,12 +287,22 @@ export class FileClient extends AdminClient {
     }
   }
 
-  /** The first `lines` lines, with their newlines. */
+  /**
+   * Returns the first lines of a file, by default ten, with their newlines.
+   * @example
+   * await mesh.fs.put('/head.txt', 'one\ntwo\n')
+   * Buffer.from(await mesh.fs.head('/head.txt', 1)).toString() // → 'one\n'
+   */
   async head(path: string, lines = 10, options: ReadOptions = {}): Promise<Uint8Array> {
     return firstLines(this.get(path, options), lines)
   }
 
-  /** The last `lines` lines. Reads backwards, so the cost is proportional to the result. */
+  /**
+   * Returns the last lines of a file, by default ten. It reads only the end of the file.
+   * @example
+   * await mesh.fs.put('/tail.txt', 'one\ntwo\n')
+   * Buffer.from(await mesh.fs.tail('/tail.txt', 1)).toString() // → 'two\n'
+   */
   async tail(path: string, lines = 10, options: ReadOptions = {}): Promise<Uint8Array> {
     return retryIfReplaced(async () => {
       const { sizeBytes, fileId } = await this.stat(path, options)
@@ -266,22 +315,41 @@ export class FileClient extends AdminClient {
     })
   }
 
+  /**
+   * Creates a directory.
+   * @example
+   * const { created } = await mesh.fs.mkdir('/mkdir/a/b', { parents: true })
+   * created // → true
+   */
   async mkdir(
     path: string,
-    options: AbortOptions & { parents?: boolean } = {},
-  ): Promise<{ created: boolean }> {
+    options: AbortOptions & {
+      /** Creates missing parents, and accepts an existing directory. @default false */
+      parents?: boolean
+    } = {},
+  ): Promise<{
+    /** False if the directory already existed. */
+    created: boolean
+  }> {
     const { signal, ...head } = options
     return this.#requests.change(namespaceMkdir, { path, ...head }, signal)
   }
 
   /**
-   * Lists a directory in name order; for a file, returns the file itself.
-   * @param options.startAfter list only the entries after this name. @default from the first
-   * @param options.limit @default all
+   * Lists a directory, sorted by name. For a file, it returns the file itself.
+   * @example
+   * await mesh.fs.put('/ls/a.txt', 'one', { parents: true })
+   * const entries = await mesh.fs.ls('/ls')
+   * entries.map(entry => entry.name) // → [ 'a.txt' ]
    */
   async ls(
     path: string,
-    options: ReadOptions & { startAfter?: string | undefined; limit?: number } = {},
+    options: ReadOptions & {
+      /** Lists only the entries after this name. */
+      startAfter?: string | undefined
+      /** The maximum number of entries. @default all */
+      limit?: number
+    } = {},
   ): Promise<FileEntry[]> {
     const { signal, limit = Infinity, startAfter: first, ...head } = options
     const all: FileEntry[] = []
@@ -298,53 +366,136 @@ export class FileClient extends AdminClient {
     return all
   }
 
-  /** Resolves with the new path: inside the target when that is a directory. */
-  async mv(from: string, to: string, options: AbortOptions = {}): Promise<{ path: string }> {
+  /**
+   * Moves a file or directory. If `to` is a directory, it moves into it.
+   * @example
+   * await mesh.fs.put('/mv.txt', 'one')
+   * await mesh.fs.mkdir('/mv')
+   * const { path } = await mesh.fs.mv('/mv.txt', '/mv')
+   * path // → '/mv/mv.txt'
+   */
+  async mv(
+    from: string,
+    to: string,
+    options: AbortOptions = {},
+  ): Promise<{
+    /** The new path. */
+    path: string
+  }> {
     return this.#requests.change(namespaceMv, { from, to }, options.signal)
   }
 
   /**
-   * Gives a file or directory exactly the path `to`, in one step. With `overwrite` a file replaces a file, and a directory an
-   * empty directory; what is replaced goes to the trash.
-   * Errors: NOT_FOUND, ALREADY_EXISTS, IS_A_DIRECTORY, NOT_A_DIRECTORY, DIRECTORY_NOT_EMPTY.
+   * Atomically gives a file or directory exactly the path `to`.
+   * @throws NOT_FOUND, ALREADY_EXISTS, IS_A_DIRECTORY, NOT_A_DIRECTORY, DIRECTORY_NOT_EMPTY
+   * @example
+   * await mesh.fs.put('/rename.tmp', 'one')
+   * const { path } = await mesh.fs.rename('/rename.tmp', '/rename.txt', { overwrite: true })
+   * path // → '/rename.txt'
    */
   async rename(
     from: string,
     to: string,
-    { overwrite = false, signal }: AbortOptions & { overwrite?: boolean } = {},
-  ): Promise<{ path: string }> {
+    {
+      overwrite = false,
+      signal,
+    }: AbortOptions & {
+      /** Lets a file replace a file, or a directory an empty one. What is replaced goes to the trash. @default false */
+      overwrite?: boolean
+    } = {},
+  ): Promise<{
+    /** The new path. */
+    path: string
+  }> {
     const request = { from, to, overwrite }
     return this.#requests.change(namespaceRename, request, signal)
   }
 
-  /** Moves a path to the trash, where `undelete` can restore it for a day; `skipTrash` deletes it permanently. */
+  /**
+   * Moves a file or directory to the trash, from which `undelete` can restore it for a day.
+   * @example
+   * await mesh.fs.put('/rm/a.txt', 'one', { parents: true })
+   * const { files } = await mesh.fs.rm('/rm', { recursive: true })
+   * files // → 1
+   */
   async rm(
     path: string,
-    options: AbortOptions & { recursive?: boolean; skipTrash?: boolean } = {},
-  ): Promise<{ files: number; directories: number; sizeBytes: number; trash?: string | undefined }> {
+    options: AbortOptions & {
+      /** Removes a directory with its content. @default false */
+      recursive?: boolean
+      /** Deletes permanently. @default false */
+      skipTrash?: boolean
+    } = {},
+  ): Promise<{
+    /** The number of files removed. */
+    files: number
+    /** The number of directories removed. */
+    directories: number
+    /** The size of the files. */
+    sizeBytes: number
+    /** The path in the trash. */
+    trash?: string | undefined
+  }> {
     const { signal, ...head } = options
     return this.#requests.change(namespaceRm, { path, ...head }, signal)
   }
 
-  /** A stale read also reports its staleness, as `asOf`. */
-  async stat(path: string, options: ReadOptions = {}): Promise<FileEntry & { asOf?: AsOf | undefined }> {
+  /**
+   * Returns the metadata of a file or directory.
+   * @throws NOT_FOUND
+   * @example
+   * await mesh.fs.put('/stat.txt', 'one')
+   * const { sizeBytes } = await mesh.fs.stat('/stat.txt')
+   * sizeBytes // → 3
+   */
+  async stat(
+    path: string,
+    options: ReadOptions = {},
+  ): Promise<
+    FileEntry & {
+      /** For a stale read, how stale it may be. */
+      asOf?: AsOf | undefined
+    }
+  > {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceStat, { path, ...head }, signal)
   }
 
-  /** Total sizes and counts of a subtree. */
+  /**
+   * Returns the total sizes and counts of a directory tree.
+   * @example
+   * await mesh.fs.put('/usage/a.txt', 'one', { parents: true })
+   * const { sizeBytes } = await mesh.fs.usage('/usage')
+   * sizeBytes // → 3
+   */
   async usage(path: string, options: ReadOptions = {}): Promise<Usage> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceUsage, { path, ...head }, signal)
   }
 
-  /** Replication health of all files, as seen by the answering peer. */
-  async health(options: AbortOptions & { worstMax?: number } = {}): Promise<ReplicationHealth> {
+  /**
+   * Returns the replication health of all files, as the attached peer sees it.
+   * @example
+   * const { missing } = await mesh.fs.health()
+   * missing // → 0
+   */
+  async health(
+    options: AbortOptions & {
+      /** The maximum length of `worst`, up to 1,000. @default 100 */
+      worstMax?: number
+    } = {},
+  ): Promise<ReplicationHealth> {
     const { signal, ...head } = options
     return this.#requests.ask(replicationStatus, head, signal)
   }
 
-  /** Where each partition of a file is. */
+  /**
+   * Returns the partitions of a file, and the peers that store them.
+   * @example
+   * await mesh.fs.put('/locate.txt', 'one', { replication: 1 })
+   * const { partitions } = await mesh.fs.locate('/locate.txt')
+   * partitions.map(partition => partition.live) // → [ 1 ]
+   */
   async locate(path: string, options: ReadOptions = {}): Promise<Located> {
     const { signal, ...head } = options
     const partitions: PartitionPlace[] = []
@@ -367,6 +518,7 @@ export class FileClient extends AdminClient {
   /**
    * Locates those of the paths that are files of at most one block, many with each request. Others need `locate`.
    * Static, because the methods of a client are the public `mesh.fs`.
+   * @internal
    */
   static async locateSmall(
     client: FileClient,
@@ -386,7 +538,11 @@ export class FileClient extends AdminClient {
     return located
   }
 
-  /** Reads those of the paths that are files of at most 64 KiB, many with each request. Others give undefined, and need `get`. */
+  /**
+   * Reads those of the paths that are files of at most 64 KiB, many with each request. Others give undefined, and need
+   * `get`.
+   * @internal
+   */
   static readSmall(
     client: FileClient,
     paths: readonly string[],
@@ -395,10 +551,19 @@ export class FileClient extends AdminClient {
     return readSmallFiles(client.#requests, paths, options)
   }
 
-  /** The replication state of each file under a path, in name order, fetched a page at a time. */
+  /**
+   * Yields the replication state of each file at or below a path, sorted by name. Unlike `verify`, it reads no data.
+   * @example
+   * await mesh.fs.put('/fsck.txt', 'one')
+   * const [file] = await Array.fromAsync(mesh.fs.fsck('/fsck.txt'))
+   * file.missing // → 0
+   */
   async *fsck(
     path: string,
-    options: ReadOptions & { blocks?: boolean } = {},
+    options: ReadOptions & {
+      /** Also lists each file's blocks and their holders. @default false */
+      blocks?: boolean
+    } = {},
   ): AsyncGenerator<CheckedFile, void> {
     const { signal, ...head } = options
     let startAfter: { startAfter: string } | undefined
@@ -434,7 +599,13 @@ export class FileClient extends AdminClient {
     }
   }
 
-  /** Makes all holders verify their replicas of a file and repair bad ones. Yields the results by partition. */
+  /**
+   * Makes all holders check their replicas of a file against its checksums, and repair bad ones. Yields each partition.
+   * @example
+   * await mesh.fs.put('/verify.txt', 'one', { replication: 1 })
+   * const [block] = await Array.fromAsync(mesh.fs.verify('/verify.txt'))
+   * block.replicas.map(replica => replica.found) // → [ 'good' ]
+   */
   async *verify(path: string, options: ReadOptions = {}): AsyncGenerator<VerifiedBlock, void> {
     const { signal, ...head } = options
     for (let startAt = 0; ;) {
@@ -450,7 +621,12 @@ export class FileClient extends AdminClient {
     }
   }
 
-  /** Each live peer's block store status: disk space, bad replicas found and repaired, and scrub progress. */
+  /**
+   * Returns the state of each live peer's block store: disk space, bad replicas and the block scanner's progress.
+   * @example
+   * const { peers } = await mesh.fs.blockHealth()
+   * peers.some(peer => peer.health?.freeBytes > 0) // → true
+   */
   async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
     return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { asOf, consistency, count, fileId, PAGE_MAX, path, session } from './message-fields.ts'
 
@@ -28,17 +29,21 @@ export const namespaceExpunge = message({
   reply: z.object({ entries: count, files: count, more: z.boolean(), index }),
 })
 
-const trashEntry = z.object({
+const trashEntry = documented({
   /** The original path. */
   path: z.string(),
   /** The current path, in the trash. */
   trashPath: z.string(),
-  /** Log time of the removal, which is unique and serves as its id. */
+  /** When it was removed, in epoch milliseconds. This is unique, and identifies the entry. */
   deletedMs: count,
+  /** Whether it is a file or a directory. */
   type: z.enum(['file', 'directory']),
+  /** The number of files in it. */
   files: count,
+  /** The size of those files. */
   sizeBytes: count,
 })
+/** A file or directory in the trash. */
 export type TrashEntry = z.infer<typeof trashEntry>
 export const namespaceTrash = message({
   name: 'dht.namespace.trash',
@@ -47,15 +52,21 @@ export const namespaceTrash = message({
   reply: z.object({ entries: z.array(trashEntry), more: z.boolean(), asOf }),
 })
 
-const used = z.object({ limit: count.exactOptional(), used: count })
-/** The quotas of a directory; an absent `limit` means unlimited. */
-const quotaStatus = z.object({
+const used = documented({
+  /** The quota. Absent if there is none. */
+  limit: count.exactOptional(),
+  /** The amount in use. */
+  used: count,
+})
+const quotaStatus = documented({
+  /** The path of the directory. */
   path: z.string(),
   /** Files and directories, itself included. */
   names: used,
   /** File sizes times their replication factors. */
   bytes: used,
 })
+/** The quotas of a directory. */
 export type QuotaStatus = z.infer<typeof quotaStatus>
 
 export const namespaceQuota = message({
@@ -73,8 +84,15 @@ export const namespaceSetQuota = message({
   reply: z.object({ index }),
 })
 
-/** `path` is where the snapshot can be read. */
-const snapshotStatus = z.object({ name: z.string(), createdMs: z.number(), path: z.string() })
+const snapshotStatus = documented({
+  /** The name of the snapshot. */
+  name: z.string(),
+  /** When it was created, in epoch milliseconds. */
+  createdMs: z.number(),
+  /** Where it can be read. */
+  path: z.string(),
+})
+/** A snapshot of a directory. */
 export type SnapshotStatus = z.infer<typeof snapshotStatus>
 
 export const namespaceSnapshots = message({
@@ -134,16 +152,32 @@ export const namespaceTouch = message({
   reply: z.object({ created: z.boolean(), index }),
 })
 
-const openWrite = z.object({
+const openWrite = documented({
+  /** The path of the file. */
   path: z.string(),
+  /** The version that is being written. */
   fileId,
+  /** The token of a resumable write. */
   token: z.string().optional(),
+  /** True for an append. */
   append: z.boolean(),
+  /** When its lease expires, in epoch milliseconds. */
   expiresAtMs: z.number(),
-  /** The blocks recorded so far, at most PAGE_MAX per reply; continue with `startAt`. */
-  blocks: z.array(z.object({ index: count, sizeBytes: count, sha256: z.string() })),
+  /** The blocks stored so far. They are listed only if a token selects the write. */
+  blocks: z.array(
+    documented({
+      /** The index of the partition. */
+      index: count,
+      /** Its size. */
+      sizeBytes: count,
+      /** Its checksum. */
+      sha256: z.string(),
+    }),
+  ),
+  /** The number of blocks stored so far. */
   blockCount: count,
 })
+/** A write or append that has not been committed yet. */
 export type OpenWriteEntry = z.infer<typeof openWrite>
 
 /** Lists the open writes at or below a path. Blocks are listed only if a token selects one write. */

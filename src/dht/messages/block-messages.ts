@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import { blockId, count, offset, PAGE_MAX, path, peerId, sha256 } from './message-fields.ts'
@@ -144,7 +145,7 @@ export const blockCheck = message({
   reply: replicaVerdict,
 })
 
-const auditResult = z.object({
+const auditResult = documented({
   /** Slots whose digests differed, so that they were listed. */
   listed: count,
   /** Blocks that the log lists for this peer but that are not on its disk; they are reported. */
@@ -156,36 +157,64 @@ const auditResult = z.object({
 })
 export type AuditResult = z.infer<typeof auditResult>
 
-const storeHealth = z.object({
+const storeHealth = documented({
+  /** The number of replicas. */
   blocks: count,
+  /** The size of those replicas. */
   usedBytes: count,
-  /** Includes the reserve; 0 if unknown. */
+  /** Free disk space, including the reserve; 0 if unknown. */
   freeBytes: count,
   /** Why the whole store has failed. */
   failure: z.string().max(1_000).optional(),
-  /** Since the peer started: bad replicas found, and what became of them. */
+  /** Corrupt replicas found since the peer started. */
   corruptFound: count,
+  /** Missing replicas found since the peer started. */
   missingFound: count,
+  /** Bad replicas that the peer repaired itself. */
   repaired: count,
+  /** Bad replicas that it reported to the leader for re-replication. */
   reported: count,
-  /** Bad replicas that are not repaired yet; `damaged` lists at most DAMAGED_MAX. */
+  /** Bad replicas that have not been repaired yet. */
   damagedCount: count,
-  damaged: z.array(z.object({ blockId, state: z.enum(['corrupt', 'missing']) })).max(DAMAGED_MAX),
+  /** Up to 1,000 of those. */
+  damaged: z
+    .array(
+      documented({
+        /** The id of the block. */
+        blockId,
+        /** What is wrong with the replica. */
+        state: z.enum(['corrupt', 'missing']),
+      }),
+    )
+    .max(DAMAGED_MAX),
   /** Corrupt replicas, retained until enough good ones exist. */
   quarantined: count,
-  scrub: z.object({
+  /** The progress of the block scanner. */
+  scrub: documented({
+    /** Replicas that it has verified since the peer started. */
     blocks: count,
+    /** The size of those replicas. */
     bytes: count,
+    /** How many of those were bad. */
     bad: count,
+    /** Replicas that are due for verification. */
     due: count,
     /** The age of the least recent verification. */
     oldestAgeMs: z.number().optional(),
   }),
   /** The latest comparison of the log with the disk. */
   audit: auditResult.optional(),
-  /** This peer's block reads, how many were hedged, and how often the hedge won. */
-  reads: z.object({ reads: count, hedged: count, won: count }),
+  /** Counts of this peer's block reads. */
+  reads: documented({
+    /** All reads. */
+    reads: count,
+    /** Reads that were also sent to a second holder. */
+    hedged: count,
+    /** Hedged reads in which the second holder was faster. */
+    won: count,
+  }),
 })
+/** The state of one peer's block store. */
 export type StoreHealth = z.infer<typeof storeHealth>
 
 /** The health counters of one peer's block store. */
@@ -196,9 +225,20 @@ export const blockHealth = message({
   reply: storeHealth,
 })
 
-const meshHealth = z.object({
-  peers: z.array(z.object({ peer: peerId, name: z.string(), health: storeHealth.optional() })),
+const meshHealth = documented({
+  /** The live peers. */
+  peers: z.array(
+    documented({
+      /** The id of the peer. */
+      peer: peerId,
+      /** Its display name. */
+      name: z.string(),
+      /** The state of its block store. Absent if it did not answer. */
+      health: storeHealth.optional(),
+    }),
+  ),
 })
+/** The result of `fs.blockHealth`. */
 export type MeshHealth = z.infer<typeof meshHealth>
 
 /** Store health of all live peers, gathered by the receiver. `health` is absent if a peer did not answer. */
@@ -220,11 +260,22 @@ export const blockDelete = message({
   reply: z.object({ deleted: z.boolean() }),
 })
 
-/** `live` counts the block's live holders; 0 means that it is missing. */
-const underReplicatedBlock = z.object({ path: z.string(), blockId, index: count, live: count, wanted: count })
+const underReplicatedBlock = documented({
+  /** The path of the file. */
+  path: z.string(),
+  /** The id of the block. */
+  blockId,
+  /** The index of the partition in its file. */
+  index: count,
+  /** The number of live replicas; 0 if the block is missing. */
+  live: count,
+  /** The replication factor. */
+  wanted: count,
+})
+/** A block with too few live replicas. */
 export type UnderReplicatedBlock = z.infer<typeof underReplicatedBlock>
 
-const replicationHealth = z.object({
+const replicationHealth = documented({
   /** Visible blocks with fewer live replicas than `min(replication, live peers)`. */
   underReplicated: count,
   /** The subset with no live replica, whose files cannot be read in full. */
@@ -236,6 +287,7 @@ const replicationHealth = z.object({
   /** The most under-replicated blocks, missing ones first. */
   worst: z.array(underReplicatedBlock),
 })
+/** The result of `fs.health`. */
 export type ReplicationHealth = z.infer<typeof replicationHealth>
 
 /** Replication health, as seen by the receiver. */

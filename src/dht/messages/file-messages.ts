@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import {
@@ -25,11 +26,14 @@ export const VERIFY_MAX = 16
 /** Largest partition a client may ask for; the store takes blocks up to twice this (lines longer than a partition). */
 const PARTITION_BYTES_MAX = 2 ** 30
 
-const partitionPlace = z.object({
+const partitionPlace = documented({
+  /** The index of the partition in its file. */
   index: count,
+  /** The id of the block that stores it. */
   blockId,
   /** Offset of its first byte in the file. */
   offset,
+  /** Its size. */
   bytes: count,
   /** True when it may end inside a record: one that was too long for a partition, or the next one has a `seam`. */
   midLine: z.boolean().optional(),
@@ -37,7 +41,9 @@ const partitionPlace = z.object({
   seam: seam.optional(),
   /** An append wrote it, and a later one may merge it with its neighbours. */
   tail: z.boolean().optional(),
+  /** Its checksum. */
   sha256,
+  /** The slot that it maps to, which determines its owners. */
   slot: count,
   /** The peers that should store it, in order of preference. */
   owners: z.array(peerId),
@@ -45,10 +51,12 @@ const partitionPlace = z.object({
   holders: z.array(peerId),
   /** The number of live holders. */
   live: count,
+  /** The replication factor. */
   wanted: count,
   /** True if `live` is at least `min(wanted, live peers)`. */
   healthy: z.boolean(),
 })
+/** A partition of a file, and the peers that store it. */
 export type PartitionPlace = z.infer<typeof partitionPlace>
 
 const token = z.string().regex(/^[\w-]{1,64}$/)
@@ -71,10 +79,12 @@ const putRequest = z.object({
   small: z.boolean().optional(),
   writer,
 })
-const putReply = z.object({
+const putReply = documented({
+  /** The version of the file. */
   fileId,
   /** The size of the whole file. */
   bytes: count,
+  /** The number of its partitions. */
   partitions: count,
   /** Partitions that were committed under-replicated; repair completes them. */
   degraded: count.optional(),
@@ -83,6 +93,7 @@ const putReply = z.object({
   /** The log index at which the file became visible. */
   index: count,
 })
+/** The result of writing a file. */
 export type PutReply = z.infer<typeof putReply>
 
 /**
@@ -120,7 +131,8 @@ export const filePutMany = message({
 
 export type PutOutcome = z.infer<typeof filePutMany.reply>['files'][number]
 
-const appendReply = putReply.extend({
+const appendReply = documented({
+  ...putReply.shape,
   /** The number of bytes appended. */
   appended: count,
 })
@@ -138,7 +150,8 @@ export const fileAppend = message({
   }),
   reply: appendReply,
 })
-export type AppendReply = z.infer<typeof fileAppend.reply>
+/** The result of `fs.append`. */
+export type AppendReply = z.infer<typeof appendReply>
 
 const attempt = z.object({
   /** The number under which this attempt commits. */
@@ -174,7 +187,13 @@ export const fileSettle = message({
   reply: z.object({ file: putReply.optional() }),
 })
 
-const spliceReply = z.object({ sizeBytes: count, partitions: count })
+const spliceReply = documented({
+  /** The new size of the file. */
+  sizeBytes: count,
+  /** The new number of its partitions. */
+  partitions: count,
+})
+/** The result of `fs.concat` and `fs.truncate`. */
 export type SpliceReply = z.infer<typeof spliceReply>
 
 export const fileConcat = message({
@@ -273,30 +292,44 @@ export const fileLocateSmall = message({
   ),
 })
 
-const checkedBlock = z.object({
+const checkedBlock = documented({
+  /** The index of the partition in its file. */
   index: count,
+  /** The id of the block. */
   blockId,
+  /** Its size. */
   bytes: count,
+  /** The replication factor. */
   wanted: count,
+  /** The peers that should have a replica according to the log. */
   holders: z.array(
-    z.object({
+    documented({
+      /** The id of the peer. */
       peer: peerId,
+      /** Its display name. */
       name: z.string(),
+      /** The state of its replica, or `dead` if the peer is down. */
       state: z.enum(['good', 'dead', 'corrupt', 'missing']),
       /** The holder is considered alive but did not answer, so it is reported as `dead`. */
       inDoubt: z.literal(true).optional(),
     }),
   ),
 })
+/** The replicas of one block, in the result of `fs.fsck`. */
 export type CheckedBlock = z.infer<typeof checkedBlock>
 
-const checkedFile = z.object({
+const checkedFile = documented({
+  /** The path of the file. */
   path: z.string(),
+  /** Its size. */
   sizeBytes: count,
+  /** Its replication factor. */
   replication: count,
+  /** The number of its partitions. */
   partitions: count,
   /** Blocks with fewer good replicas than `min(replication, live peers)`, excluding the `missing` ones. */
   underReplicated: count,
+  /** Blocks without a good replica on a live peer. */
   missing: count,
   /** Blocks that are on every live peer, but still below their replication factor. */
   short: count,
@@ -304,8 +337,10 @@ const checkedFile = z.object({
   corrupt: count,
   /** Replicas whose holders are considered alive but did not answer; they do not count as good. */
   inDoubt: count.optional(),
+  /** Each block and its holders, with the option `blocks`. */
   blocks: z.array(checkedBlock).optional(),
 })
+/** The replication state of a file, as `fs.fsck` yields it. */
 export type CheckedFile = z.infer<typeof checkedFile>
 
 /** `fsck`: the replication state of the files under a path, from the log, peer liveness and the holders' reports. */
@@ -334,21 +369,33 @@ export const fileCheck = message({
   }),
 })
 
-const verifiedBlock = z.object({
+const verifiedBlock = documented({
+  /** The index of the partition in its file. */
   index: count,
+  /** The id of the block. */
   blockId,
+  /** Its size. */
   bytes: count,
+  /** The result for each replica. */
   replicas: z.array(
-    z.object({
+    documented({
+      /** The id of the holder. */
       peer: peerId,
+      /** Its display name. */
       name: z.string(),
+      /** The state in which the replica was found. */
       found: z.enum(['good', 'corrupt', 'missing', 'unknown']),
+      /**
+       * The state afterwards. `reported`: the leader will re-replicate the block. `bad`: it could not be repaired yet.
+       * `unneeded`: the peer is no longer a holder.
+       */
       now: z.enum(['good', 'reported', 'bad', 'unneeded', 'unknown']),
       /** Why it is unknown: the peer is dead, busy or does not answer. */
       reason: z.string().optional(),
     }),
   ),
 })
+/** The verification of one partition, as `fs.verify` yields it. */
 export type VerifiedBlock = z.infer<typeof verifiedBlock>
 
 /** Makes the holders verify a file's replicas against the committed hashes, and repair bad ones. */

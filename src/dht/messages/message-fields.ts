@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { asBlockId, asFileId, asPeerId } from '../../base/index.ts'
 import { BLOCK_ID_PATTERN, FILE_ID_PATTERN } from '../block-id.ts'
 import { PATH_BYTES_MAX } from '../paths.ts'
@@ -16,8 +17,8 @@ export const blockId = z.string().regex(BLOCK_ID_PATTERN).transform(asBlockId)
 export const sha256 = z.string().regex(/^[0-9a-f]{64}$/)
 export const count = z.int().nonnegative()
 export const offset = z.int().nonnegative()
-/** How a file was split: at line ends, at line ends outside quotes, or at fixed sizes. */
 export const format = z.enum(['lines', 'csv', 'binary'])
+/** How a file is split into partitions: at line ends, at line ends outside quotes, or at fixed sizes. */
 export type FileFormat = z.infer<typeof format>
 /**
  * A seam is a block boundary inside a record; its value is the parser's state there. All but `line` are for CSV: after
@@ -34,12 +35,12 @@ export const writer = z.string().max(128).exactOptional()
 /** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
 
-/** The staleness of a reply. Only stale reads have it. */
-export const asOfSchema = z.object({
-  /** The applied index that the reply reflects. */
+export const asOfSchema = documented({
+  /** The index of the last log entry that the reply reflects. */
   index: count,
   /** Time since the peer's last contact with a leader that had a quorum; absent if none since start-up. */
   ageMs: z.number().min(0).optional(),
 })
+/** How stale the reply to a read with `consistency: 'stale'` may be. */
 export type AsOf = z.infer<typeof asOfSchema>
 export const asOf = asOfSchema.optional()

@@ -1,31 +1,40 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { asOf, consistency, count, fileId, format, PAGE_MAX, path, session } from './message-fields.ts'
 import { PATH_BYTES_MAX } from '../paths.ts'
 
-const fileStatus = z.object({
+const fileStatus = documented({
+  /** The absolute path. */
   path: z.string(),
-  /** Last part of the path; '' for the root. */
+  /** The last part of the path; empty for the root. */
   name: z.string(),
+  /** Whether it is a file or a directory. */
   type: z.enum(['file', 'directory']),
-  /** 0 for a directory. */
+  /** The size of a file; 0 for a directory. */
   sizeBytes: count,
-  /** Log time of the commit (file) or of the last change of its entries (directory). */
+  /** When the file was committed, or the directory's entries last changed, in epoch milliseconds. */
   modifiedMs: z.number(),
-  /** This and the next four fields are set only for files. */
+  /** The version of a file. `put` and `truncate` change it, but `append` and `concat` do not. */
   fileId: fileId.optional(),
+  /** The number of a file's partitions. */
   partitions: count.optional(),
+  /** The replication factor of a file. */
   replication: count.optional(),
+  /** How a file was split into partitions. */
   format: format.optional(),
+  /** The target size of a file's partitions. */
   partitionBytes: count.optional(),
-  /** Only directories: number of entries. */
+  /** The number of a directory's entries. */
   children: count.optional(),
-  /** Stored, not enforced. */
+  /** The permission bits, which are stored but not enforced. */
   mode: count.optional(),
+  /** The owner, if one was set. */
   owner: z.string().optional(),
+  /** The group, if one was set. */
   group: z.string().optional(),
 })
-/** One entry of `ls`, or the answer of `stat`. */
+/** The metadata of a file or directory, as `ls` and `stat` return it. */
 export type FileEntry = z.infer<typeof fileStatus>
 
 export const namespaceMkdir = message({
@@ -89,15 +98,19 @@ export const namespaceRm = message({
   }),
 })
 
-const blockUsage = z.object({
+const blockUsage = documented({
+  /** The number of files. */
   files: count,
+  /** The number of directories. */
   directories: count,
+  /** The number of blocks. Each partition of a file is one. */
   blocks: count,
-  /** Logical size, without replication. */
+  /** The size of the files, without replication. */
   sizeBytes: count,
-  /** Size of all existing replicas. */
+  /** The size of all existing replicas. */
   storedBytes: count,
 })
+/** The result of `fs.usage`. */
 export type Usage = z.infer<typeof blockUsage>
 
 export const namespaceUsage = message({

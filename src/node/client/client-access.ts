@@ -26,9 +26,9 @@ export interface ClientOptions {
   peers: readonly string[]
   /** The mesh's secret. */
   meshKey: Uint8Array
-  /** The key file. The client rereads it when it reattaches, and so survives `shoal key rotate`. */
+  /** The path of the key file. The client rereads it when it reattaches, and so survives `shoal key rotate`. */
   keyFile?: string
-  /** Shown in the peer's list of clients. @default 'client' */
+  /** The name in the peer's list of clients. @default 'client' */
   name?: string
   /**
    * How long one peer may take to answer. The next is tried in parallel after 1.5 s. Overload stretches both: use
@@ -36,7 +36,9 @@ export interface ClientOptions {
    * @default 5_000, and longer while further peers are tried
    */
   timeoutMs?: number
+  /** Receives the client's diagnostic log. A pino logger fits. @default no log */
   log?: Logger
+  /** Aborts connecting. */
   signal?: AbortSignal
 }
 

@@ -5,8 +5,15 @@ import { PROFILES, REPORT } from '../config.ts'
 import { peerStatus } from '../messages/log-messages.ts'
 import { fetchProfiles, workerProfiles } from '../messages/profile-messages.ts'
 
-/** Receives the text of a `.cpuprofile` file, and the names of its peer and worker. */
-export type ProfileListener = (profile: { peer: string; worker: string; json: string }) => void
+/** Receives the CPU profile of one worker. */
+export type ProfileListener = (profile: {
+  /** The name of the peer. */
+  peer: string
+  /** The name of the worker. */
+  worker: string
+  /** The content of a `.cpuprofile` file. */
+  json: string
+}) => void
 
 /** Fetches the profiles of a session from all peers. Never rejects: what is missing becomes a warning. */
 export async function collectProfiles(

@@ -12,6 +12,7 @@ import { attach, type AttachOptions } from './attach.ts'
 import { findMesh, type MeshLocation } from './find-mesh.ts'
 import type { Mesh } from './mesh.ts'
 
+/** The options of {@link connect}. An unknown option is ignored with a warning, here and in all methods. */
 export interface ConnectOptions extends MeshLocation, Omit<AttachOptions, 'peers' | 'meshKey'> {}
 
 const CONNECT_OPTIONS = {
@@ -36,8 +37,14 @@ const CONNECT_OPTIONS = {
 } satisfies OptionNames<ConnectOptions>
 
 /**
- * Attaches this program to a running mesh.
- * @throws NOT_A_MESH when none is found, UNREACHABLE when no peer of it answers, NOT_ADMITTED when the key is not its key.
+ * Connects to a running mesh. It finds the mesh through the options `peer` and `keyFile`, or else `SHOAL_PEER` and
+ * `SHOAL_KEY`, or else a `.shoal` directory in the working directory or above it. Close the client with `await using`
+ * or {@link Mesh.close}.
+ * @throws NOT_A_MESH if no mesh is found, UNREACHABLE if no peer answers, NOT_ADMITTED if the key is wrong
+ * @example
+ * const client = await connect({ name: 'report' })
+ * await client.range(5).sum() // → 10
+ * await client.close()
  */
 export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   const given = { ...options }

@@ -3,12 +3,16 @@ import { ShoalError } from '../../base/index.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
 import { isAddress, readMeshKeyFile } from '../../net/client.ts'
 
+/** Where a client finds the mesh and its key. */
 export interface MeshLocation {
-  /** A multiaddr, host and port, or the name of a local peer. @default SHOAL_PEER, else the first peer of the nearest `.shoal`, or of the mesh that this machine has joined */
+  /**
+   * The peer to attach to: a multiaddr, `host:port`, or the name of a local peer.
+   * @default `SHOAL_PEER`, or else a peer of the nearest `.shoal` directory or of the mesh that this machine has joined
+   */
   peer?: string
-  /** A `mesh.key` file. @default SHOAL_KEY, else that of the nearest `.shoal` */
+  /** The path of a `mesh.key` file. @default `SHOAL_KEY`, or else the key in the nearest `.shoal` directory */
   keyFile?: string
-  /** Where to look for `.shoal`, upwards. @default the working directory */
+  /** The directory from which `.shoal` is searched upwards. @default the working directory */
   from?: string
 }
 

@@ -2,13 +2,15 @@ import { adaptiveClock, Backoff, hasCode, systemClock, type AbortOptions } from 
 import { LEADER_RETRY } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
+/** How a client waits while the mesh has no leader. */
 export interface LeaderWaitOptions {
   /**
-   * How long to retry a call that no leader answers, through another peer if that one has a leader. 0 disables retries,
-   * and the client stays with its peer. @default LEADER_RETRY.waitMs
+   * How long to retry a call while no leader answers, through another peer if that one has a leader. With 0, calls fail
+   * at once and the client stays with its peer.
+   * @default 10_000, and longer on an overloaded machine
    */
   waitMs?: number
-  /** Called once for each call that has to wait. */
+  /** Called once for each call that has to wait for a leader. */
   onWaiting?: () => void
 }
 

@@ -4,6 +4,7 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import { peerHistory, type MeshHistory } from '../messages/history-messages.ts'
 import { peerStatus } from '../messages/log-messages.ts'
 
+/** The options of `mesh.history`. */
 export interface HistoryOptions extends AbortOptions {
   /** The maximum age of samples and events. @default all that the peers retain */
   lastMs?: number

@@ -1,4 +1,4 @@
-import { toWire, withDeadline, type Logger } from '../../base/index.ts'
+import { toWire, withDeadline, type AbortOptions, type Logger } from '../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkOptionsOf,
@@ -9,52 +9,62 @@ import {
   type RuntimeEnvOptions,
   type TaskOutput,
 } from '../../rdd/client.ts'
+import type { CachedDataset } from '../../rdd/watch.ts'
 import { JOB_CLIENT } from '../config.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import { SessionFiles, type LocalProgress } from '../files/session-files.ts'
 import { DetachedClient } from '../jobs/detached/detached-client.ts'
+import type { JobEventsOptions, JobHistory } from '../jobs/events/event-reader.ts'
 import { JobClient } from '../jobs/requester/job-client.ts'
 import { ProgramEnvironment } from '../jobs/requester/program-environment.ts'
+import type { RunOutput, RunOutputOptions } from '../jobs/runs/run-output.ts'
+import type { MeshHistory, Placement } from '../messages/history-messages.ts'
+import type { JobListing, LeaderWhy, PeerStatus } from '../messages/log-messages.ts'
+import type { DrainProgress, FailureImpact } from '../messages/placement-messages.ts'
+import type { MeshReport } from '../messages/report-messages.ts'
+import type { Schedule } from '../messages/run-messages.ts'
+import type { Connectivity } from '../status/connectivity.ts'
 import { BundleUploader } from '../packages/bundle-uploader.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClosableAccess } from '../access/closable-access.ts'
 import type { ShoalContext } from '../shoal-context.ts'
 import { collectProfiles, type ProfileListener } from './collect-profiles.ts'
-import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
+import { MeshControl, type ControlOptions, type DrainOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
+import type { HistoryOptions } from './mesh-history.ts'
 import { meshWorkers } from './mesh-workers.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { withLeaderRetry } from './leader-retry.ts'
 import { SqlContext } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 
+/** The options of {@link connect} that configure the client's jobs and callbacks. */
 export interface MeshOptions extends ControlOptions {
   /** The default partition count of `parallelize` and `range`. @default 8 */
   defaultPartitions?: number
   /** The default of the action option `speculation`. False disables speculative execution. @default true */
   speculation?: boolean
-  /** Environment variables, further packages and files for tasks. */
+  /** Environment variables, additional packages and files for tasks. */
   runtimeEnv?: RuntimeEnvOptions
   /** Called with the upload progress of local files (`file:` paths). */
   onLocalFile?: (progress: LocalProgress) => void
   /** Called with warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
   onWarning?: (text: string) => void
-  /** Global object of a REPL, to look up names that closures use. */
+  /** The global object of a REPL, in which the names that closures use are looked up. */
   globals?: object
-  /**
-   * Called for each line that tasks of its jobs print.
-   * @default writes it to stderr, with a label (formatTaskOutput)
-   */
+  /** Called for each line that this program's tasks print. @default prints it to stderr with `formatTaskOutput` */
   onTaskOutput?: (output: TaskOutput) => void
-  /** Turns on CPU profiling of this program's tasks. `close()` calls it with each profile of each worker. */
+  /** Enables CPU profiling of this program's tasks. `close()` calls it with each profile of each worker. */
   onProfile?: ProfileListener
 }
 
 /**
- * The entry point to files (`fs`) and datasets (`parallelize`, `textFile`, …). `connect()` returns one, and it is the
- * `mesh` of the REPL and of an embedded peer.
+ * A client of a mesh: the entry point to datasets, SQL, files and administration. {@link connect} returns one, and it
+ * is the `mesh` of the REPL and of an embedded {@link Peer}. It talks to one peer, the *attached* peer, and fails over
+ * to another if that one stops, is cut off from the leader or has a full disk.
  */
 export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
+  /** The mesh's file system. */
   readonly fs: FileSystem
   readonly #control: MeshControl
   readonly #client: JobClient
@@ -65,6 +75,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
   readonly #onClose: () => Promise<void>
   readonly #collectProfiles: () => Promise<void> | undefined
 
+  /** @internal */
   constructor(
     given: MeshAccess,
     log: Logger,
@@ -122,53 +133,190 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     }
   }
 
-  // These delegate to `MeshControl`, which documents them.
-  readonly status: MeshOperations['status'] = (...given) => this.#control.status(...given)
-  readonly report: MeshOperations['report'] = (...given) => this.#control.report(...given)
-  readonly history: MeshOperations['history'] = (...given) => this.#control.history(...given)
-  readonly placement: MeshOperations['placement'] = (...given) => this.#control.placement(...given)
-  readonly statusOf: MeshOperations['statusOf'] = (...given) => this.#control.statusOf(...given)
-  readonly cutOff: MeshOperations['cutOff'] = (...given) => this.#control.cutOff(...given)
-  readonly fillDisk: MeshOperations['fillDisk'] = (...given) => this.#control.fillDisk(...given)
-  readonly leaderWhy: MeshOperations['leaderWhy'] = (...given) => this.#control.leaderWhy(...given)
-  readonly drain: MeshOperations['drain'] = (...given) => this.#control.drain(...given)
-  readonly forget: MeshOperations['forget'] = (...given) => this.#control.forget(...given)
-  readonly drainStatus: MeshOperations['drainStatus'] = (...given) => this.#control.drainStatus(...given)
-  readonly weigh: MeshOperations['weigh'] = (...given) => this.#control.weigh(...given)
-  readonly planIfPeerDies: MeshOperations['planIfPeerDies'] = (...given) =>
-    this.#control.planIfPeerDies(...given)
-  readonly jobs: MeshOperations['jobs'] = (...given) => this.#control.jobs(...given)
-  readonly cancelJob: MeshOperations['cancelJob'] = (...given) => this.#control.cancelJob(...given)
-  readonly runOutput: MeshOperations['runOutput'] = (...given) => this.#control.runOutput(...given)
-  readonly schedules: MeshOperations['schedules'] = (...given) => this.#control.schedules(...given)
-  readonly changeSchedule: MeshOperations['changeSchedule'] = (...given) =>
-    this.#control.changeSchedule(...given)
-  readonly triggerSchedule: MeshOperations['triggerSchedule'] = (...given) =>
-    this.#control.triggerSchedule(...given)
-  readonly cachedDatasets: MeshOperations['cachedDatasets'] = (...given) =>
-    this.#control.cachedDatasets(...given)
-  readonly jobEvents: MeshOperations['jobEvents'] = (...given) => this.#control.jobEvents(...given)
-  readonly jobHistory: MeshOperations['jobHistory'] = (...given) => this.#control.jobHistory(...given)
+  /**
+   * Returns the status of the attached peer, and its view of the members and files. Works without a leader.
+   * @example
+   * const { members } = await mesh.status()
+   * members.filter(member => member.role === 'leader').length // → 1
+   */
+  readonly status = (options?: AbortOptions): Promise<PeerStatus> => this.#control.status(options)
 
-  /** Starts listening for results. The code that constructs the `Mesh` calls this. */
+  /**
+   * Returns the status, the load, memory and disk of each live peer, and degraded links. It gives lagging peers 3 s to
+   * catch up. Works without a leader.
+   * @example
+   * const { peers } = await mesh.report()
+   * peers.some(peer => peer.vitals?.workers > 0) // → true
+   */
+  readonly report = (
+    options?: AbortOptions,
+  ): Promise<
+    MeshReport & {
+      /** The degraded links, and their effect on the quorum. */
+      connectivity: Connectivity
+    }
+  > => this.#control.report(options)
+
+  /**
+   * Returns ten minutes of each live peer's load, and the state changes that the attached peer saw. Works without a
+   * leader.
+   * @example
+   * const { events } = await mesh.history()
+   * events.some(event => event.type === 'leader') // → true
+   */
+  readonly history = (options?: HistoryOptions): Promise<MeshHistory> => this.#control.history(options)
+
+  /** Returns the slots and holders of the first 800 partitions below `paths`, by default `/`. Works without a leader. */
+  readonly placement = (paths?: readonly string[], options?: AbortOptions): Promise<Placement> =>
+    this.#control.placement(paths, options)
+
+  /** Returns the status as another peer sees it. `peer` is its id. */
+  readonly statusOf = (peer: string, options?: AbortOptions): Promise<PeerStatus> =>
+    this.#control.statusOf(peer, options)
+
+  /**
+   * Injects a fault: for `forMs`, the attached peer refuses connections with the peers whose ids are in `from`.
+   * @throws UNKNOWN_MESSAGE unless the peer was started with `allowChaos`
+   */
+  readonly cutOff = (from: readonly string[], forMs: number, options?: AbortOptions): Promise<void> =>
+    this.#control.cutOff(from, forMs, options)
+
+  /**
+   * Injects a fault: for `forMs`, the attached peer treats its disk as full.
+   * @throws UNKNOWN_MESSAGE unless the peer was started with `allowChaos`
+   */
+  readonly fillDisk = (forMs: number, options?: AbortOptions): Promise<void> =>
+    this.#control.fillDisk(forMs, options)
+
+  /** Returns the election state of the attached peer, and of the leader if it answers. Works without a leader. */
+  readonly leaderWhy = (options?: AbortOptions): Promise<LeaderWhy> => this.#control.leaderWhy(options)
+
+  /**
+   * Starts to decommission a peer, given by name or id: its data and vote move to other peers, and then it leaves and
+   * stops. Returns at once; {@link Mesh.drainStatus} reports the progress. A dead peer is forgotten instead.
+   * @throws DRAIN_REFUSED if too few peers would be left, CONFIG_INVALID if there is no such peer
+   */
+  readonly drain = (peer: string, options?: DrainOptions): Promise<DrainProgress> =>
+    this.#control.drain(peer, options)
+
+  /**
+   * Removes a dead peer, given by name or id, so that its data is re-replicated at once. It rejoins if it restarts.
+   * @throws DRAIN_REFUSED if it is alive, or holds the last replica of a block
+   */
+  readonly forget = (peer: string, options?: AbortOptions): Promise<void> =>
+    this.#control.forget(peer, options)
+
+  /** Returns the progress of a drain. `peer` is a name or an id. */
+  readonly drainStatus = (peer: string, options?: AbortOptions): Promise<DrainProgress> =>
+    this.#control.drainStatus(peer, options)
+
+  /** Sets a peer's relative share of the data, from 0 (none) to 1,000. The mesh rebalances in the background. */
+  readonly weigh = (peer: string, weight: number, options?: AbortOptions): Promise<void> =>
+    this.#control.weigh(peer, weight, options)
+
+  /** Simulates a peer's failure, and returns what would be re-replicated and which files would be at risk. */
+  readonly planIfPeerDies = (peer: string, options?: AbortOptions): Promise<FailureImpact> =>
+    this.#control.planIfPeerDies(peer, options)
+
+  /**
+   * Lists the running and recent jobs of all programs, and the runs of submitted programs, oldest first. Each step of a
+   * query is a job of its own. A short job may be listed only after its action has returned.
+   * @example
+   * const { jobId } = await mesh.range(10).detached().count()
+   * const jobs = await mesh.jobs()
+   * jobs.some(job => job.jobId === jobId) // → true
+   */
+  readonly jobs = (options?: AbortOptions): Promise<JobListing[]> => this.#control.jobs(options)
+
+  /**
+   * Cancels a job, query or run of any program. A query can also be cancelled between two of its steps.
+   * @throws JOB_UNKNOWN if it is not running
+   */
+  readonly cancelJob = (jobId: string, reason?: string, options?: AbortOptions): Promise<void> =>
+    this.#control.cancelJob(jobId, reason, options)
+
+  /**
+   * Yields what the attempts of a submitted program's run have printed.
+   * @throws JOB_UNKNOWN
+   */
+  readonly runOutput = (runId: string, options?: RunOutputOptions): AsyncIterable<RunOutput> =>
+    this.#control.runOutput(runId, options)
+
+  /** Lists the schedules of submitted programs, sorted by name. Works without a leader. */
+  readonly schedules = (options?: AbortOptions): Promise<Schedule[]> => this.#control.schedules(options)
+
+  /**
+   * Pauses, resumes or removes a schedule. A run that has started continues. Due times during a pause are skipped.
+   * @throws NOT_FOUND
+   */
+  readonly changeSchedule = (
+    name: string,
+    change: 'pause' | 'resume' | 'remove',
+    options?: AbortOptions,
+  ): Promise<void> => this.#control.changeSchedule(name, change, options)
+
+  /**
+   * Starts a run of a schedule now, even if it is paused, and returns the id of the run.
+   * @throws NOT_FOUND, or ALREADY_EXISTS while the schedule has a run
+   */
+  readonly triggerSchedule = (name: string, options?: AbortOptions): Promise<string> =>
+    this.#control.triggerSchedule(name, options)
+
+  /** Lists the 100 largest cached datasets of all programs, with their sizes and peers. */
+  readonly cachedDatasets = (options?: AbortOptions): Promise<CachedDataset[]> =>
+    this.#control.cachedDatasets(options)
+
+  /**
+   * Yields the stored events of any program's running or recent job, in order and each once.
+   *
+   * Logging never blocks or fails a job. Each leader writes its events to `events/` in its data directory within 500
+   * ms, so a leader that is killed loses its latest ones. It retains 500 files or 256 MiB, and deletes the oldest
+   * first. Two other peers get replicas every 250 ms. These are not repaired, and of the successful jobs that begin and
+   * end within one such interval, only the last ten are replicated.
+   * @throws JOB_UNKNOWN
+   * @example
+   * const { jobId } = await mesh.range(10).detached().count()
+   * const events = await Array.fromAsync(mesh.jobEvents(jobId, { follow: true }))
+   * events.at(-1).type // → 'job-ended'
+   */
+  readonly jobEvents = (jobId: string, options?: JobEventsOptions): AsyncIterable<JobEvent> =>
+    this.#control.jobEvents(jobId, options)
+
+  /**
+   * Returns the events of a job so far, and the peers that may have more but did not answer. It asks the leader, the
+   * voters and then other peers, up to 16 in all. A `job-ended` that was lost with its leader is rebuilt from the list
+   * of jobs, after a gap in `seq`. {@link Mesh.jobEvents} describes how events are stored.
+   * @throws JOB_UNKNOWN
+   */
+  readonly jobHistory = (jobId: string, options?: AbortOptions): Promise<JobHistory> =>
+    this.#control.jobHistory(jobId, options)
+
+  /** Starts listening for results. The code that constructs the `Mesh` calls this. @internal */
   start(): void {
     this.#client.start()
   }
 
-  /** Returns the handle of any client's detached job. `R` is the result type of its action. */
+  /** Returns the handle of any program's detached job. `R` is the result type of its action. */
   detachedJob<R = unknown>(jobId: string): DetachedJob<R> {
     return checkOptionsOf(this.#detached.job<R>(jobId), DETACHED_JOB_OPTIONS, () => this.#onWarning)
   }
 
   /**
-   * Calls the listener with the events of this program's jobs: starts, stages, failures, progress and ends. Events of
-   * successful tasks are omitted, and very short jobs report little more than their end. `jobEvents` has everything.
+   * Calls `listener` with the events and progress of this program's jobs, until the result is disposed. Events arrive
+   * every 200 ms, without those of successful tasks. A shorter job reports only `submitted` and `settled`, unless it
+   * was skewed. {@link Mesh.jobEvents} reads the whole log.
+   * @example
+   * const types = []
+   * const listening = mesh.onJobEvent(event => types.push(event.type))
+   * await mesh.range(10).count()
+   * listening[Symbol.dispose]()
+   * types.includes('settled') // → true
    */
   onJobEvent(listener: (event: JobEvent) => void): Disposable {
     return this.#client.onEvent(listener)
   }
 
-  /** Rejects running jobs with JOB_CANCELLED. */
+  /** Rejects running jobs with JOB_CANCELLED. @internal */
   async closeJobs(): Promise<void> {
     await Promise.all([this.#client.close(), this.#removeCheckpoints()])
   }
@@ -185,6 +333,10 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     }
   }
 
+  /**
+   * Disconnects, and releases this program's temporary files. Actions that are still running reject with JOB_CANCELLED,
+   * but detached jobs continue.
+   */
   async close(): Promise<void> {
     // First, because workers that hold state of this program end with its session.
     await this.#collectProfiles()
@@ -193,6 +345,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
     await this.#onClose()
   }
 
+  /** Calls {@link Mesh.close} at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }

@@ -1,11 +1,15 @@
 import { createHash } from 'node:crypto'
 import type { FileClient, ReadOptions } from '../../dht/index.ts'
 
+/** The result of `fs.checksum`. */
 export interface FileChecksum {
+  /** The path of the file. */
   path: string
+  /** The hash function. */
   algorithm: 'SHA-256'
-  /** 64 hexadecimal digits over the bytes of the file, the same as `sha256sum` gives. */
+  /** The hash as 64 hexadecimal digits. It does not depend on the partitioning. */
   value: string
+  /** The size of the file. */
   sizeBytes: number
 }
 

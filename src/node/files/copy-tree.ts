@@ -11,12 +11,15 @@ import { walkTree } from './tree.ts'
 import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
 import { checksumOf } from './checksum.ts'
 
+/** The options of `fs.cpTree`. */
 export interface TreeCopyOptions extends AbortOptions {
-  /** Replace existing files. @default false: ALREADY_EXISTS */
+  /** Replaces existing files. @default false */
   overwrite?: boolean
   /** Files copied concurrently. @default 16, and 400 for files up to 64 KiB, which are sent in batches */
   parallel?: number
+  /** Called with the size of each chunk that is copied. */
   onBytes?: (bytes: number) => void
+  /** Called for each copied file. */
   onFile?: (copy: PutReply) => void
 }
 

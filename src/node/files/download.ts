@@ -18,21 +18,27 @@ import {
 import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
 
+/** The options of `fs.download`. */
 export interface DownloadOptions extends ReadOptions {
-  /** Replace local files. @default false: LOCAL_FILE */
+  /** Replaces existing local files. @default false */
   overwrite?: boolean
   /**
-   * Keep an interrupted download as `<name>.<version>.part`, and resume it next time after verifying it against the
-   * partition checksums. A local file that has the same content already is left alone. @default false
+   * Leaves an interrupted download as `<name>.<version>.part`, which the next call verifies and continues. A local file
+   * that already has the same content is skipped.
+   * @default false
    */
   resume?: boolean
-  /** Reports progress. `before` is true for bytes from an earlier attempt. */
+  /** Called with the size of each chunk. `before` is true for bytes from an earlier attempt. */
   onBytes?: (bytes: number, before?: boolean) => void
 }
 
+/** A file that was downloaded. */
 export interface Downloaded {
+  /** Its path in the mesh. */
   path: string
+  /** Its local path. */
   local: string
+  /** Its size. */
   bytes: number
   /** Bytes reused from an earlier attempt. */
   resumedAt?: number
@@ -138,14 +144,13 @@ export async function matchingBytes(
   return matched
 }
 
+/** The options of `fs.downloadTree`. */
 export interface TreeDownloadOptions extends DownloadOptions {
   /** Files, or batches of small files, downloaded concurrently. @default 8 */
   parallel?: number
-  /**
-   * Called for each copied file. `onFailed` is called for an error that affects only one file or directory, and the
-   * download continues. Without `onFailed`, such an error aborts it.
-   */
+  /** Called for each downloaded file. */
   onFile?: (file: Downloaded) => void
+  /** Called for an error that affects only one file or directory. Without it, such an error aborts the download. */
   onFailed?: (path: string, error: unknown) => void
 }
 

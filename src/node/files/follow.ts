@@ -1,13 +1,24 @@
 import { hasCode, sleep, type AbortOptions, type FileId } from '../../base/index.ts'
 import type { FileClient } from '../../dht/index.ts'
 
+/** What `fs.follow` yields. */
 export type FollowEvent =
-  | { type: 'bytes'; bytes: Uint8Array }
-  /** The file was replaced. The new file's bytes follow from offset 0. */
-  | { type: 'replaced' }
-  /** There is no file at the path now. */
-  | { type: 'gone' }
+  | {
+      /** The file has grown. */
+      type: 'bytes'
+      /** The new bytes. */
+      bytes: Uint8Array
+    }
+  | {
+      /** The file was replaced. The new file's bytes follow from offset 0. */
+      type: 'replaced'
+    }
+  | {
+      /** There is no file at the path now. */
+      type: 'gone'
+    }
 
+/** The options of `fs.follow`. */
 export interface FollowOptions extends AbortOptions {
   /** The offset to start at. @default the end of the file */
   start?: number

@@ -32,8 +32,11 @@ export interface StoredLocal extends StoredAt {
 
 /** The upload progress of a local file. */
 export interface LocalProgress {
+  /** The path of the local file. */
   path: string
+  /** The bytes uploaded so far. */
   bytes: number
+  /** The size of the file. */
   sizeBytes: number
 }
 

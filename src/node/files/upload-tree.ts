@@ -6,14 +6,13 @@ import type { LocalEntry, LocalTree } from './local-tree.ts'
 import { uploadInBatches } from './upload-batches.ts'
 import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 
+/** The options of `fs.uploadTree`. */
 export interface TreeUploadOptions extends UploadOptions {
   /** Concurrent uploads, at most four of them large. @default 64, and 400 for files up to 64 KiB, which are batched */
   parallel?: number
-  /**
-   * Called for each stored file. `onFailed` is called for an error that affects only one file or directory, and the
-   * upload continues. Without `onFailed`, such an error aborts it.
-   */
+  /** Called for each uploaded file. */
   onFile?: (file: Uploaded) => void
+  /** Called for an error that affects only one file or directory. Without it, such an error aborts the upload. */
   onFailed?: (local: string, error: unknown) => void
 }
 

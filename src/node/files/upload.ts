@@ -4,19 +4,23 @@ import type { ClientPutOptions, FileClient, PutReply } from '../../dht/index.ts'
 import { counted, matchingBytes } from './download.ts'
 import type { LocalSource } from './local-file.ts'
 
+/** The options of `fs.upload`. */
 export interface UploadOptions extends ClientPutOptions {
   /**
-   * Retain an interrupted upload for a day, and resume it when the same file is put to the same path again. The stored
-   * part is first verified against the local file. @default false: retained only for this call's retries
+   * Retains an interrupted upload for a day. Uploading the same file to the same path then verifies the stored part and
+   * continues, or does nothing if the target already has the same content.
+   * @default false
    */
   resume?: boolean
-  /** Reports progress. A negative count means that bytes must be resent. `before` marks bytes of an earlier attempt. */
+  /** Called with the size of each chunk, or a negative count if bytes must be resent. `before` marks an earlier attempt. */
   onBytes?: (bytes: number, before?: boolean) => void
-  /** Called when the upload continues at another peer. */
+  /** Called when the upload continues on another peer, with the offset at which it resumes. */
   onRetry?: (error: unknown, resumedAt: number) => void
 }
 
+/** A file that was uploaded. */
 export interface Uploaded extends PutReply {
+  /** Its path in the mesh. */
   path: string
   /** Bytes that were stored by an earlier attempt. */
   resumedAt?: number

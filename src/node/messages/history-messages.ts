@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { HISTORY, PLACEMENT } from '../config.ts'
 
@@ -6,39 +7,70 @@ const count = z.int().nonnegative()
 /** Epoch milliseconds. */
 const timeMs = z.number()
 
-const peerSample = z.object({
+const peerSample = documented({
+  /** When the sample was taken, in epoch milliseconds. */
   timeMs,
   /** The CPU usage of the peer and its workers since the previous sample, in cores. */
   cpuCores: z.number().nonnegative(),
+  /** The tasks that the peer had accepted. */
   runningTasks: count,
+  /** The resident memory of the peer and its workers. */
   rssBytes: count,
   /** The size of its replicas. */
   usedBytes: count,
 })
+/** A measurement of a peer's load. There is one for every two seconds. */
 export type PeerSample = z.infer<typeof peerSample>
 
 const meshEvent = z.discriminatedUnion('type', [
-  z.object({
+  documented({
+    /** When the change was observed, in epoch milliseconds. */
     timeMs,
+    /** A peer changed its state. */
     type: z.literal('peer'),
+    /** The id of the peer. */
     peerId: z.string(),
+    /** The name of the peer. */
     name: z.string(),
+    /** `silent`: it does not answer. `gone`: it was declared dead. `stopped`: it was shut down. `left`: it is no member. */
     state: z.enum(['up', 'silent', 'gone', 'stopped', 'left']),
   }),
-  z.object({ timeMs, type: z.literal('leader'), leader: z.string().optional(), term: count }),
-  z.object({ timeMs, type: z.literal('voters'), voters: z.array(z.string()) }),
-  z.object({
+  documented({
+    /** When the change was observed, in epoch milliseconds. */
     timeMs,
+    /** The leader changed. */
+    type: z.literal('leader'),
+    /** The id of the leader. Absent while there is none. */
+    leader: z.string().optional(),
+    /** The Raft term. */
+    term: count,
+  }),
+  documented({
+    /** When the change was observed, in epoch milliseconds. */
+    timeMs,
+    /** The set of voters changed. */
+    type: z.literal('voters'),
+    /** The ids of the voters. */
+    voters: z.array(z.string()),
+  }),
+  documented({
+    /** When the change was observed, in epoch milliseconds. */
+    timeMs,
+    /** The replication health changed. */
     type: z.literal('copies'),
-    /** As in the status. */
+    /** Blocks with fewer live replicas than they should have. */
     underReplicated: count,
+    /** Blocks without a live replica. */
     missing: count,
+    /** Blocks with a replication factor above 1 and only one live replica. */
     lastCopies: count,
+    /** There are too few live peers for the replication factor of some blocks. */
     isShort: z.boolean(),
+    /** Slots are moving between peers. */
     isMoving: z.boolean(),
   }),
 ])
-/** A state change of the mesh. It is valid until the next event of the same type and peer. */
+/** A state change of the mesh, from {@link Mesh.history}. It holds until the next event of the same type and peer. */
 export type MeshEvent = z.infer<typeof meshEvent>
 
 /** A peer's recent samples and mesh events, by its own clock. Works without a leader. */
@@ -53,33 +85,57 @@ export const peerHistory = message({
   }),
 })
 
-/** The last minutes of a mesh, the oldest first. All times are by the clock of the attached peer. */
+/**
+ * The result of {@link Mesh.history}. Samples and events are oldest first, and all times are by the attached peer's
+ * clock.
+ */
 export interface MeshHistory {
+  /** The current time, in epoch milliseconds. */
   nowMs: number
   /** The changes that the attached peer observed. The first events describe the state when it started. */
   events: MeshEvent[]
   /** The live peers that answered. */
-  peers: { peerId: string; name: string; samples: PeerSample[] }[]
+  peers: {
+    /** The id of the peer. */
+    peerId: string
+    /** The name of the peer. */
+    name: string
+    /** Its load over time. */
+    samples: PeerSample[]
+  }[]
 }
+
+const placement = documented({
+  /** The number of slots over which the mesh distributes partitions. */
+  slots: count,
+  /** The number of all partitions below the paths. */
+  partitions: count,
+  /** The files with the first 800 of those partitions. */
+  files: z.array(
+    documented({
+      /** The path of the file. */
+      path: z.string(),
+      /** The number of its partitions. */
+      partitions: count,
+      /** The location of each partition, in order. */
+      places: z.array(
+        documented({
+          /** The slot that the partition maps to. */
+          slot: count,
+          /** The names of the peers that have a replica, live or not. */
+          holders: z.array(z.string()),
+        }),
+      ),
+    }),
+  ),
+})
 
 /** The locations of the partitions below some paths, from the peer's local state. Works without a leader. */
 export const placedPartitions = message({
   name: 'node.placement',
   from: 'everyone',
   request: z.object({ paths: z.array(z.string()).max(PLACEMENT.pathsMax) }),
-  reply: z.object({
-    /** Slots of the ring. */
-    slots: count,
-    /** Partitions below the paths. `files` has the first of them. */
-    partitions: count,
-    files: z.array(
-      z.object({
-        path: z.string(),
-        partitions: count,
-        /** For partitions 0, 1, …: the slot, and the names of all holders, live or not. */
-        places: z.array(z.object({ slot: count, holders: z.array(z.string()) })),
-      }),
-    ),
-  }),
+  reply: placement,
 })
-export type Placement = z.infer<typeof placedPartitions.reply>
+/** The result of {@link Mesh.placement}: where partitions are stored. */
+export type Placement = z.infer<typeof placement>

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { outputMerge } from '../../base/output-merge-schema.ts'
@@ -46,14 +47,18 @@ export const holdOutput = message({
   reply: z.object({ held: z.int().nonnegative() }),
 })
 
-const memberStatus = z.object({
+const memberStatus = documented({
+  /** The id of the peer. */
   peerId: z.string(),
+  /** Its display name. */
   name: z.string(),
+  /** The label of its machine. */
   host: z.string(),
+  /** Its multiaddrs. */
   addresses: z.array(z.string()),
-  /** State of the member in the log. */
+  /** Its state in the replicated log. */
   state: z.enum(['up', 'down', 'left']),
-  /** What gossip sees now; `stopped`: its process was stopped on purpose, and may be started again. */
+  /** Its state according to gossip. `stopped`: it was shut down on purpose, and may be started again. */
   liveness: z.enum(['alive', 'suspect', 'dead', 'stopped', 'left', 'unknown']),
   /** True if the queried peer has seen the member flap, and so gives it no new replicas, tasks or votes. */
   quarantined: z.boolean(),
@@ -61,10 +66,93 @@ const memberStatus = z.object({
   draining: z.boolean(),
   /** The member's share of the data, relative to the others. */
   weight: z.number(),
+  /** The label of its rack or zone. */
   zone: z.string().optional(),
-  /** The resources of its last start, according to gossip. Absent if it has none. */
+  /** Its custom resources. Absent if it has none. */
   resources: resourcesSchema.optional(),
+  /** Its role in Raft. A learner receives the log but does not vote. */
   role: z.enum(['leader', 'voter', 'learner']),
+})
+
+const meshStatus = documented({
+  /** The id of the peer that answered. */
+  peerId: z.string(),
+  /** Its display name. */
+  name: z.string(),
+  /** The id of the mesh. */
+  meshId: z.string(),
+  /** Its process id. */
+  pid: z.number(),
+  /** Its release of Shoal. */
+  version: z.string(),
+  /** The time since it started. */
+  upMs: z.number(),
+  /** The number of its workers. */
+  workers: z.number(),
+  /** Its custom resources. Absent if it has none. */
+  resources: resourcesSchema.optional(),
+  /** The memory budget of all its tasks together. */
+  tasksBytes: z.number().nonnegative().optional(),
+  /** Its resident memory. */
+  rssBytes: z.number(),
+  /** The id of the leader, if it knows one. */
+  leader: z.string().optional(),
+  /** The time since its last contact with a leader. `leader` may be known from gossip alone. */
+  leaderSilentMs: z.number().optional(),
+  /** The current Raft term. */
+  term: z.number(),
+  /** Its role in Raft. */
+  role: z.string(),
+  /** The ids of the voters. */
+  voters: z.array(z.string()),
+  /** The number of voters that a mesh of this size should have. */
+  votersTarget: z.number(),
+  /** The index of the last log entry that it has applied. */
+  appliedIndex: z.number(),
+  /** Free space on the disk of the peer's log. `reserve`: only metadata can be written. `full`: nothing can. */
+  space: z.enum(['ok', 'low', 'reserve', 'full']),
+  /** The peer lost its log, and cannot vote until the replicated log records its recovery. */
+  forgot: z.boolean(),
+  /** Its logs that were found damaged and set aside. */
+  damagedLogs: z.array(
+    documented({
+      /** When the damage was found, in epoch milliseconds. */
+      atMs: z.number(),
+      /** What was damaged. */
+      reason: z.string(),
+      /** Where the damaged log is now. */
+      folder: z.string(),
+    }),
+  ),
+  /** All members of the mesh. */
+  members: z.array(memberStatus),
+  /** Totals and replication health of the file system. */
+  files: documented({
+    /** The number of files. */
+    files: z.number(),
+    /** The number of directories. */
+    directories: z.number(),
+    /** The number of blocks. Each partition of a file is one. */
+    blocks: z.number(),
+    /** The size of all files, without replication. */
+    sizeBytes: z.number(),
+    /** The size of all replicas. */
+    storedBytes: z.number(),
+    /** Blocks with fewer live replicas than their replication factor. */
+    underReplicated: z.number(),
+    /** Blocks without a live replica. */
+    missing: z.number(),
+    /** Blocks with a replication factor above 1 and only one live replica. */
+    lastCopies: z.number().optional(),
+    /** Blocks that are on every live peer, but below their replication factor. They are not in `underReplicated`. */
+    short: z.number(),
+    /** Slots that are moving between peers. */
+    slotsMoving: z.number(),
+    /** Slots that this peer owns. */
+    slotsOwned: z.number(),
+  }),
+  /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
+  store: blockHealth.reply.optional(),
 })
 
 /** What one peer knows of itself and the mesh. Answered from local state: it works without a leader too. */
@@ -72,57 +160,10 @@ export const peerStatus = message({
   name: 'node.status',
   from: 'everyone',
   request: z.object({}),
-  reply: z.object({
-    peerId: z.string(),
-    name: z.string(),
-    meshId: z.string(),
-    pid: z.number(),
-    version: z.string(),
-    upMs: z.number(),
-    workers: z.number(),
-    /** Absent when it has no labels. */
-    resources: resourcesSchema.optional(),
-    /** The memory budget of all its tasks together. */
-    tasksBytes: z.number().nonnegative().optional(),
-    rssBytes: z.number(),
-    leader: z.string().optional(),
-    /** The time since its last contact with a leader. `leader` may be known from gossip alone. */
-    leaderSilentMs: z.number().optional(),
-    term: z.number(),
-    role: z.string(),
-    voters: z.array(z.string()),
-    votersTarget: z.number(),
-    appliedIndex: z.number(),
-    /** Free space on the disk of the peer's log. `reserve`: only metadata can be written. `full`: nothing can. */
-    space: z.enum(['ok', 'low', 'reserve', 'full']),
-    /** The peer lost its log, and cannot vote until the replicated log records its recovery. */
-    forgot: z.boolean(),
-    /** Logs of the asked peer that were found damaged and set aside. */
-    damagedLogs: z.array(z.object({ atMs: z.number(), reason: z.string(), folder: z.string() })),
-    members: z.array(memberStatus),
-    files: z.object({
-      files: z.number(),
-      directories: z.number(),
-      blocks: z.number(),
-      sizeBytes: z.number(),
-      storedBytes: z.number(),
-      /** Blocks with fewer live replicas than their replication factor. `missing` counts those with none. */
-      underReplicated: z.number(),
-      missing: z.number(),
-      /** Blocks with a replication factor above 1 and only one live replica. */
-      lastCopies: z.number().optional(),
-      /**
-       * Blocks that are on every live peer, but whose replication factor is higher. Not counted in `underReplicated`.
-       */
-      short: z.number(),
-      slotsMoving: z.number(),
-      slotsOwned: z.number(),
-    }),
-    /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
-    store: blockHealth.reply.optional(),
-  }),
+  reply: meshStatus,
 })
-export type PeerStatus = z.infer<typeof peerStatus.reply>
+/** The result of `mesh.status`: what one peer knows of itself and the mesh. */
+export type PeerStatus = z.infer<typeof meshStatus>
 
 /** Asks for the version of the mesh. The leader first raises it, if all peers know a newer one. */
 export const meshVersion = message({
@@ -138,19 +179,30 @@ export const meshVersion = message({
 })
 export type VersionStatus = z.infer<typeof meshVersion.reply>
 
-const jobRecord = z.object({
+const jobRecord = documented({
+  /** The id that `shoal jobs` shows. */
   jobId: z.string(),
+  /** The name of the job. */
   name: z.string(),
   /** Where the program called the action, as "job.ts:12". */
   callSite: z.string().optional(),
+  /** The id of the client or peer that called the action. */
   requester: z.string(),
+  /** The id of the peer through which it receives results. */
   relay: z.string(),
+  /** The state of the job. */
   status: z.enum(['running', 'done', 'failed', 'cancelled']),
+  /** When it started, in epoch milliseconds. */
   startedMs: z.number(),
+  /** When it ended. */
   endedMs: z.number().optional(),
+  /** Why it failed or was cancelled. */
   reason: z.string().optional(),
+  /** The code of its error. */
   code: z.string().optional(),
+  /** The number of tasks in all its stages, once it has ended. */
   tasks: z.number().optional(),
+  /** The number of retried attempts, including those known to be lost in the last failover. */
   retried: z.number().optional(),
   /** Set for a job that runs a step of a query. */
   query: jobQuery.optional(),
@@ -158,72 +210,113 @@ const jobRecord = z.object({
   detached: detachedTerms.optional(),
   /** When the result, or the parts of a resumable save, expire, in epoch milliseconds. */
   keptUntilMs: z.number().optional(),
-  /** The last run of a resumed save that started over. */
+  /** For a resumed save, the last resumption that had to start over. */
   partsRun: z.number().optional(),
   /** Set for a run of a submitted program, which is listed like a job. */
   submitted: runDetails.optional(),
   /** Set for a job that a submitted program has started. */
-  startedBy: z.object({ runId: z.string(), attempt: z.number() }).optional(),
+  startedBy: documented({
+    /** The id of the program's run. */
+    runId: z.string(),
+    /** The attempt of that run. */
+    attempt: z.number(),
+  }).optional(),
 })
 
-const electionView = z.object({
+const electionView = documented({
+  /** The id of the peer. */
   peerId: z.string(),
+  /** Its display name. */
   name: z.string(),
+  /** Its role in Raft. */
   role: z.string(),
+  /** Its current term. */
   term: z.number(),
+  /** The id of the leader, if it knows one. */
   leader: z.string().optional(),
   /** True when the peer leads and an entry of its own term is committed. */
   ready: z.boolean(),
   /** The peer that it voted for in this term. */
   votedFor: z.string().optional(),
+  /** The time since its last contact with a leader. */
   heardLeaderAgoMs: z.number().optional(),
+  /** The ids of the voters. */
   voters: z.array(z.string()),
+  /** False while a change of the voters is in progress. */
   votersCommitted: z.boolean(),
+  /** The index of the last committed log entry. */
   commitIndex: z.number(),
+  /** The index of the last entry that it has applied. */
   appliedIndex: z.number(),
+  /** The index of the last entry in its log. */
   lastIndex: z.number(),
+  /** The index of the last entry in its snapshot. */
   snapshotIndex: z.number(),
   /** The last time it was a candidate, and the answers that it got. */
   candidacy: z
     .object({
+      /** The term of that election. */
       term: z.number(),
+      /** The time since that election. */
       agoMs: z.number(),
+      /** The ids of the peers that voted for it. */
       granted: z.array(z.string()),
+      /** The ids of the peers that refused. */
       refused: z.array(z.string()),
     })
     .optional(),
   /** The peers that it sends the log to, while it leads. */
   followers: z.array(
-    z.object({
+    documented({
+      /** The id of the follower. */
       peerId: z.string(),
+      /** Whether the follower votes. */
       voter: z.boolean(),
+      /** The index up to which its log matches the leader's. */
       match: z.number(),
+      /** Whether the leader searches for that index, streams entries or sends a snapshot. */
       state: z.enum(['probe', 'replicate', 'snapshot']),
+      /** The time since its last reply. */
       silentMs: z.number(),
+      /** It lost its log, and cannot vote until it has recovered. */
       forgot: z.boolean(),
     }),
   ),
-  /** Recent changes of the leader or of its own role, oldest first. `atMs` is in epoch milliseconds by its clock. */
+  /** Recent changes of the leader or of its own role, oldest first. */
   changes: z.array(
-    z.object({
+    documented({
+      /** When it changed, in epoch milliseconds. */
       atMs: z.number(),
+      /** The term after the change. */
       term: z.number(),
+      /** The id of the leader after the change. */
       leader: z.string().optional(),
+      /** Its role after the change. */
       role: z.string(),
+      /** The cause of the change. */
       reason: z.string(),
     }),
   ),
 })
+/** One peer's view of the leader election. */
 export type ElectionView = z.infer<typeof electionView>
+
+const elections = documented({
+  /** The view of the attached peer. */
+  here: electionView,
+  /** The view of the leader, if it answered. */
+  leader: electionView.optional(),
+})
 
 /** The election state of the queried peer, and of the leader if it answers. */
 export const leaderWhy = message({
   name: 'node.leader.why',
   from: 'everyone',
   request: z.object({}),
-  reply: z.object({ here: electionView, leader: electionView.optional() }),
+  reply: elections,
 })
-export type LeaderWhy = z.infer<typeof leaderWhy.reply>
+/** The result of `mesh.leaderWhy`. */
+export type LeaderWhy = z.infer<typeof elections>
 
 /** The jobs that the mesh remembers, oldest first. */
 export const listJobs = message({
@@ -232,6 +325,7 @@ export const listJobs = message({
   request: z.object({}),
   reply: z.object({ jobs: z.array(jobRecord) }),
 })
+/** An entry of `mesh.jobs`: a job, or a run of a submitted program. */
 export type JobListing = z.infer<typeof jobRecord>
 
 /** Notifies an attached client of a new leader. */

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 
 /** Admin requests about data placement. Any peer serves them from its replicated state. */
@@ -7,15 +8,20 @@ import { message } from '../../base/index.ts'
 const peer = z.string().min(1).max(128)
 const count = z.int().nonnegative()
 
-const drainProgress = z.object({
+const drainProgress = documented({
+  /** The id of the peer. */
   peerId: z.string(),
+  /** Its display name. */
   name: z.string(),
+  /** Its state in the replicated log. */
   state: z.enum(['up', 'down', 'left']),
+  /** True while it is being drained. */
   draining: z.boolean(),
-  /** Slots of which the member is still an owner. */
+  /** Slots that it still owns. */
   slots: count,
-  /** Blocks of which the member is still a holder, and their bytes. */
+  /** Blocks that it still holds. */
   blocks: count,
+  /** The size of those blocks. */
   bytes: count,
   /** Those blocks that do not yet have enough live replicas elsewhere. */
   unsafe: count,
@@ -24,6 +30,7 @@ const drainProgress = z.object({
   /** True once the member may leave. */
   done: z.boolean(),
 })
+/** The progress of decommissioning a peer. */
 export type DrainProgress = z.infer<typeof drainProgress>
 
 /** Starts or cancels a drain. The member leaves by itself once its data has moved. A dead member is forgotten. */
@@ -64,29 +71,56 @@ export const weighPeer = message({
   reply: z.object({ peerId: z.string(), name: z.string(), weight: z.number() }),
 })
 
-const endangeredPath = z.object({ path: z.string(), blocks: count })
-const failureImpact = z.object({
-  peerId: z.string(),
-  name: z.string(),
-  /** Blocks that the member holds, and their bytes. */
+const endangeredPath = documented({
+  /** The path of the file. */
+  path: z.string(),
+  /** The number of its blocks that are affected. */
   blocks: count,
+})
+const failureImpact = documented({
+  /** The id of the peer. */
+  peerId: z.string(),
+  /** Its display name. */
+  name: z.string(),
+  /** Blocks that it holds. */
+  blocks: count,
+  /** The size of those blocks. */
   bytes: count,
-  /** The copies that would be made: blocks and bytes from one peer to another, the largest first. */
-  copies: z.array(z.object({ from: z.string(), to: z.string(), blocks: count, bytes: count })),
+  /** The transfers that repair would make, largest first. */
+  copies: z.array(
+    documented({
+      /** The name of the source peer. */
+      from: z.string(),
+      /** The name of the target peer. */
+      to: z.string(),
+      /** The number of blocks. */
+      blocks: count,
+      /** Their size. */
+      bytes: count,
+    }),
+  ),
+  /** The blocks of all transfers. */
   copyBlocks: count,
+  /** The bytes of all transfers. */
   copyBytes: count,
-  /** Time until copying begins, and how long it takes at `bytesPerSecond` into each peer. */
+  /** The time until copying would begin. */
   graceMs: z.number(),
+  /** How long copying would take. */
   copyMs: z.number(),
+  /** The assumed rate into each peer. */
   bytesPerSecond: z.number(),
   /** Replicas for which there is no target peer. */
   unplaced: count,
-  /** Files with blocks that would have no live replica (`lost`) or one (`single`); at most 100 each. */
+  /** Up to 100 files with blocks that would have no live replica. */
   lost: z.array(endangeredPath),
+  /** The number of all such blocks. */
   lostBlocks: count,
+  /** Up to 100 files with blocks that would have one live replica. */
   single: z.array(endangeredPath),
+  /** The number of all such blocks. */
   singleBlocks: count,
 })
+/** The result of `mesh.planIfPeerDies`: the repair that a peer's failure would cause. */
 export type FailureImpact = z.infer<typeof failureImpact>
 
 /** A dry run of the repair that this member's failure would cause. */

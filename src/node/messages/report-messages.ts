@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { REPORT } from '../config.ts'
@@ -10,67 +11,100 @@ const REASON_MAX = 1_000
 /** A machine that is merely busy stays below this. */
 const OVERLOADED_SLOWDOWN = 1.5
 
-const degradedLink = z.object({
+const degradedLink = documented({
+  /** The peer at the other end. */
   peer: z.string().max(128),
+  /** What is wrong with the link. */
   state: z.enum(['broken', 'relayed', 'slow']),
   /** For a relayed link, the relaying member. */
   relay: z.string().max(128).optional(),
-  /** For a slow link, the measurements that make it slow. */
+  /** For a slow link, the measured rate. */
   bytesPerSecond: count.optional(),
+  /** For a slow link, the measured round-trip time. */
   rttMs: count.optional(),
 })
 /** A peer's broken, relayed or slow link to another live member. */
 export type DegradedLink = z.infer<typeof degradedLink>
 
-const peerVitals = z.object({
+const peerVitals = documented({
+  /** Its release of Shoal. */
   version: z.string(),
-  /** The newest version of messages and log entries that it knows. Peers of 0.1.0 do not say so: they know 1. */
+  /** The newest version of messages and log entries that it knows. Absent means 1. */
   meshVersion: z.int().positive().optional(),
   /** The version of its DuckDB; absent where none is installed. */
   duckdb: z.string().max(64).optional(),
+  /** Its process id. */
   pid: count,
+  /** The time since it started. */
   upMs: z.number(),
-  /** The number of workers, and of the tasks accepted for them. */
+  /** The number of its workers. */
   workers: count,
+  /** The tasks that it has accepted. */
   runningTasks: count,
-  /** Both are absent when it has no labels. A label that no task uses is not in `resourcesInUse`. */
+  /** Its custom resources. Absent if it has none. */
   resources: resourcesSchema.optional(),
+  /** The amounts that running tasks hold. Unused resources are omitted. */
   resourcesInUse: resourcesSchema.optional(),
   /** CPU usage over the last few seconds, in cores. */
   cpuCores: z.number().nonnegative(),
-  /** The part of it that its main thread used. */
+  /** The share of a core that its main thread used. */
   mainThreadUtilization: z.number().min(0).max(1).optional(),
   /** The factor by which it stretches its timeouts: above 1 while it lacks processor time. */
   slowdown: z.number().min(1).optional(),
   /** It was overloaded in the last ten minutes, which is how long a link's measured rate is kept. */
   wasOverloaded: z.boolean().optional(),
+  /** Its resident memory. */
   rssBytes: count,
-  /** The highest value since the process began. */
+  /** The highest resident memory since it started. */
   rssPeakBytes: count,
   /** The peer's memory budget, where it has one. */
   memoryBytes: count.optional(),
   /** Bytes spilled since the peer started, by tasks and for unread outputs. */
   spilledBytes: count,
-  /** Map output bytes fetched since the peer started, and their size on the wire. They are compressed between hosts. */
-  shuffles: z.object({ fetchedBytes: count, wireBytes: count }),
-  /** Cached RDD partitions, and their size. */
-  kept: z.object({ partitions: count, memoryBytes: count, diskBytes: count }),
+  /** The map outputs that it has fetched since it started. */
+  shuffles: documented({
+    /** Their size. */
+    fetchedBytes: count,
+    /** Their size on the wire. They are compressed between hosts. */
+    wireBytes: count,
+  }),
+  /** Its cached partitions. */
+  kept: documented({
+    /** The number of cached partitions. */
+    partitions: count,
+    /** Their size in memory. */
+    memoryBytes: count,
+    /** Their size on disk. */
+    diskBytes: count,
+  }),
+  /** The index of the last log entry that it has applied. */
   appliedIndex: count,
   /** The time since its last contact with a leader. */
   leaderSilentMs: z.number().optional(),
+  /** Its broken, relayed or slow links. */
   links: z.array(degradedLink).max(REPORT.linksMax).optional(),
-  /** As in `PeerStatus`. `reserve`: only metadata can be written. `full`: nothing can. */
+  /** Free space on the disk of its log. `reserve`: only metadata can be written. `full`: nothing can. */
   space: z.enum(['ok', 'low', 'reserve', 'full']),
+  /** It lost its log, and cannot vote until it has recovered. */
   forgot: z.boolean(),
+  /** The number of its logs that were found damaged and set aside. */
   damagedLogs: count,
   /** The newest of the damaged logs. */
-  damagedLog: z.object({ reason: z.string().max(REASON_MAX), folder: z.string() }).optional(),
+  damagedLog: documented({
+    /** What was damaged. */
+    reason: z.string().max(REASON_MAX),
+    /** Where the damaged log is now. */
+    folder: z.string(),
+  }).optional(),
+  /** Slots that it owns. */
   slotsOwned: count,
   /** Where it serves HTTP, if it does: `http://10.0.0.1:4040/`. */
   http: z.string().max(1_024).optional(),
-  store: z.object({
-    /** The number of replicas, and their size. */
+  /** Its block store. */
+  store: documented({
+    /** The number of replicas. */
     blocks: count,
+    /** The size of those replicas. */
     usedBytes: count,
     /** Free bytes, including the reserve; 0 if unknown. */
     freeBytes: count,
@@ -80,14 +114,17 @@ const peerVitals = z.object({
     diskBytes: count.optional(),
     /** Set when the whole store has failed: the reason. */
     failure: z.string().max(REASON_MAX).optional(),
-    /** Bad replicas that have not been repaired yet. */
+    /** Corrupt replicas that have not been repaired yet. */
     corrupt: count,
+    /** Missing replicas that have not been repaired yet. */
     missing: count,
-    /** Bad replicas found since the peer started, and how many of them were repaired. */
+    /** Bad replicas found since the peer started. */
     found: count,
+    /** How many of those were repaired. */
     repaired: count,
-    /** Replicas that are due for the block scanner, and the age of the oldest verification. */
+    /** Replicas that are due for the block scanner. */
     scrubDue: count,
+    /** The age of the least recent verification. */
     scrubOldestMs: z.number().optional(),
   }),
 })
@@ -111,8 +148,15 @@ export const vitals = message({
   reply: peerVitals,
 })
 
-const reportedPeer = z.object({ peerId: z.string(), name: z.string(), vitals: peerVitals.optional() })
-/** A member in a report. It has no `vitals` when it did not answer in time. */
+const reportedPeer = documented({
+  /** The id of the peer. */
+  peerId: z.string(),
+  /** Its display name. */
+  name: z.string(),
+  /** Its load, memory, log and disk. Absent if it did not answer in time. */
+  vitals: peerVitals.optional(),
+})
+/** A live peer in the result of `mesh.report`. */
 export type ReportedPeer = z.infer<typeof reportedPeer>
 
 /** Makes a peer collect the vitals of all live members. The reply is paginated. Works without a leader. */
@@ -129,7 +173,9 @@ export const meshVitals = message({
 
 /** The status of the mesh as one peer sees it, and the vitals of every live peer. */
 export interface MeshReport {
+  /** The status, as the attached peer sees it. */
   status: PeerStatus
+  /** The live peers. */
   peers: (ReportedPeer & {
     /** Set if the peer lags: the number of log entries that it has yet to apply. */
     behind?: number

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message, ShoalError } from '../../base/index.ts'
 import { RUN_ID } from '../run-identity.ts'
 import { RUN_LIMITS } from '../run-config.ts'
@@ -9,44 +10,58 @@ export const runId = z.string().regex(RUN_ID)
 export const runName = z.string().min(1).max(RUN_LIMITS.nameMax)
 export const runReason = z.string().max(RUN_LIMITS.reasonMax)
 
-/** A submitted program. Its arguments, variables and bundle are in its directory of the mesh. */
-export const program = z.object({
-  /** Names that directory, as the id of a detached job does. */
+const listedProgram = documented({
+  /** The id of the submission. It names the program's directory in the mesh. */
   id: runId,
   /** The base name of its entry file. */
   file: runName,
+  /** How often a failed attempt is retried. */
   retries: z.int().min(0).max(RUN_LIMITS.retriesMax),
+  /** The memory limit of its process. */
   memoryBytes: z.int().positive(),
+})
+
+/** A submitted program. Its arguments, variables and bundle are in its directory of the mesh. */
+export const program = listedProgram.extend({
   /** Decrypts its environment variables. Never listed. */
   variablesKey: z.string().max(64).exactOptional(),
 })
 export type Program = z.infer<typeof program>
 
-const listedProgram = program.omit({ variablesKey: true })
-
-export const attemptEnd = z.object({
+export const attemptEnd = documented({
   /** `lost`: it ended through no fault of the program, usually with its peer. */
   outcome: z.enum(['done', 'failed', 'lost', 'cancelled']),
+  /** Why it did not succeed. */
   reason: runReason.exactOptional(),
+  /** The exit code of its process. */
   exitCode: z.int().exactOptional(),
 })
 export type AttemptEnd = z.infer<typeof attemptEnd>
 
-const attempt = z.object({
+const attempt = documented({
+  /** The id of the peer that runs it. */
   peer: z.string(),
+  /** When it started, in epoch milliseconds. */
   startedMs: z.number(),
   /** Identifies the process of the peer that has started it. */
   token: z.string().exactOptional(),
-  end: attemptEnd.extend({ atMs: z.number() }).exactOptional(),
+  /** How it ended. Absent while it runs. */
+  end: documented({
+    ...attemptEnd.shape,
+    /** When it ended, in epoch milliseconds. */
+    atMs: z.number(),
+  }).exactOptional(),
 })
 
 /** What distinguishes a run from a job in the job list. */
-export const runDetails = z.object({
+export const runDetails = documented({
+  /** The submitted program. */
   program: listedProgram,
   /** Set if the schedule with the run's name has started it. */
   isScheduled: z.boolean(),
+  /** When the run was due, or else when it was submitted or triggered, in epoch milliseconds. */
   scheduledMs: z.number(),
-  /** Oldest first. A run waits while its status is `running` and all of these have ended. */
+  /** The attempts, oldest first. A run is waiting while its status is `running` and all of these have ended. */
   attempts: z.array(attempt),
 })
 
@@ -61,28 +76,44 @@ export const runRecord = runDetails.extend({
 })
 export type RunRecord = z.infer<typeof runRecord>
 
-export const timetable = z.object({ cron: runName, timeZone: runName })
+export const timetable = documented({
+  /** The cron expression. */
+  cron: runName,
+  /** The time zone of the cron expression. */
+  timeZone: runName,
+})
 export type Timetable = z.infer<typeof timetable>
 
-export const scheduleRecord = timetable.extend({
+export const scheduleRecord = documented({
+  ...timetable.shape,
+  /** The name of the schedule and of its runs. */
   name: runName,
   program,
-  /** The next due time. It is in the past while the previous run goes on, and absent while the schedule is paused. */
+  /** The next due time, in epoch milliseconds. It is in the past while the previous run continues, and absent if paused. */
   nextMs: z.number().exactOptional(),
   /** Its latest run that has ended. */
-  last: z.object({ jobId: runId, status: runRecord.shape.status, endedMs: z.number() }).exactOptional(),
+  last: documented({
+    /** The id of the run. */
+    jobId: runId,
+    /** How it ended. */
+    status: runRecord.shape.status,
+    /** When it ended, in epoch milliseconds. */
+    endedMs: z.number(),
+  }).exactOptional(),
   /** When a run last succeeded. */
   succeededMs: z.number().exactOptional(),
-  /** Due times that started no run, because a later one had come by the time that they could. */
+  /** Due times that were skipped, because the next one came before they could start a run. */
   missed: z.int().nonnegative(),
   /** When `missed` last grew. */
   missedMs: z.number().exactOptional(),
 })
 export type ScheduleRecord = z.infer<typeof scheduleRecord>
 
-const listedSchedule = scheduleRecord.extend({
+const listedSchedule = documented({
+  ...scheduleRecord.shape,
+  /** The submitted program. */
   program: listedProgram,
-  /** The id of its run that waits or runs. */
+  /** The id of its current run, which is waiting or running. */
   running: runId.exactOptional(),
 })
 /** A program that the mesh runs at the times of a cron expression. */

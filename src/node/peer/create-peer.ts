@@ -3,8 +3,14 @@ import type { PeerOptions } from '../peer-options.ts'
 import type { Peer } from './peer.ts'
 
 /**
- * Starts a peer in this process.
+ * Starts a peer in this process. It creates a new mesh, or joins one with the options `join` and `meshKey`. Stop it
+ * with `await using` or {@link Peer.stop}.
  * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID, PORT_TAKEN, NOT_ADMITTED, MESH_MISMATCH, TOO_OLD, LOG_CORRUPT
+ * @example
+ * const peer = await createPeer({ dataDirectory: 'embedded-peer', workers: 1 })
+ * await peer.ready()
+ * await peer.mesh.range(5).sum() // → 10
+ * await peer.stop()
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
   const at = directCaller(createPeer)

@@ -49,35 +49,46 @@ import { reporterParts } from './reporter-parts.ts'
 import { checkUpgrade } from './upgrade-check.ts'
 import { serveJobEvents } from '../jobs/events/event-service.ts'
 
-/** A running peer. Disposing of it stops it gracefully. */
+/** A peer that runs in this process. {@link createPeer} starts one, and disposing of it calls {@link Peer.stop}. */
 export interface Peer extends AsyncDisposable {
+  /** The peer's id, which it keeps across restarts. */
   readonly id: PeerId
+  /** The peer's display name. */
   readonly name: string
+  /** The id of its mesh. */
   readonly meshId: string
-  /** The current multiaddrs for joining or attaching. Loopback addresses appear only if there are no others. */
+  /** Returns the multiaddrs for joining or attaching. Loopback addresses appear only if there are no others. */
   addresses(): string[]
-  /** The multiaddrs that it listens on, including loopback and excluding those of the `announce` option. */
+  /** Returns the multiaddrs that it listens on, including loopback and excluding those of the `announce` option. */
   listening(): string[]
-  /** The mesh's secret as it is now: `shoal key rotate` replaces it. */
+  /** Returns the mesh's current secret, which `shoal key rotate` replaces. */
   meshKey(): Uint8Array
-  /** Files and datasets, with this peer as requester. */
+  /** A client of the mesh that is attached to this peer. */
   readonly mesh: Mesh
-  /** Advertises the URL of this peer's HTTP server. */
+  /** Advertises the URL of this peer's HTTP server, which `shoal status` then shows. */
   tellHttp(url: string): void
-  /** A stop or a leave first awaits `drain`, while `mesh` still works. It must resolve once `deadline` aborts. */
+  /** Makes `stop` and `leave` first await `drain`, while `mesh` still works. It must resolve once `deadline` aborts. */
   beforeStop(drain: (deadline: AbortSignal) => Promise<void>): void
   /** Resolves when the peer is a member, a leader is known, and the mesh has its target number of voters. */
-  ready(options?: { signal?: AbortSignal; timeoutMs?: number; peers?: number }): Promise<void>
+  ready(options?: {
+    /** Aborts the wait. */
+    signal?: AbortSignal
+    /** How long to wait before rejecting with TIMEOUT. @default 60_000, and longer on an overloaded machine */
+    timeoutMs?: number
+    /** Also waits until this many peers are up. @default 1 */
+    peers?: number
+  }): Promise<void>
   /** Resolves with the error if the peer cannot continue: its disk failed, or the mesh refused it. */
   readonly failed: Promise<ShoalError>
-  /** Resolves when the peer was drained (`shoal drain`) and has left the mesh. Its process should stop it now. */
+  /** Resolves when the peer has been drained and has left the mesh. Call `stop` then. */
   readonly drained: Promise<void>
   /** Leaves the mesh permanently, so that its blocks are re-replicated at once, and stops. */
   leave(): Promise<void>
+  /** Stops gracefully, and hands over the leadership. The peer stays a member, and can restart from its data directory. */
   stop(): Promise<void>
 }
 
-/** Starts a peer. `createPeer` describes the options. */
+/** Starts a peer. `PeerOptions` describes the options. */
 export async function startPeer({ resources = {}, ...rest }: PeerOptions): Promise<Peer> {
   const options = { ...rest, resources: peerResources(resources, 'resources') }
   const log = options.log ?? silentLogger

@@ -3,12 +3,13 @@ import type { MeshReport, DegradedLink } from '../messages/report-messages.ts'
 
 /** Two live members without a good direct link. Peers are identified by name. */
 export interface DegradedPair extends Omit<DegradedLink, 'peer'> {
+  /** The names of the two peers. */
   peers: [string, string]
 }
 
 /** The degraded links, and their effect on the quorum. */
 export interface Connectivity {
-  /** Pairs that are not listed have a direct link, or have not needed one yet. */
+  /** The degraded links, up to 64 for each peer. Other pairs have a direct link, or have not needed one yet. */
   pairs: DegradedPair[]
   /**
    * How many more voters, in the worst case, may fail with a majority still directly connected. If negative, the

@@ -1,12 +1,9 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { queryPlan } from '../plan/query-trace.ts'
 import { printedLine } from '../output/task-output.ts'
 
-/**
- * The event log of a job, as JSON lines. The leader derives the events (`job-tracer.machine.ts`) and stores them on its
- * disk. The progress bar, `shoal jobs`, `shoal job` and programs read them. docs/job-events.md describes the fields.
- * Readers ignore unknown types and fields; changing the meaning of a field raises `v`.
- */
+/** Raised when a field changes its meaning. The leader derives the events in `job-tracer.machine.ts`. */
 export const JOB_EVENT_VERSION = 1
 
 const count = z.number().int().nonnegative()
@@ -14,264 +11,438 @@ const amount = z.number().nonnegative()
 
 /** Fields of every event. */
 const base = {
+  /** The format version. New event types and fields do not change it, so skip those that you do not know. */
   v: z.literal(JOB_EVENT_VERSION),
+  /** The id that `shoal jobs` shows. */
   jobId: z.string(),
-  /** The emitting leader's term, or the last one that the requester saw. Events are ordered by term, then `seq`. */
+  /** The Raft term of the leader that wrote the event, or the last one that the requester saw. */
   term: count,
-  /** Counts from 0 per job and term, without gaps. A transient event repeats the number of the last stored one. */
+  /** Counts from 0 for each job and term, without gaps. An event that is not stored repeats the last number. */
   seq: count,
-  /** The emitter's wall clock, in ms since 1970. */
+  /** The writer's clock, in epoch milliseconds. Clocks differ, so sort events by `term` and `seq`. */
   timeMs: z.number(),
 }
 
 const attempt = {
+  /** The id of the task's stage. */
   stage: count,
+  /** The partition that the task computes. */
   partition: count,
-  /** Counts from 0 in each term. */
+  /** The number of the task's attempt, from 0 in each term. */
   attempt: count,
-  /** Set when the leader of an earlier term launched the attempt. */
+  /** The term in which the attempt started, if an earlier leader started it. */
   attemptTerm: count.exactOptional(),
-  /** The executor. */
+  /** The id of the executor. */
   peer: z.string(),
 }
 
-/** The metrics of a successful attempt. */
-const taskFigures = z.object({
-  durationMs: amount,
-  /** CPU time of the worker's thread. */
+/** The metrics that add up over tasks. */
+const summed = {
+  /** The CPU time of the worker's thread, at the resolution of the operating system. */
   cpuMs: amount,
-  /** The share of a core that the executor's main thread used meanwhile, from 0 to 1. It is 0 for very short attempts. */
-  mainThreadLoad: amount.exactOptional(),
-  /** Bytes from files. */
+  /** Bytes read from files. */
   inBytes: amount,
-  /** Rows from files, shuffles and memory. */
+  /** Rows read from files, shuffles, memory and literals. */
   inRecords: amount,
-  /** Bytes of part files or of the result. */
+  /** Bytes of the result or of part files. */
   outBytes: amount,
+  /** Rows of the result, a map output or a saved query, or lines of a text file. Other saved rows do not count. */
   outRecords: amount,
+  /** Shuffle bytes fetched, both local and remote. */
   shuffleReadBytes: amount,
+  /** Bytes of map output. */
   shuffleWriteBytes: amount,
-  /** Data that is spilled twice counts twice. */
+  /** Bytes spilled to disk. Data that is spilled twice counts twice. */
   spilledBytes: amount,
+  /** Rows spilled to disk. */
   spilledRecords: amount,
-  /** Peak memory of hash tables and buffers. */
-  peakBytes: amount,
+  /** Partitions read from the cache. */
   cacheHits: amount,
-  /** The number of values in the largest group, and its key as text if known. */
+}
+
+const taskFigures = documented({
+  /** The run time in the worker. */
+  durationMs: amount,
+  ...summed,
+  /** The share of a core that the peer's main thread used meanwhile, from 0 to 1. It is 0 below 50 ms. */
+  mainThreadLoad: amount.exactOptional(),
+  /** The estimated peak memory of hash tables and buffers. */
+  peakBytes: amount,
+  /** The number of values in the largest group of a `groupByKey` or a join. */
   largestGroup: amount,
+  /** The key of that group, as text. */
   largestKey: z.string().exactOptional(),
-  /** When the worker began it, by the leader's wall clock. The attempt waited at its executor until then. */
+  /** When the worker began the attempt, by the leader's clock. Until then it was queued at its executor. */
   startedMs: z.number().exactOptional(),
-  /** The executor's worker, from 0. A worker that replaces another takes its number. */
+  /** The number of the worker on its peer, from 0. A worker that replaces another takes its number. */
   worker: count.exactOptional(),
-  /**
-   * `disk`, `cache`, or the id of the peer that served file data. Absent if it read neither files nor cached
-   * partitions.
-   */
+  /** Where the input came from: `disk`, `cache`, or the id of the remote peer that served file data. */
   readFrom: z.string().exactOptional(),
 })
+/** The metrics of a successful task attempt. */
 export type TaskFigures = z.infer<typeof taskFigures>
 
-/** Sums over the finished tasks of a stage. */
-const stageTotals = taskFigures
-  .pick({
-    inBytes: true,
-    inRecords: true,
-    outBytes: true,
-    outRecords: true,
-    shuffleReadBytes: true,
-    shuffleWriteBytes: true,
-    spilledBytes: true,
-    spilledRecords: true,
-    cacheHits: true,
-    cpuMs: true,
-  })
-  .extend({
-    /** The maximum over all tasks. */
-    peakBytes: amount,
-    taskMsMedian: amount,
-    taskMsMax: amount,
-  })
+const stageTotals = documented({
+  ...summed,
+  /** The highest estimated peak memory of a task. */
+  peakBytes: amount,
+  /** The median run time of the tasks. */
+  taskMsMedian: amount,
+  /** The longest run time of a task. */
+  taskMsMax: amount,
+})
+/** The metrics of a stage's finished tasks, summed for one leader. Recomputed tasks count again. */
 export type StageTotals = z.infer<typeof stageTotals>
 
-/** A partition that is far above the median of its stage. */
-const skew = z.object({
+const skew = documented({
+  /** The index of the partition. */
   partition: count,
-  /** The skewed measure. */
+  /** The measure that is skewed. */
   of: z.enum(['records', 'bytes', 'time']),
+  /** The partition's value of that measure. */
   value: amount,
+  /** The stage's median of that measure. */
   median: amount,
-  /** value / max(1, median). */
+  /** The value as a multiple of the median. */
   times: amount,
+  /** The number of values in the partition's largest group. */
   largestGroup: amount,
+  /** The key of that group, as text. */
   largestKey: z.string().exactOptional(),
 })
+/**
+ * A partition with at least five times its stage's median, and at least 10,000 records, 1 MiB or 1 s. A stage with four
+ * or more finished tasks reports up to three. More partitions help if many keys share one. For a single hot key,
+ * aggregate before the shuffle (`reduceByKey`), or salt the key.
+ */
 export type Skew = z.infer<typeof skew>
 
 /** A summary for observers. The requester gets the full error. */
-const failure = z.object({ code: z.string(), message: z.string() })
+const failure = documented({
+  /** The code of the error. */
+  code: z.string(),
+  /** The message, truncated to 500 characters. */
+  message: z.string(),
+})
 
-const progress = z.object({
-  stages: z.array(z.object({ id: count, tasks: count, done: count, running: count })),
+const progress = documented({
+  /** The progress of each stage. */
+  stages: z.array(
+    documented({
+      /** The id of the stage. */
+      id: count,
+      /** The number of its tasks. */
+      tasks: count,
+      /** Tasks that have finished. */
+      done: count,
+      /** Attempts that are running. */
+      running: count,
+    }),
+  ),
+  /** Attempts started under this leader. */
   started: count,
+  /** How many of those were retries. */
   retried: count,
+  /** The number of executors. */
   executors: count,
 })
 
-const plannedStage = z.object({
+const plannedStage = documented({
+  /** The index of the stage in its job. */
   id: count,
   /** Its operators, source first: `textFile → flatMap → map`. */
   label: z.string(),
+  /** The number of its tasks. */
   tasks: count,
-  /** Stages whose map outputs it reads. */
+  /** The stages whose map outputs it reads. */
   parents: z.array(count),
+  /** Whether it writes map outputs or the job's result. */
   sink: z.enum(['shuffle', 'result']),
   /** The number of tasks whose input is cached, as far as the leader knows. */
   kept: count,
-  /** The first files that it reads, in the order of its tasks, with the number of tasks that read each. */
-  reads: z.array(z.object({ path: z.string(), partitions: count })).exactOptional(),
+  /** The files that it reads, in the order of its tasks. A job lists its first 50. */
+  reads: z
+    .array(
+      documented({
+        /** The path of the file. */
+        path: z.string(),
+        /** The number of tasks that read it. */
+        partitions: count,
+      }),
+    )
+    .exactOptional(),
 })
+/** A stage of a job, as the leader planned it. */
 export type PlannedStage = z.infer<typeof plannedStage>
 
 /** The previous leader, after a failover. */
-const formerLeader = z.object({
+const formerLeader = documented({
+  /** The id of the previous leader. */
   peer: z.string(),
-  /** When the new leader last heard of it, by the new leader's wall clock. */
+  /** When the new leader last heard from it, by the new leader's clock. */
   heardMs: z.number(),
-  /** It did not answer when the new leader asked all executors. */
+  /** It did not answer the new leader. An `executor-lost` event with 0 `attempts` follows. */
   isDead: z.boolean(),
 })
 export type FormerLeader = z.infer<typeof formerLeader>
 
 /** The work that a new leader recovered. An unlisted earlier attempt whose task is not done is lost. */
-const foundWork = z.object({
+const foundWork = documented({
   /** For each stage, the partitions whose outputs exist, as ranges [first, last]. */
   done: z.array(z.array(z.tuple([count, count]))),
-  /** Attempts adopted from earlier leaders. This leader will emit their `task-ended`. */
-  running: z.array(z.object(attempt)),
+  /** Earlier attempts whose `task-ended` will follow, including those that ended while there was no leader. */
+  running: z.array(documented(attempt)),
 })
 
 export const jobEventSchema = z.discriminatedUnion('type', [
   // Transient: the requester emits these to listeners in its own process.
-  z.object({ ...base, type: z.literal('submitted'), name: z.string() }),
-  z.object({
+  documented({
     ...base,
-    type: z.literal('settled'),
+    /** An action submitted its job. Only `onJobEvent` delivers it. */
+    type: z.literal('submitted'),
+    /** The name of the job. */
     name: z.string(),
+  }),
+  documented({
+    ...base,
+    /** The action has its result or error. Only `onJobEvent` delivers it. */
+    type: z.literal('settled'),
+    /** The name of the job. */
+    name: z.string(),
+    /** Why the action failed. */
     error: failure.exactOptional(),
+    /** The last known progress. */
     progress: progress.exactOptional(),
   }),
-  /** The job was resubmitted to a new leader. */
-  z.object({ ...base, type: z.literal('leader-changed'), name: z.string() }),
-  /** The client lost its peer, and another one now relays the results. */
-  z.object({ ...base, type: z.literal('reattached'), name: z.string() }),
+  documented({
+    ...base,
+    /** The job was resubmitted to a new leader. Only `onJobEvent` delivers it. */
+    type: z.literal('leader-changed'),
+    /** The name of the job. */
+    name: z.string(),
+  }),
+  documented({
+    ...base,
+    /** The program now receives results through another peer. Only `onJobEvent` delivers it. */
+    type: z.literal('reattached'),
+    /** The name of the job. */
+    name: z.string(),
+  }),
 
   // Transient: the leader sends this to the requester periodically.
-  z.object({ ...base, type: z.literal('progress'), name: z.string(), progress }),
+  documented({
+    ...base,
+    /** The leader's report on a running job, every 200 ms. Only `onJobEvent` delivers it. */
+    type: z.literal('progress'),
+    /** The name of the job. */
+    name: z.string(),
+    /** The counts of tasks and attempts. */
+    progress,
+  }),
 
   // The leader emits and stores the rest.
-  z.object({
+  documented({
     ...base,
+    /** The leader has planned the job. After a failover, the new leader writes another one. */
     type: z.literal('job-started'),
+    /** The name of the job. */
     name: z.string(),
+    /** The id of the leader. */
     leader: z.string(),
+    /** The id of the client or peer that called the action. */
     requester: z.string(),
+    /** The kind of action. */
     action: z.string(),
     /** The job started under an earlier leader, or was resubmitted to this one. */
     resumed: z.boolean(),
+    /** The planned stages. */
     stages: z.array(plannedStage),
-    /** Set if the job runs a step of a query. */
+    /** The text and steps of the query, if the job runs one of its steps. */
     query: queryPlan.exactOptional(),
+    /** The previous leader, after a failover. */
     former: formerLeader.exactOptional(),
+    /** The work that the new leader recovered, after a failover. */
     found: foundWork.exactOptional(),
   }),
-  z.object({
+  documented({
     ...base,
+    /** The job is over. The leader waits up to 500 ms for the last task reports, so this may follow the result. */
     type: z.literal('job-ended'),
+    /** How the job ended. */
     status: z.enum(['done', 'failed', 'cancelled']),
+    /** How long the job ran. */
     durationMs: amount,
-    /** Attempts launched by this leader, and how many of them were retries. */
+    /** Attempts started under this leader. */
     started: count,
+    /** How many of those were retries. */
     retried: count,
+    /** Why the job did not succeed. */
     error: failure.exactOptional(),
   }),
-  z.object({
+  documented({
     ...base,
+    /** The first task of a stage starts. */
     type: z.literal('stage-started'),
+    /** The id of the stage. */
     stage: count,
+    /** The number of its tasks. */
     tasks: count,
     /** The stage reruns because some of its outputs were lost or changed. */
     again: z.boolean(),
   }),
-  z.object({
+  documented({
     ...base,
+    /** A stage is over. */
     type: z.literal('stage-ended'),
+    /** The id of the stage. */
     stage: count,
     /**
      * `done`: all tasks finished. `skipped`: its map outputs already existed or were not needed. `enough`: the job
      * finished without the remaining tasks. `stopped`: the job failed or was cancelled.
      */
     outcome: z.enum(['done', 'skipped', 'enough', 'stopped']),
+    /** How long the stage ran under this leader. */
     durationMs: amount,
+    /** Tasks that finished under this leader. */
     finished: count,
+    /** The summed metrics of those tasks. */
     totals: stageTotals.exactOptional(),
+    /** The skewed partitions, worst first. */
     skew: z.array(skew).exactOptional(),
   }),
-  z.object({ ...base, ...attempt, type: z.literal('task-started'), speculative: z.boolean() }),
-  z.object({
+  documented({
     ...base,
     ...attempt,
+    /** The leader dispatched a task attempt. */
+    type: z.literal('task-started'),
+    /** The attempt duplicates a slow one. */
+    speculative: z.boolean(),
+  }),
+  documented({
+    ...base,
+    ...attempt,
+    /** A task attempt is over. */
     type: z.literal('task-ended'),
     /**
-     * `cancelled`: another attempt won, or the job ended. `lost`: its executor was lost. `fetch-failed`: an input was
-     * lost and is recomputed. `worker-died`: it killed its worker. `returned`: it was recalled before it started.
+     * How the attempt ended:
+     * - `done`: it succeeded.
+     * - `failed`: its code or its peer raised an error.
+     * - `fetch-failed`: it could not fetch an input, which is then recomputed.
+     * - `worker-died`: its worker exited while running it.
+     * - `cancelled`: another attempt finished first, or the job is over.
+     * - `lost`: its executor is gone.
+     * - `returned`: it had not started, and was moved to another executor.
      */
     outcome: z.enum(['done', 'failed', 'fetch-failed', 'worker-died', 'cancelled', 'lost', 'returned']),
-    /** From launch to report, including queueing at the executor. Zero for attempts of earlier leaders. */
+    /** The time from dispatch to report, including queueing at the executor. It is 0 for attempts of earlier leaders. */
     leaderMs: amount,
+    /** The metrics of a successful attempt. */
     figures: taskFigures.exactOptional(),
+    /** The error code of a failed attempt. */
     code: z.string().exactOptional(),
+    /** Its error message, truncated to 500 characters. */
     message: z.string().exactOptional(),
-    /** The frames of the user's functions. */
+    /** The stack frames of your functions. */
     stack: z.string().exactOptional(),
-    /** What a failed attempt was reading: a file, and where known a place in it, such as `line 17`. */
-    at: z.object({ path: z.string(), line: z.string().exactOptional() }).exactOptional(),
+    /** What a failed attempt was reading. */
+    at: documented({
+      /** The path of the file. */
+      path: z.string(),
+      /** The position in it, such as `line 17`. */
+      line: z.string().exactOptional(),
+    }).exactOptional(),
   }),
-  /** A speculative attempt was launched for a straggler that runs on the peer `besides`. */
-  z.object({ ...base, ...attempt, type: z.literal('speculated'), besides: z.string(), ranMs: amount }),
-  z.object({
+  documented({
     ...base,
     ...attempt,
+    /** A speculative attempt starts beside a slow one. */
+    type: z.literal('speculated'),
+    /** The id of the slow attempt's executor. */
+    besides: z.string(),
+    /** How long the slow attempt had been running. */
+    ranMs: amount,
+  }),
+  documented({
+    ...base,
+    ...attempt,
+    /** An attempt could not fetch a map output. */
     type: z.literal('fetch-failed'),
-    /** The unavailable map output: its shuffle node, map partition and holder. */
+    /** The shuffle's node in the plan. */
     node: count,
+    /** The partition of the map output. */
     map: count,
+    /** The id of the peer that held it. */
     from: z.string(),
+    /** The error code. */
     code: z.string(),
   }),
-  /** The requester could not fetch a sealed result, so it is recomputed. */
-  z.object({ ...base, type: z.literal('result-lost'), partition: count, peer: z.string() }),
-  /** The attempts of this job that ran there are lost. */
-  z.object({ ...base, type: z.literal('executor-lost'), peer: z.string(), attempts: count }),
-  z.object({ ...base, type: z.literal('executor-joined'), peer: z.string(), workers: count }),
-  /** A recomputed map output differs from the original, so this stage, which reads it, restarts. */
-  z.object({ ...base, type: z.literal('nondeterministic'), stage: count, shuffle: z.string() }),
-  /**
-   * Console output of an attempt. While it runs, events have the text in `printed` and counts of 0. A final event
-   * counts the forwarded and the suppressed lines.
-   */
-  z.object({
+  documented({
+    ...base,
+    /** The requester could not fetch a task's result, so it is recomputed. */
+    type: z.literal('result-lost'),
+    /** The partition of the result. */
+    partition: count,
+    /** The id of the executor that held it. */
+    peer: z.string(),
+  }),
+  documented({
+    ...base,
+    /** An executor is gone. */
+    type: z.literal('executor-lost'),
+    /** The id of the executor. */
+    peer: z.string(),
+    /** The attempts of this job that were lost with it. */
+    attempts: count,
+  }),
+  documented({
+    ...base,
+    /** An executor joined while the job was running. */
+    type: z.literal('executor-joined'),
+    /** The id of the executor. */
+    peer: z.string(),
+    /** The number of its workers. */
+    workers: count,
+  }),
+  documented({
+    ...base,
+    /** A recomputed map output differs from the original. */
+    type: z.literal('nondeterministic'),
+    /** The stage that reads it, and therefore restarts. */
+    stage: count,
+    /** The id of the shuffle. */
+    shuffle: z.string(),
+  }),
+  documented({
     ...base,
     ...attempt,
+    /** A task printed something. Events carry the text while it runs, and a final one carries the counts. */
     type: z.literal('task-output'),
+    /** In the final event, the lines written with `console.log` and the like; otherwise 0. */
     lines: count,
+    /** In the final event, the lines that exceeded the output limit; otherwise 0. */
     suppressed: count,
+    /** The printed lines, or a count of suppressed ones. */
     printed: z.array(printedLine).exactOptional(),
   }),
-  /** The number of task events dropped because the job's event log is full. */
-  z.object({ ...base, type: z.literal('events-dropped'), events: count }),
+  documented({
+    ...base,
+    /** The job exceeded the cap on task events. */
+    type: z.literal('events-dropped'),
+    /** The number of events that were dropped. */
+    events: count,
+  }),
 ])
 
+/**
+ * An entry of a job's event log; `type` tells which. Read them with {@link Mesh.jobEvents}, {@link Mesh.jobHistory} or
+ * {@link Mesh.onJobEvent}, and summarize them with {@link viewJob}. The *requester* is the program that called the
+ * action, and an *executor* is a peer that runs tasks.
+ *
+ * For each job and leader, the log holds at most 20,000 starts and successful ends of tasks, and `events-dropped`
+ * counts the rest. Printed lines have their own limit. No other event is dropped.
+ *
+ * Events contain user data: job names, query texts, keys of the largest groups, printed lines and error messages.
+ */
 export type JobEvent = z.infer<typeof jobEventSchema>
 export type JobEventOf<Type extends JobEvent['type']> = Extract<JobEvent, { type: Type }>
 

@@ -19,16 +19,21 @@ import { tablesReadBy } from './stored-results.ts'
 import { tableRows, type JobOptions } from './table-saving.ts'
 import { holdQuery, rowsOf, writeTable, type Table } from './table.ts'
 
+/** The result of a statement that `execute` has run. */
 export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
-  /** The rows of a query or of EXPLAIN. The query is bound, but does not run until its first action. */
+  /** The rows of a query or of EXPLAIN. Its names are resolved, but it does not run until its first action. */
   table?: Table<Row>
 }
 
+/** The options of `execute`: those of `sql` except `columns`, those of actions, and two callbacks. */
 export interface ExecuteOptions<Row extends object = Record<string, unknown>>
   extends Omit<SqlOptions, 'columns'>, ActionOptions {
-  /** Called with the kinds of all statements, before the first one runs. If it throws, none does. */
+  /** Called with the `command` of every statement before any runs. If it throws, none runs. */
   onStart?: (commands: readonly StatementCommand[]) => unknown
-  /** Called and awaited after each statement. If it is set, a query runs only when you call an action on it. */
+  /**
+   * Called and awaited after each statement. With it, a query runs only if you call an action on its `table`. Without
+   * it, queries before the last statement run, and their rows are dropped.
+   */
   onResult?: (result: StatementResult<Row>) => unknown
 }
 

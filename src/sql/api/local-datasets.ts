@@ -8,11 +8,14 @@ import { RUNTIME_ENV_OPTIONS } from '../../rdd/plan/runtime-env.ts'
 import { fragmentSource } from '../execution/fragment-source.ts'
 import { SqlContext } from './sql-context.ts'
 
-/** A context whose jobs run in this process. */
+/** A context whose jobs run in this process. `createLocal` returns one. */
 export class LocalDatasets extends SqlContext implements AsyncDisposable {
+  /** @internal */
   readonly files: LocalFiles
+  /** @internal */
   readonly runner: LocalRunner
 
+  /** @internal */
   constructor(options: LocalOptions = {}, files = new LocalFiles(options.files)) {
     const { memoryLimitBytes, workers: given, ...rest } = options
     const runner = new LocalRunner({ ...options, files }, fragmentSource)
@@ -36,16 +39,18 @@ export class LocalDatasets extends SqlContext implements AsyncDisposable {
     this.files.clear()
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
 }
 
+/** The options of {@link createLocal}. */
 export interface LocalOptions
   extends Omit<DatasetOptions, 'runner' | 'files'>, Omit<LocalRunnerOptions, 'files'> {
-  /** Returns the number of workers of each peer, by which queries are partitioned. @default one worker */
+  /** Returns the worker count of each simulated peer, for which queries are then planned. @default one worker */
   workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
-  /** Text files by path. */
+  /** The initial files: their text or bytes by absolute path. @default none */
   files?: Readonly<Record<string, string | Uint8Array>>
 }
 

@@ -30,7 +30,7 @@ export interface SqlContextOptions extends DatasetOptions {
   workers?: WorkersOf
 }
 
-/** Adds queries and tables to the context of RDDs, as Spark's SparkSession does to SparkContext. */
+/** Adds SQL queries and tables to the context of RDDs, as Spark's SparkSession does to SparkContext. */
 export class SqlContext extends DatasetContext {
   readonly #environment = environmentOf(this)
   readonly #tables: TableRegistry
@@ -39,6 +39,7 @@ export class SqlContext extends DatasetContext {
     checkOptionsOf(SqlContext.prototype, SQL_CONTEXT_OPTIONS, context => context.#environment.onWarning)
   }
 
+  /** @internal */
   constructor(options: SqlContextOptions) {
     super(options, { context: () => this, tableSink: deltaTableSink })
     this.#tables = new TableRegistry(this.#environment, options.workers)
@@ -48,8 +49,11 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * Reads Parquet files as row objects. Each stored partition yields one RDD partition with the row groups that start
-   * in it, possibly none. 64-bit integers become bigints. The directory of a Delta table yields that table's rows.
+   * Reads Parquet files, or the directory of a Delta table, as row objects. Lazy; does not shuffle. Each stored
+   * partition gives one RDD partition, with the row groups that start in it. 64-bit integers become bigints.
+   * @example
+   * await mesh.sql('select 7 as n').saveAsParquet('/read-parquet')
+   * await mesh.parquet('/read-parquet').collect() // → [ { n: 7 } ]
    */
   parquet<T = Record<string, unknown>>(
     path: string | readonly string[],
@@ -60,13 +64,27 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * A SELECT in DuckDB's dialect over files of the mesh (`FROM '/sales/*.parquet'`) and registered names. Like any RDD it runs
-   * with its first action. Its rows have the type argument, or else the types of `columns`. docs/reference/sql.md has the rest.
+   * Creates a query whose rows get their type from `columns`. That type omits `null`. Lazy; the plan decides whether it
+   * shuffles.
+   * @example
+   * await mesh.sql('select 7 as n', { columns: { n: 'number' } }).map(row => row.n + 1).collect() // → [ 8 ]
    */
   sql<Result extends object, Columns extends AnyColumns>(
     text: string,
     options: SqlOptions & { columns: Columns },
   ): Table<DeclaredRow<Columns, Result>>
+  /**
+   * Creates a query in DuckDB's dialect over files (`FROM '/sales/*.parquet'`), stored tables and registered names.
+   * Lazy, so the first action reports errors; the plan decides whether it shuffles. It takes one query and never
+   * writes; `execute` runs other statements.
+   *
+   * The text can name any file that this program can read, and everyone who can list jobs can see it. Pass untrusted or
+   * secret input as `values`.
+   * @example
+   * await mesh.fs.put('/sql-sales.csv', 'shop,amount\nOslo,12\nRome,5\n')
+   * const query = mesh.sql(`select shop from '/sql-sales.csv' where amount > $1`, { values: [10] })
+   * await query.collect() // → [ { shop: 'Oslo' } ]
+   */
   sql<Result extends object = Record<string, unknown>>(
     text: string,
     options?: SqlOptions<NoInfer<Result>>,
@@ -76,11 +94,19 @@ export class SqlContext extends DatasetContext {
     return scope.query(text, scope.options)
   }
 
-  /** A stored table, a view or a registered name, as `FROM name` reads it. */
+  /** Reads a table whose rows get their type from `columns`. That type omits `null`. Lazy, like the other overload. */
   table<Result extends object, Columns extends AnyColumns>(
     name: string,
     options: TableOptions & { columns: Columns },
   ): Table<DeclaredRow<Columns, Result>>
+  /**
+   * Reads a stored table, a view or a registered name, as `FROM name` does. Lazy; only the plan of a view or registered
+   * query may shuffle. It keeps reading the version that its first action found, so call it again to see later writes.
+   * @example
+   * await mesh.execute('create table read_shops as select 1 as id; insert into read_shops values (2)')
+   * await mesh.table('read_shops').count() // → 2
+   * await mesh.table('read_shops', { version: 0 }).count() // → 1
+   */
   table<Result extends object = Record<string, unknown>>(
     name: string,
     options?: TableOptions<NoInfer<Result>>,
@@ -92,9 +118,13 @@ export class SqlContext extends DatasetContext {
   }
 
   /**
-   * Runs SQL statements now, one after the other: CREATE TABLE, CREATE VIEW, INSERT, UPDATE, DELETE, MERGE, COPY, DROP, VACUUM, EXPLAIN and queries.
-   * Each commits on its own, and the first that fails ends the script. docs/guides/tables.md has the rest.
-   * @returns the result of the last one
+   * Runs a script of SQL statements now, and returns the result of the last one. The plans decide whether they shuffle.
+   * Each statement commits on its own, and the first failure ends the script. A final query is lazy: it is the result's
+   * `table`. The text can replace or drop any table and overwrite any directory, so pass untrusted input as `values`.
+   * @example
+   * await mesh.execute('create table executed (shop text, amount int)')
+   * const { rowCount } = await mesh.execute('insert into executed values ($1, $2)', { values: ['Oslo', 12] })
+   * rowCount // → 1
    */
   async execute<Result extends object = Record<string, unknown>>(
     text: string,
@@ -103,26 +133,62 @@ export class SqlContext extends DatasetContext {
     return await execute<Result>(this.#environment, this.#tables, text, options)
   }
 
-  /** The stored tables and views in order of name, as SHOW TABLES lists them. It runs no job. */
-  async storedTables(
-    options: AbortOptions = {},
-  ): Promise<{ name: string; type: 'table' | 'view'; path: string | null }[]> {
+  /**
+   * Lists the stored tables and views, sorted by name, as SHOW TABLES does. It runs no job.
+   * @example
+   * await mesh.execute('create view listed_view as select 1 as n')
+   * const stored = await mesh.storedTables()
+   * stored.find(({ name }) => name === 'listed_view').type // → 'view'
+   */
+  async storedTables(options: AbortOptions = {}): Promise<
+    {
+      /** The name that queries use. */
+      name: string
+      /** Whether it is a table or a view. */
+      type: 'table' | 'view'
+      /** The directory of a table; null for a view. */
+      path: string | null
+    }[]
+  > {
     const { storedNames } = await import('./query-engine.ts')
     return await storedNames(this.#environment.files, options)
   }
 
-  /** Registers a path, a query or a dataset of objects under a case-insensitive name for later queries. */
+  /**
+   * Gives a path, a query or an RDD of objects a case-insensitive name for this connection's queries, like a temporary
+   * view in Spark. Lazy. A query is computed in full when it is first read, and keeps that result while it is
+   * registered. An RDD gets the column types that a save would infer, so its numbers are DOUBLE unless you declare
+   * them.
+   * @example
+   * mesh.registerTable('words', mesh.parallelize([{ word: 'whale' }, { word: 'sea' }]))
+   * await mesh.sql('select min(word) as word from words').collect() // → [ { word: 'sea' } ]
+   */
   registerTable(name: string, content: TableContent): void {
     this.#tables.register(name, content)
   }
 
-  /** False when there was no such name. */
+  /**
+   * Removes a registered name. Returns false if there was none.
+   * @example
+   * mesh.registerTable('removed', mesh.sql('select 1 as n'))
+   * mesh.unregisterTable('removed') // → true
+   */
   unregisterTable(name: string): boolean {
     return this.#tables.unregister(name)
   }
 
-  /** The registered names, each with its path, 'a query' or 'a dataset'. */
-  tables(): { name: string; source: string }[] {
+  /**
+   * Lists the registered names. `storedTables` lists the tables of the mesh.
+   * @example
+   * mesh.registerTable('trips', '/trips/*.parquet')
+   * mesh.tables().find(({ name }) => name === 'trips').source // → '/trips/*.parquet'
+   */
+  tables(): {
+    /** The registered name. */
+    name: string
+    /** Its path, `a query` or `a dataset`. */
+    source: string
+  }[] {
     return this.#tables.list()
   }
 }

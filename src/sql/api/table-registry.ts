@@ -24,21 +24,27 @@ import { typedRows, typedSource, warnOfJson } from './typed-source.ts'
 
 /** A dataset of objects, with the options of `saveAsParquet` that decide the types of its columns. */
 interface TypedRows extends SchemaOptions {
+  /** The rows of the table. */
   rows: RDD<object>
 }
 
 const TYPED_ROWS = { rows: true, ...SCHEMA } satisfies OptionNames<TypedRows>
 
-/** What a name in a query may stand for: a path of the mesh, the result of another query, or a dataset of objects. */
+/** What a name in a query can refer to: a path, another query, or an RDD of objects. */
 export type TableContent = string | RDD<object> | TypedRows
 
+/** The options of `sql`. */
 export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
   /** Tables visible to this query only, in addition to the registered ones. */
   tables?: Readonly<Record<string, TableContent>>
-  /** The expected kind of each column of `Row`. If the actual columns differ, the query fails before it runs. */
+  /**
+   * The expected kind of each result column. The compiler checks it against `Row`, and the planner against the query
+   * before anything runs.
+   */
   columns?: DeclaredColumns<Row>
 }
 
+/** The options of `table`. */
 export interface TableOptions<Row = Record<string, unknown>> extends Omit<
   SqlOptions<Row>,
   'tables' | 'values'

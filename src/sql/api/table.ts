@@ -30,10 +30,12 @@ import { save, type CompressedSaveOptions, type SaveOptions } from '../../rdd/da
 import { freeUnreachableResults } from './stored-results.ts'
 import type { SavedTable, TableSaveOptions } from '../../rdd/dataset/table-sink.ts'
 
+/** The options of `Table.explain` and `Table.steps`. */
 export interface ExplainOptions extends AbortOptions {
   /**
-   * Runs all steps but the last, to report their actual sizes and the fullest task of each step. @default false: sizes
-   * are estimated, unless an action has run
+   * Runs all steps but the last, to report their actual sizes and the fullest task of each. Otherwise, unless an action
+   * has run, sizes are estimates and the actual plan may differ.
+   * @default false
    */
   analyze?: boolean
 }
@@ -54,8 +56,9 @@ export function writeTable(
 }
 
 /**
- * The result of a query: an RDD of row objects with a known schema. Saving it does not convert rows to JavaScript. Its
- * methods reject with SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND, BAD_CONTENT, or any job error.
+ * The lazy result of a query: an RDD of row objects with a known schema. An action runs the query as a series of jobs,
+ * and the plan decides which of them shuffle. Saves do not convert the rows to JavaScript. Methods reject with
+ * SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND, BAD_CONTENT, or any error of a job.
  */
 export class Table<Row extends object = Record<string, unknown>> extends RDD<Row> {
   readonly #newQuery: () => Promise<SqlQuery>
@@ -65,6 +68,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   /** How many registered names and `tables` options refer to this table. */
   #referenceCount = 0
 
+  /** @internal */
   constructor(environment: DatasetEnvironment, text: string, newQuery: () => Promise<SqlQuery>) {
     super(
       environment,
@@ -97,41 +101,77 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     }
   }
 
-  /** The column names and types, in order. Does not run the query. */
+  /**
+   * Returns the column names and DuckDB types, in order. A second column `k` is renamed `k_1`. It does not run the
+   * query, but it computes an RDD whose column types must be inferred.
+   * @example
+   * await mesh.sql('select 7 as n').columns() // → [ { name: 'n', type: 'INTEGER' } ]
+   */
   async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
     const action = this.#planningContext(false, options)
     return (await (await this.#query.get(options)).columns(action)).map(({ name, type }) => ({ name, type }))
   }
 
-  /** The output of `explain` as data. */
+  /**
+   * Returns the plan of {@link Table.explain} as data. It runs the query's steps only with `analyze`.
+   * @example
+   * const steps = await mesh.sql('select 7 as n').steps()
+   * steps.map(step => step.how) // → [ 'whole' ]
+   */
   async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
     const action = this.#planningContext(analyze, { signal })
     return await (await this.#preparedQuery(action)).steps(action)
   }
 
-  /** Describes each step of the query: how it is partitioned or why it is not, and the size of its output. */
+  /**
+   * Describes each step of the plan: how it is partitioned or why it is not, and the size of its output. It runs the
+   * query's steps only with `analyze`.
+   * @example
+   * const plan = await mesh.sql('select 7 as n').explain()
+   * plan.includes('whole (1 task)') // → true
+   */
   override async explain({ analyze = false, signal }: ExplainOptions = {}): Promise<string> {
     const action = this.#planningContext(analyze, { signal })
     return await (await this.#preparedQuery(action)).explain(action)
   }
 
-  /** Runs all steps but the last, because the number depends on their output. */
+  /**
+   * Returns the number of partitions. It runs all steps but the last, with their shuffles, because the number depends
+   * on them.
+   * @example
+   * await mesh.sql('select 7 as n').getNumPartitions() // → 1
+   */
   override async getNumPartitions(options?: AbortOptions): Promise<number> {
     return (await this.steps({ ...options, analyze: true })).at(-1)!.parts
   }
 
-  /** Pushes a LIMIT into the plan, to avoid needless reading and sorting. */
+  /**
+   * Returns the first `num` rows. An action that pushes a LIMIT into the plan, which decides whether it shuffles.
+   * @example
+   * await mesh.sql('from unnest([3, 1, 2]) t(n) order by n').take(2) // → [ { n: 1 }, { n: 2 } ]
+   */
   override async take(num: number, options?: ActionOptions): Promise<Row[]> {
     if (this.#isCached || num <= 0 || (num | 0) !== num) return await super.take(num, options)
     return await this.#derive<Row>((query, action) => query.rows(action, num)).take(num, options)
   }
 
+  /**
+   * Returns the first row, and rejects if there is none. An action like {@link Table.take}; the plan decides whether it
+   * shuffles.
+   * @example
+   * await mesh.sql('from unnest([3, 1, 2]) t(n) order by n').first() // → { n: 1 }
+   */
   override async first(options?: ActionOptions): Promise<Row> {
     const [row] = await this.take(1, { name: 'first', ...options })
     if (row === undefined) throw empty('first')
     return row
   }
 
+  /**
+   * Counts the rows inside the query, unless the table is cached. An action; the plan decides whether it shuffles.
+   * @example
+   * await mesh.sql('from range(1000)').count() // → 1000
+   */
   override async count(options?: ActionOptions): Promise<number> {
     // count() is the usual way to fill a cache, so it has to compute the rows.
     if (this.#isCached) return await super.count(options)
@@ -142,7 +182,13 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return counts.reduce((sum, { rows }) => sum + rows, 0)
   }
 
-  /** Preserves the column types, except that 128-bit integers become DECIMAL(38,0). */
+  /**
+   * Writes a directory of Parquet files with the query's column types; HUGEINT becomes DECIMAL(38,0). An action; the
+   * plan decides whether it shuffles.
+   * @example
+   * await mesh.sql('select 7 as n').saveAsParquet('/table-parquet')
+   * await mesh.sql(`from '/table-parquet'`).collect() // → [ { n: 7 } ]
+   */
   override async saveAsParquet(
     path: string,
     options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
@@ -152,7 +198,13 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await this.#save(path, { ...options, format: 'parquet' }, parquetSink(options), options)
   }
 
-  /** Each part file has a header, unless `header` is false. */
+  /**
+   * Writes a directory of CSV files, each with a header unless `header` is false. An action; the plan decides whether
+   * it shuffles.
+   * @example
+   * await mesh.sql('select 7 as n').saveAsCsv('/table-csv')
+   * await mesh.textFile('/table-csv').collect() // → [ 'n', '7' ]
+   */
   override async saveAsCsv(
     path: string,
     options?: CompressedSaveOptions & PartitionOptions & CsvSaveOptions,
@@ -160,6 +212,12 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await this.#save(path, { ...options, format: 'csv' }, csvSink(options), options)
   }
 
+  /**
+   * Writes a directory of files with one JSON object on each line. An action; the plan decides whether it shuffles.
+   * @example
+   * await mesh.sql('select 7 as n').saveAsJsonLines('/table-json')
+   * await mesh.textFile('/table-json').collect() // → [ '{"n":7}' ]
+   */
   override async saveAsJsonLines(
     path: string,
     options?: CompressedSaveOptions & PartitionOptions,
@@ -167,7 +225,13 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
   }
 
-  /** The table gets the types of the query's columns. */
+  /**
+   * Writes the rows to a Delta table in one commit, with the query's column types. An action; the plan decides whether
+   * it shuffles.
+   * @example
+   * await mesh.sql('select 7 as n').saveAsTable('saved_query')
+   * await mesh.table('saved_query').collect() // → [ { n: 7 } ]
+   */
   override async saveAsTable(name: string, options?: TableSaveOptions & SchemaOptions): Promise<SavedTable> {
     if ((options?.columns ?? options?.types) !== undefined)
       throw invalid('saveAsTable(): a query has its own columns, so choose and cast them in its SELECT')
@@ -175,9 +239,15 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return await saveAsTable(insideOf(this).environment, name, rowsOf(this), options, timeZone)
   }
 
-  /** Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. */
+  /**
+   * Streams all rows to this process as one file: CSV with a header, JSON lines, or Parquet. The query runs when you
+   * iterate; the plan decides whether it shuffles.
+   * @example
+   * const chunks = await Array.fromAsync(mesh.sql('select 7 as n').bytes('csv'))
+   * Buffer.concat(chunks).toString() // → 'n\n7\n'
+   */
   bytes(format: SavedFormat['format'], options?: ActionOptions): AsyncGenerator<Uint8Array, void, undefined>
-  /** With the options of `saveAsCsv`. */
+  /** Streams all rows as one CSV file, with the options of `saveAsCsv`. */
   bytes(format: 'csv', options?: ActionOptions & CsvSaveOptions): AsyncGenerator<Uint8Array, void, undefined>
   async *bytes(
     format: SavedFormat['format'],
@@ -191,12 +261,24 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     yield* format === 'csv' ? withFirstHeld(chunks) : chunks
   }
 
-  /** A query that is not deterministic is also stored with replicas, so that the table keeps its rows until `unpersist`. */
+  /**
+   * Marks the rows for caching. Lazy; does not shuffle. The result of a query that is not provably deterministic is
+   * also stored with replicas, so that all actions see the same rows until `unpersist`.
+   * @example
+   * const drawn = mesh.sql('select random() as x').persist()
+   * const [first, second] = [await drawn.first(), await drawn.first()]
+   * first.x === second.x // → true
+   */
   override persist(level?: StorageLevel | StorageLevelName): this {
     this.#replan()
     return super.persist(level)
   }
 
+  /**
+   * Releases the cached rows, and the stored result unless the table is registered. It runs no job.
+   * @example
+   * mesh.sql('select 7 as n').persist().unpersist().isCached // → false
+   */
   override unpersist(): this {
     super.unpersist()
     this.#releaseResult()
@@ -204,12 +286,27 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return this
   }
 
-  /** Afterwards, saves of the table and queries over it no longer need its input files either. */
+  /**
+   * Runs the query now and stores its result with replicas; the plan decides whether it shuffles. Afterwards, actions,
+   * saves and queries over the table no longer need its input files.
+   * @example
+   * await mesh.fs.put('/table-input.csv', 'shop\nOslo\n')
+   * const shops = await mesh.sql(`from '/table-input.csv'`).checkpoint()
+   * await mesh.fs.rm('/table-input.csv', { skipTrash: true })
+   * await shops.collect() // → [ { shop: 'Oslo' } ]
+   */
   override async checkpoint(path?: string, options: ActionOptions = {}): Promise<this> {
     await this.#pin(options, true)
     return await super.checkpoint(path, options)
   }
 
+  /**
+   * Runs the query now, and truncates the lineage as {@link RDD.localCheckpoint} does. The plan decides whether it
+   * shuffles.
+   * @example
+   * const table = await mesh.sql('select 7 as n').localCheckpoint()
+   * table.isLocallyCheckpointed() // → true
+   */
   override async localCheckpoint(options: ActionOptions = {}): Promise<this> {
     await this.#pin(options, false)
     return await super.localCheckpoint(options)

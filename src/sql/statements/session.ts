@@ -9,7 +9,7 @@ import type { Binding } from './select/pins.ts'
 import type { SavedFormat } from './select/saved-formats.ts'
 import type { EditedText } from '../parser/source-text.ts'
 
-/** SHOW, DESCRIBE and SUMMARIZE count as SELECT. */
+/** The kind of a statement. SHOW, DESCRIBE and SUMMARIZE count as SELECT. */
 export type StatementCommand =
   | 'SELECT'
   | 'EXPLAIN'
@@ -30,6 +30,7 @@ export type StatementCommand =
 
 /** The outcome of a statement. */
 export interface StatementReport {
+  /** The kind of statement. */
   command: StatementCommand
   /** A summary such as `inserted 3 rows into sales (version 4)`. The plan for EXPLAIN, and empty for a query. */
   message: string
@@ -40,7 +41,14 @@ export interface StatementReport {
   /** The rows that were written to a table, or changed in it. */
   rowCount?: number
   /** The parts of `rowCount`, for UPDATE, DELETE, MERGE and TRUNCATE. */
-  rowCounts?: { updated: number; deleted: number; inserted: number }
+  rowCounts?: {
+    /** The rows that were updated. */
+    updated: number
+    /** The rows that were deleted. */
+    deleted: number
+    /** The rows that were inserted. */
+    inserted: number
+  }
   /** The table's version after the write. */
   version?: number
 }

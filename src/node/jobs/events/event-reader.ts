@@ -13,14 +13,15 @@ import { listJobs, peerStatus, type JobListing } from '../../messages/log-messag
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import type { EventCursor } from './event-log.ts'
 
+/** The options of `mesh.jobEvents`. */
 export interface JobEventsOptions extends AbortOptions {
-  /** Continue until the job ends, across leader changes. @default false: yield only the events so far */
+  /** Continues until the job ends, across leader changes. @default false: only the events so far */
   follow?: boolean
 }
 
-/** The history of a job, put together from the logs of all its leaders. */
+/** The events of a job, merged from the logs of all its leaders. */
 export interface JobHistory {
-  /** Sorted by term and sequence number. */
+  /** The events, sorted by `term` and `seq`. */
   events: JobEvent[]
   /** Ids of peers that may have events of the job and did not answer. */
   silent: string[]

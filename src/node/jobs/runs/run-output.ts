@@ -19,14 +19,17 @@ import { RUN_OUTPUT } from '../../run-config.ts'
 
 /** Text that a submitted program has printed. */
 export interface RunOutput {
+  /** The attempt that printed it, from 1. */
   attempt: number
-  /** `omitted` is a line that stands for output beyond the limit. */
+  /** The stream. `omitted` marks a notice that replaces output beyond the limit. */
   stream: 'stdout' | 'stderr' | 'omitted'
+  /** The printed text. */
   text: string
 }
 
+/** The options of `mesh.runOutput`. */
 export interface RunOutputOptions extends AbortOptions {
-  /** Continue until the run ends. @default false: only the output so far */
+  /** Continues until the run ends. @default false: only the output so far */
   follow?: boolean
 }
 

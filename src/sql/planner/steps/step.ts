@@ -22,14 +22,20 @@ export interface StepInput extends Load {
 
 /** A step of a query, as `explain()` reports it. */
 export interface SqlStep {
+  /**
+   * `whole`: one task runs the query. `in place`: a scan where the data is stored. `by range`: range partitioning. `by
+   * key`: a hash shuffle. `merge`: one task combines partial results.
+   */
   how: 'whole' | 'in place' | 'by range' | 'by key' | 'merge'
+  /** A description of what the step computes. */
   what: string
   /** The number of tasks. */
   parts: number
-  /** The size of the output, once the step has run. */
+  /** The rows of its output, once the step has run. */
   rows?: number
+  /** The size of its output, once the step has run. */
   bytes?: number
-  /** Set once the preceding steps have run. */
+  /** What it reads, once the preceding steps have run. */
   inputs?: StepInput[]
   /** The most that one task reads of the inputs that are not broadcast. */
   fullestTask?: Load

@@ -4,21 +4,28 @@ const MIB = 2 ** 20
 export interface SqlTuning {
   /** A query that reads less runs in one task, because distributing it would not pay. @default 16 MiB */
   wholeBytes: number
-  /** A larger join side is partitioned by its key, where possible, instead of broadcast. @default 64 MiB */
+  /**
+   * The broadcast join threshold: a larger join side is shuffled where possible. With many tasks, it falls to as little
+   * as a sixteenth of this. Above it, sorts and windows are partitioned too.
+   * @default 64 MiB
+   */
   broadcastBytes: number
   /** The maximum number of partial groups that a single task merges. @default 100_000 */
   mergeRows: number
   /** The task memory assumed for planning. It does not change actual limits. @default the smallest memory per worker */
   taskBytes?: number
-  /** The number of tasks per step. @default derived from the input size and the number of workers */
+  /** The number of tasks in a step. @default the workers of the mesh, adjusted so that each task reads 4 to 512 MiB */
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean
   /** Minimizes network traffic instead of processor time. @default whether the peers are on several machines */
   network?: boolean
-  /** Over a network, a join that would move more than this part of its tables' size runs on fewer workers. @default 0.68 */
+  /**
+   * What a join may move between machines, as a fraction of its tables' size. Beyond it, fewer workers run it. @default
+   * 0.68
+   */
   joinBudget: number
-  /** Steps that the session has run before, over the same files, do not run again. @default true */
+  /** Reuses the output of a step that this connection recently ran over the same files. @default true */
   reuse: boolean
 }
 

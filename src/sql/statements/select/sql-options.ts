@@ -35,15 +35,17 @@ export type DeclaredRow<Columns extends DeclaredColumns<Record<string, unknown>>
   ? { -readonly [Name in keyof Columns]: ValueTypes[Columns[Name]] } & Record<string, unknown>
   : Row
 
+/** The options that all queries and statements take. */
 export interface QueryOptions extends RowOptions {
-  /** Values of `$1`, `$2` … and `?`, or of `$name`. They are bound, never pasted into the text. */
+  /** The parameters `$1`, `$2` and `?` as an array, or `$name` as an object. They are bound, never interpolated. */
   values?: readonly SqlValue[] | Readonly<Record<string, SqlValue>>
   /** The expected result columns. @default any */
   columns?: Readonly<Record<string, ValueKind>>
-  /** Applies to timestamps with a time zone and to `current_date`. @default 'UTC', regardless of the peers' zones */
+  /** The zone of TIMESTAMPTZ values and `current_date`. @default 'UTC', regardless of the peers' zones */
   timeZone?: string
-  /** Refuses `file:` paths and remote addresses, for SQL from users who may access only the mesh. @default false */
+  /** Refuses `file:` paths and remote addresses, also in views and bound values. @default false */
   meshOnly?: boolean
+  /** Overrides the planner's thresholds. */
   tuning?: Partial<SqlTuning>
 }
 
