@@ -47,6 +47,12 @@ export interface ContextExtension {
 /** Options of `jsonLines`. */
 interface JsonLinesOptions extends TextFileOptions, JsonOptions, BadRecordOptions {}
 
+/** Options of `wholeTextFiles`. */
+interface WholeTextOptions extends CorruptFileOptions {
+  /** The approximate number of partitions, if there are enough files. @default defaultPartitions */
+  minPartitions?: number
+}
+
 /** Options of a context. */
 export interface DatasetOptions {
   runner: JobRunner
@@ -210,15 +216,14 @@ export class DatasetContext {
   /**
    * Reads each file as one pair `[path, text]`. Small files share a partition.
    * @param path As for {@link DatasetContext.textFile}.
-   * @param options A number stands for `minPartitions`, the approximate number of partitions if there are enough files.
-   * Its default is `defaultPartitions`.
+   * @param options A number stands for `minPartitions`.
    * @example
    * await mesh.fs.put('/in/notes/a.txt', Buffer.from('hello'), { parents: true })
    * await mesh.wholeTextFiles('/in/notes').collect() // → [ [ '/in/notes/a.txt', 'hello' ] ]
    */
   wholeTextFiles(
     path: string | readonly string[],
-    options?: number | (CorruptFileOptions & { minPartitions?: number }),
+    options?: number | WholeTextOptions,
   ): RDD<Pair<string, string>> {
     const given = textOptions(options ?? {})
     const partitions = given.minPartitions ?? this.#environment.defaultPartitions

@@ -120,8 +120,8 @@ export function bucketOf(hash: number, partitions: number): number {
  * partition.
  * @throws VALUE_REFUSED for a value that cannot be compared by content, such as a function
  * @example
- * const visits = mesh.parallelize([[['Oslo', 2024], 5], [['Oslo', 2025], 7]] as const)
- * const byTown = visits.partitionBy(4, ([town]) => portableHash(town))
+ * const visits = mesh.parallelize([[{ town: 'Oslo', year: 2024 }, 5], [{ town: 'Oslo', year: 2025 }, 7]])
+ * const byTown = visits.partitionBy(4, key => portableHash(key.town))
  * await byTown.values().glom().filter(part => part.length > 0).collect() // → [ [ 5, 7 ] ]
  */
 export function portableHash(key: unknown): number {

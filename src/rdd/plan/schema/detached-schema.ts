@@ -13,14 +13,18 @@ export const detachedTerms = z.object({
   partitions: z.number().int().nonnegative().max(JOBS.partitionsMax),
   /** Appended to the name of each part, e.g. `.csv`. */
   suffix: z.string().max(SUFFIX_MAX),
+  /** Files for a save, or a result for any other action. */
   output: z.discriminatedUnion('kind', [
     /** A directory of part files, committed atomically at the end. */
     z.object({
       kind: z.literal('files'),
+      /** The output directory. */
       path: z.string().max(PATH_MAX),
+      /** Whether an existing directory is replaced. */
       overwrite: z.boolean(),
       /** How long finished parts survive a failure. Clients of 0.2.0 omit it, and their jobs cannot be resumed. */
       ttlMs: ttlMs.exactOptional(),
+      /** How the commit adds the files to the directory, if it does not simply rename them. */
       merge: outputMerge.exactOptional(),
     }),
     /** A result, retained until it is taken or expires. */
@@ -28,6 +32,7 @@ export const detachedTerms = z.object({
       kind: z.literal('result'),
       /** How the parts' rows form the result: an array, the only row (else EMPTY_RDD), their sum, or no result. */
       fold: z.enum(['rows', 'row', 'sum', 'none']),
+      /** How long the result is retained. */
       ttlMs,
     }),
   ]),
