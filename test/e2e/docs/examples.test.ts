@@ -18,6 +18,8 @@ const LIBRARY = pathToFileURL(join(ROOT, 'src/index.ts')).href
 const IMPORT = `import { ${Object.keys(library).join(', ')} } from 'shoal'\n`
 /** Each has its own connection and runs one example at a time, since some examples cancel all jobs of their context. */
 const PROCESSES = 3
+/** These give their program workers of its own. They run last, or the processes would keep replacing each other's workers. */
+const OWN_WORKERS = /\b(?:everywhere|setup|runtimeEnv)\b/
 
 interface Outcome {
   shown: number
@@ -72,7 +74,8 @@ async function run(modules: string[]): Promise<void> {
 }
 
 beforeAll(async () => {
-  examples.forEach(write)
+  const rank = ({ code }: DocExample): number => Number(OWN_WORKERS.test(code))
+  examples.toSorted((a, b) => rank(a) - rank(b)).forEach(write)
   const modules = [...outcomes].filter(([, { errors }]) => errors.length === 0).map(([file]) => file)
   const shares = Map.groupBy(modules, (_, index) => index % PROCESSES)
   await Promise.all(shares.values().map(run))
