@@ -19,9 +19,13 @@ const queryInput = z.object({
 
 /** `rows` and `bytes` are its output, once it has run. */
 const queryStep = z.object({
+  /** How its input is divided among its tasks, such as 'in place' or 'by key'. */
   how: z.string().max(QUERIES.nameChars),
+  /** The operation, such as a scan or a join. */
   what: z.string().max(QUERIES.nameChars),
+  /** The number of its tasks. */
   tasks: count,
+  /** The steps and tables that it reads. */
   inputs: z.array(queryInput).max(QUERIES.inputsMax),
   ...load,
 })

@@ -4,8 +4,8 @@ import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
 /**
- * Options of `csv`. If an option is not set and the file appears to need it, the values are read as written, and a
- * warning names the option. Setting it explicitly, even to its default, turns that warning off.
+ * Options of `csv`. If a file appears to need an option that is not set, its values are read as written, and a warning
+ * names the option. To keep that reading without the warning, pass the option's default, or declare the column's type.
  */
 export interface CsvOptions extends TextDecodingOptions, ValueNotation, BadRecordOptions {
   /**
