@@ -38,12 +38,13 @@ export async function createProject(folder: string): Promise<void> {
 /**
  * Follows the blocks of a page in one shell, as a reader would: saves files, and runs programs and `sh` blocks. A `text`
  * block is the output of the block before it, in which `…` matches anything.
+ * @returns all that was printed
  */
 export async function followBlocks(
   blocks: readonly ReadmeBlock[],
   folder: string,
   env: Record<string, string> = {},
-): Promise<void> {
+): Promise<string> {
   await using scratch = await tempFolder('page')
   const outputOf = ({ line }: ReadmeBlock): string => join(scratch.path, `${line}.out`)
   const steps = blocks.filter(block => isFile(block) || block.language !== 'text')
@@ -61,11 +62,15 @@ export async function followBlocks(
   })
   shell.child.stdin?.end()
   await shell
+  let printed = ''
   for (const block of steps) {
     const next = blocks[blocks.indexOf(block) + 1]
     const shown = next?.language === 'text' && !isFile(next) ? next.code : undefined
-    checkOutput(block, await readFile(outputOf(block), 'utf8'), shown)
+    const output = await readFile(outputOf(block), 'utf8')
+    checkOutput(block, output, shown)
+    printed += output
   }
+  return printed
 }
 
 async function commandOf(block: ReadmeBlock, input: string): Promise<string> {
