@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Application } from 'typedoc'
+import { Application, Converter, ReflectionKind } from 'typedoc'
+import { limitToPublicApi } from './public-api.ts'
 import { writeSitePages } from './site-pages.ts'
+import { undocumentedNames } from './undocumented.ts'
 
 /**
  * `npm run docs`: builds the manual and the generated reference into `site`. It fails on a broken link, and on a public
@@ -40,7 +42,7 @@ const app = await Application.bootstrapWithPlugins({
   readme: index,
   projectDocuments: documents,
   // Users meet many types, such as that of `mesh.fs`, that the package does not export by name.
-  plugin: [fileURLToPath(import.meta.resolve('typedoc-plugin-missing-exports'))],
+  plugin: ['missing-exports', 'zod'].map(name => fileURLToPath(import.meta.resolve(`typedoc-plugin-${name}`))),
   placeInternalsInOwningModule: true,
   alwaysCreateEntryPointModule: true,
   excludeExternals: true,
@@ -51,12 +53,17 @@ const app = await Application.bootstrapWithPlugins({
   searchInComments: true,
   searchInDocuments: true,
   hideGenerator: true,
-  highlightLanguages: ['ts', 'js', 'json', 'sh', 'sql', 'python', 'yaml', 'ini'],
-  validation: { notDocumented: true, invalidLink: true },
+  highlightLanguages: ['ts', 'js', 'json', 'sh', 'sql', 'python', 'yaml', 'ini', 'csv', 'console'],
+  validation: { invalidLink: true, notExported: false },
+})
+limitToPublicApi(app)
+app.converter.on(Converter.EVENT_CREATE_DECLARATION, (_, reflection) => {
+  if (reflection.kindOf(ReflectionKind.Module)) reflection.name = 'API'
 })
 const project = await app.convert()
 if (project !== undefined) {
   app.validate(project)
+  for (const name of undocumentedNames(project)) app.logger.error(`${name} has no doc comment`)
   await app.generateDocs(project, SITE)
 }
 if (app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1

@@ -41,13 +41,13 @@ export async function writeSitePages(folder: string): Promise<SitePages> {
     const list = members.map(page => `* [${titleOf(page, pages)}](${relative(section, page)})`).join('\n')
     const written = pages.get(front)
     if (written === undefined) pages.set(front, `# ${title}\n\n${list}\n`)
-    else if (front === REFERENCE) pages.set(front, `${written}\n## Pages\n\n* {@link shoal | API}\n${list}\n`)
+    else if (front === REFERENCE) pages.set(front, `${written}\n## Pages\n\n* {@link API}\n${list}\n`)
     children.set(front, members)
   }
 
   for (const [page, text] of pages) {
-    const below = children.get(page)?.map(child => relative(dirname(page), child))
-    const frontMatter = JSON.stringify({ title: titleOf(page, pages), children: below })
+    const below = (children.get(page) ?? []).map(child => relative(dirname(page), child))
+    const frontMatter = `title: ${JSON.stringify(titleOf(page, pages))}\nchildren: ${JSON.stringify(below)}`
     await mkdir(dirname(join(folder, page)), { recursive: true })
     await writeFile(join(folder, page), page === INDEX ? text : `---\n${frontMatter}\n---\n${text}`)
   }
