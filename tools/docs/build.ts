@@ -3,7 +3,8 @@ import { mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Application, Converter, ReflectionKind } from 'typedoc'
+import { Application, Converter, IndexEvent, ReflectionKind } from 'typedoc'
+import { brokenLinks } from './broken-links.ts'
 import { limitToPublicApi } from './public-api.ts'
 import { writeSitePages } from './site-pages.ts'
 import { undocumentedNames } from './undocumented.ts'
@@ -15,6 +16,8 @@ import { undocumentedNames } from './undocumented.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const SITE = join(ROOT, 'site')
+/** What these inherit is also on the page of RDD or Mesh, and search lists it once. */
+const REPEATING = new Set<string | undefined>(['Table', 'LocalDatasets', 'ShoalContext'])
 
 using work = mkdtempDisposableSync(join(tmpdir(), 'shoal-site-'))
 
@@ -52,6 +55,7 @@ const app = await Application.bootstrapWithPlugins({
   sortEntryPoints: false,
   searchInComments: true,
   searchInDocuments: true,
+  headings: { readme: false },
   hideGenerator: true,
   highlightLanguages: ['ts', 'js', 'json', 'sh', 'sql', 'python', 'yaml', 'ini', 'csv', 'console'],
   validation: { invalidLink: true, notExported: false },
@@ -60,11 +64,16 @@ limitToPublicApi(app)
 app.converter.on(Converter.EVENT_CREATE_DECLARATION, (_, reflection) => {
   if (reflection.kindOf(ReflectionKind.Module)) reflection.name = 'API'
 })
+app.renderer.on(IndexEvent.PREPARE_INDEX, index => {
+  for (const [at, { flags, parent }] of [...index.searchResults.entries()].toReversed())
+    if (parent?.name === 'ErrorDetails' || (flags.isInherited && REPEATING.has(parent?.name))) index.removeResult(at)
+})
 const project = await app.convert()
 if (project !== undefined) {
   app.validate(project)
   for (const name of undocumentedNames(project)) app.logger.error(`${name} has no doc comment`)
   await app.generateDocs(project, SITE)
+  for (const link of brokenLinks(SITE)) app.logger.error(`broken link: ${link}`)
 }
 if (app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1
 else console.log(`Open ${join(SITE, 'index.html')}`)

@@ -4,6 +4,7 @@ import {
   Reflection,
   ReflectionKind,
   type Application,
+  type ContainerReflection,
   type DeclarationReflection,
   type ProjectReflection,
 } from 'typedoc'
@@ -30,7 +31,15 @@ export function limitToPublicApi(app: Application): void {
     const unreached = declarationsOf(project).filter(declaration => !reached.has(declaration))
     redirectLinks(project, new Set(unreached))
     for (const declaration of unreached) project.removeReflection(declaration)
+    for (const container of Object.values(project.reflections)) if (container.isContainer()) regroup(container)
   })
+}
+
+/** The lists of members have been made already, and TypeDoc does not update them. */
+function regroup(container: ContainerReflection): void {
+  for (const group of container.groups ?? [])
+    group.children = group.children.filter(({ id }) => container.project.getReflectionById(id) !== undefined)
+  container.groups &&= container.groups.filter(({ children }) => children.length > 0)
 }
 
 /** The classes, functions and types that have pages. */

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import { referencePages } from '../../scripts/docs/reference/pages.ts'
 
@@ -10,79 +10,109 @@ import { referencePages } from '../../scripts/docs/reference/pages.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const INDEX = 'docs/README.md'
-const REFERENCE = 'docs/reference/README.md'
+const REFERENCE = 'docs/reference'
 const LINK = /(!?)\[([^\]]*)\]\((?!https?:|#)([^)#\s]+)[^)\s]*\)/g
-/** The folders that become sections of the navigation. */
+/** The folders that become sections of the navigation, with the title of a front page that is not written. */
 const SECTIONS = new Map([
   ['docs/guides', 'Guides'],
   ['docs/concepts', 'Concepts'],
-  ['docs/reference', 'Reference'],
+  [REFERENCE, 'Reference'],
   ['docs/internals', 'Internals'],
   ['docs/decisions', 'Decisions'],
   ['examples', 'Examples'],
 ])
+/** Search finds whole pages, so each command and error code gets one. */
+const SPLIT = new Set(['commands.md', 'errors.md'])
 
+interface Page {
+  /** Relative to the root of the repository. */
+  path: string
+  text: string
+  children: Page[]
+}
+
+/** The files that TypeDoc is given. */
 export interface SitePages {
-  /** The file of the front page. */
+  /** The front page. */
   index: string
-  /** The files at the top of the navigation, in order. */
+  /** The top of the navigation, in order. */
   documents: string[]
 }
 
 /** Writes every page that the index leads to, and the generated reference, below `folder`. */
 export async function writeSitePages(folder: string): Promise<SitePages> {
-  const pages = await reachablePages(folder)
-  for (const [name, text] of await referencePages()) pages.set(join(dirname(REFERENCE), name), text)
-
-  const children = new Map<string, string[]>()
-  for (const [section, title] of SECTIONS) {
-    const front = join(section, 'README.md')
-    const members = [...pages.keys()].filter(page => page.startsWith(`${section}/`) && page !== front)
-    const list = members.map(page => `* [${titleOf(page, pages)}](${relative(section, page)})`).join('\n')
-    const written = pages.get(front)
-    if (written === undefined) pages.set(front, `# ${title}\n\n${list}\n`)
-    else if (front === REFERENCE) pages.set(front, `${written}\n## Pages\n\n* {@link API}\n${list}\n`)
-    children.set(front, members)
+  const [index, ...pages] = await reachablePages(folder)
+  for (const [name, text] of await referencePages()) {
+    const page = { path: join(REFERENCE, name), text, children: [] }
+    pages.push(SPLIT.has(name) ? split(page) : page)
   }
-
-  for (const [page, text] of pages) {
-    const below = (children.get(page) ?? []).map(child => relative(dirname(page), child))
-    const frontMatter = `title: ${JSON.stringify(titleOf(page, pages))}\nchildren: ${JSON.stringify(below)}`
-    await mkdir(dirname(join(folder, page)), { recursive: true })
-    await writeFile(join(folder, page), page === INDEX ? text : `---\n${frontMatter}\n---\n${text}`)
-  }
-
-  const nested = new Set([INDEX, ...children.keys(), ...children.values().flatMap(members => members)])
-  const single = [...pages.keys()].filter(page => !nested.has(page))
-  const [manual, project] = [true, false].map(inDocs => single.filter(page => page.startsWith('docs/') === inDocs))
-  const documents = [...manual!, ...children.keys(), ...project!].map(page => join(folder, page))
-  return { index: join(folder, INDEX), documents }
+  const top = [
+    ...pages.filter(({ path }) => dirname(path) === 'docs'),
+    ...SECTIONS.entries().map(([section, title]) => sectionOf(section, title, pages)),
+    ...pages.filter(({ path }) => dirname(path) === '.'),
+  ]
+  await writeFile(join(folder, INDEX), index?.text ?? '')
+  for (const page of top) await write(page, folder)
+  return { index: join(folder, INDEX), documents: top.map(({ path }) => join(folder, path)) }
 }
 
 /** Also copies their pictures. The site has no source files, so a link to one becomes plain text. */
-async function reachablePages(folder: string): Promise<Map<string, string>> {
-  const pages = new Map<string, string>()
+async function reachablePages(folder: string): Promise<Page[]> {
+  const pages: Page[] = []
   const pending = new Set([INDEX])
-  for (const page of pending) {
-    const pictures: string[] = []
-    const text = await readFile(join(ROOT, page), 'utf8')
-    const linked = text.replace(LINK, (link, picture: string, label: string, path: string) => {
-      const target = join(dirname(page), path)
-      if (!existsSync(join(ROOT, target))) throw new Error(`${page} links to ${path}, which does not exist`)
-      if (picture !== '') pictures.push(target)
+  const pictures = new Set<string>()
+  for (const path of pending) {
+    const written = await readFile(join(ROOT, path), 'utf8')
+    const text = written.replace(LINK, (link, picture: string, label: string, href: string) => {
+      const target = join(dirname(path), href)
+      if (!existsSync(join(ROOT, target))) throw new Error(`${path} links to ${href}, which does not exist`)
+      if (picture !== '') pictures.add(target)
       else if (target.endsWith('.md') && !target.startsWith('test/')) pending.add(target)
       else return label
       return link
     })
-    pages.set(page, linked)
-    for (const picture of pictures) {
-      await mkdir(dirname(join(folder, picture)), { recursive: true })
-      await copyFile(join(ROOT, picture), join(folder, picture))
-    }
+    pages.push({ path, text, children: [] })
   }
+  for (const picture of pictures) await cp(join(ROOT, picture), join(folder, picture))
   return pages
 }
 
-function titleOf(page: string, pages: ReadonlyMap<string, string>): string {
-  return /^# (.+)/.exec(pages.get(page) ?? '')?.[1]?.replaceAll('`', '') ?? basename(page)
+function sectionOf(section: string, title: string, pages: readonly Page[]): Page {
+  const path = join(section, 'README.md')
+  const children = pages.filter(page => page.path.startsWith(`${section}/`) && page.path !== path)
+  const list = children.map(child => itemOf(child, section)).join('')
+  const written = pages.find(page => page.path === path)?.text
+  if (section === REFERENCE) return { path, children, text: `${written}\n## Pages\n\n* {@link API}\n${list}` }
+  return { path, children, text: written ?? `# ${title}\n\n${list}` }
+}
+
+/** Moves each section whose heading is code to a page of its own, and leaves a link. */
+function split({ path, text }: Page): Page {
+  const children: Page[] = []
+  const parts = text.split(/^(?=#{2,} )/m).map(part => {
+    if (!/^#+ `/.test(part)) return `\n${part}`
+    const child = { path: path.replace('.md', `/${children.length}.md`), text: part.replace(/^#+/, '#'), children: [] }
+    children.push(child)
+    return itemOf(child, dirname(path))
+  })
+  return { path, text: parts.join('').trimStart(), children }
+}
+
+async function write(page: Page, folder: string): Promise<void> {
+  const children = page.children.map(({ path }) => relative(dirname(page.path), path))
+  const frontMatter = `title: ${JSON.stringify(titleOf(page))}\nchildren: ${JSON.stringify(children)}`
+  // TypeDoc leaves code out of the table of contents.
+  const text = page.text.replace(/^#+ .*`.*$/gm, heading => heading.replaceAll('`', ''))
+  await mkdir(dirname(join(folder, page.path)), { recursive: true })
+  await writeFile(join(folder, page.path), `---\n${frontMatter}\n---\n${text}`)
+  for (const child of page.children) await write(child, folder)
+}
+
+function itemOf(page: Page, from: string): string {
+  return `* [${titleOf(page)}](${relative(from, page.path)})\n`
+}
+
+/** A command's title omits `shoal`, because search ranks first the titles that begin with the query. */
+function titleOf({ path, text }: Page): string {
+  return /^# (?:`shoal )?(.+)/.exec(text)?.[1]?.replaceAll('`', '') ?? basename(path)
 }
