@@ -1,5 +1,10 @@
 /// <reference lib="esnext.iterator" preserve="true" />
-/** The library: attach to a mesh (`connect`), embed a peer of it (`createPeer`), or run jobs in this process (`createLocal`). */
+/**
+ * Start with {@link connect}, which attaches to a mesh and returns a {@link Mesh}. That creates each {@link RDD} and
+ * {@link Table}. {@link createLocal} runs jobs in this process instead, and {@link createPeer} embeds a peer.
+ * @packageDocumentation
+ */
+
 export { ShoalError, type ErrorCode, type ErrorDetails } from './base/index.ts'
 export { connect, createPeer, currentRun, Mesh, viewJob } from './node/index.ts'
 export type {

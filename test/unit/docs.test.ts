@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -37,10 +37,7 @@ function anchorsOf(markdown: string): string[] {
 }
 
 test('links between documents lead somewhere', () => {
-  const documents = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md']
-  for (const name of readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })) {
-    if (name.endsWith('.md')) documents.push(join('docs', name))
-  }
+  const documents = globSync(['*.md', 'docs/**/*.md', '{examples,test/fixtures}/*/*.md'], { cwd: ROOT })
   expect(documents.length).toBeGreaterThan(10)
   const broken: string[] = []
   for (const document of documents) {
@@ -56,8 +53,14 @@ test('links between documents lead somewhere', () => {
   expect(broken).toEqual([])
 })
 
-test('the README lists every page', () => {
-  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8')
-  const pages = readdirSync(join(ROOT, 'docs')).filter(name => name.endsWith('.md'))
-  expect(pages.filter(name => !readme.includes(`(docs/${name})`))).toEqual([])
+test('the index of the manual lists every page, and that of the decisions its own', () => {
+  for (const [folder, pattern] of [
+    ['docs', '{,guides/,concepts/,reference/,internals/}*.md'],
+    ['docs/decisions', '*.md'],
+  ] as const) {
+    const index = readFileSync(join(ROOT, folder, 'README.md'), 'utf8')
+    const pages = globSync(pattern, { cwd: join(ROOT, folder) }).filter(page => page !== 'README.md')
+    expect(pages.length).toBeGreaterThan(10)
+    expect(pages.filter(page => !index.includes(`(${page})`))).toEqual([])
+  }
 })

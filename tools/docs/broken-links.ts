@@ -5,7 +5,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 /** The links and pictures of the built site whose file or anchor does not exist. Links to other sites are not followed. */
 export function brokenLinks(site: string): string[] {
   const pages = new Map(
-    globSync('**/*.html', { cwd: site }).map(name => [join(site, name), readFileSync(join(site, name), 'utf8')]),
+    globSync('**/*.html', { cwd: site }).map(name => [
+      join(site, name),
+      readFileSync(join(site, name), 'utf8'),
+    ]),
   )
   const anchors = new Map(pages.entries().map(([file, html]) => [file, attributes(html, 'id')]))
   const broken: string[] = []

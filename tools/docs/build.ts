@@ -45,8 +45,9 @@ const app = await Application.bootstrapWithPlugins({
   readme: index,
   projectDocuments: documents,
   // Users meet many types, such as that of `mesh.fs`, that the package does not export by name.
-  plugin: ['missing-exports', 'zod'].map(name => fileURLToPath(import.meta.resolve(`typedoc-plugin-${name}`))),
-  placeInternalsInOwningModule: true,
+  plugin: ['missing-exports', 'zod'].map(name =>
+    fileURLToPath(import.meta.resolve(`typedoc-plugin-${name}`)),
+  ),
   alwaysCreateEntryPointModule: true,
   excludeExternals: true,
   excludeProtected: true,
@@ -57,16 +58,19 @@ const app = await Application.bootstrapWithPlugins({
   searchInDocuments: true,
   headings: { readme: false },
   hideGenerator: true,
+  customCss: join(import.meta.dirname, 'site.css'),
   highlightLanguages: ['ts', 'js', 'json', 'sh', 'sql', 'python', 'yaml', 'ini', 'csv', 'console'],
   validation: { invalidLink: true, notExported: false },
 })
+app.options.setValue('placeInternalsInOwningModule', true)
 limitToPublicApi(app)
 app.converter.on(Converter.EVENT_CREATE_DECLARATION, (_, reflection) => {
   if (reflection.kindOf(ReflectionKind.Module)) reflection.name = 'API'
 })
 app.renderer.on(IndexEvent.PREPARE_INDEX, index => {
   for (const [at, { flags, parent }] of [...index.searchResults.entries()].toReversed())
-    if (parent?.name === 'ErrorDetails' || (flags.isInherited && REPEATING.has(parent?.name))) index.removeResult(at)
+    if (parent?.name === 'ErrorDetails' || (flags.isInherited && REPEATING.has(parent?.name)))
+      index.removeResult(at)
 })
 const project = await app.convert()
 if (project !== undefined) {

@@ -31,7 +31,8 @@ export function limitToPublicApi(app: Application): void {
     const unreached = declarationsOf(project).filter(declaration => !reached.has(declaration))
     redirectLinks(project, new Set(unreached))
     for (const declaration of unreached) project.removeReflection(declaration)
-    for (const container of Object.values(project.reflections)) if (container.isContainer()) regroup(container)
+    for (const container of Object.values(project.reflections))
+      if (container.isContainer()) regroup(container)
   })
 }
 
@@ -65,7 +66,10 @@ function reachableFrom(roots: readonly Reflection[]): Set<Reflection> {
 function redirectLinks(project: ProjectReflection, removed: ReadonlySet<Reflection>): void {
   const remaining = declarationsOf(project).filter(declaration => !removed.has(declaration))
   for (const { comment } of Object.values(project.reflections)) {
-    for (const part of [...(comment?.summary ?? []), ...(comment?.blockTags.flatMap(tag => tag.content) ?? [])]) {
+    for (const part of [
+      ...(comment?.summary ?? []),
+      ...(comment?.blockTags.flatMap(tag => tag.content) ?? []),
+    ]) {
       if (part.kind !== 'inline-tag' || !(part.target instanceof Reflection)) continue
       const { name, parent } = part.target
       if (parent === undefined || !removed.has(parent)) continue

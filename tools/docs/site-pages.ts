@@ -91,7 +91,11 @@ function split({ path, text }: Page): Page {
   const children: Page[] = []
   const parts = text.split(/^(?=#{2,} )/m).map(part => {
     if (!/^#+ `/.test(part)) return `\n${part}`
-    const child = { path: path.replace('.md', `/${children.length}.md`), text: part.replace(/^#+/, '#'), children: [] }
+    const child = {
+      path: path.replace('.md', `/${children.length}.md`),
+      text: part.replace(/^#+/, '#'),
+      children: [],
+    }
     children.push(child)
     return itemOf(child, dirname(path))
   })

@@ -21,7 +21,9 @@ function optionsOf(reflection: Reflection): Reflection[] {
   if (reflection.isParameter())
     return reflection.type?.type === 'reflection' ? (reflection.type.declaration.children ?? []) : []
   const options: Reflection[] = []
-  reflection.traverse(child => void (child.kindOf(ReflectionKind.TypeLiteral) || options.push(...optionsOf(child))))
+  reflection.traverse(
+    child => void (child.kindOf(ReflectionKind.TypeLiteral) || options.push(...optionsOf(child))),
+  )
   return options
 }
 

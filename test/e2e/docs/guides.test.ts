@@ -29,7 +29,8 @@ function stepsOf(page: string): ReadmeBlock[] {
 }
 
 const pages = globSync('{guides,concepts,reference}/*.md', { cwd: DOCS }).toSorted()
-const startsMesh = (page: string): boolean => openingOf(page).some(({ code }) => /^[^#\n]*shoal up/m.test(code))
+const startsMesh = (page: string): boolean =>
+  openingOf(page).some(({ code }) => /^[^#\n]*shoal up/m.test(code))
 
 test('every guide begins with code', () => {
   const guides = pages.filter(page => page.startsWith('guides/'))

@@ -54,7 +54,9 @@ export async function followBlocks(
     script.push(`echo 'block at line ${block.line}' >&2`, `{\n${command}\n} > '${outputOf(block)}'`)
   }
   await writeFile(join(scratch.path, 'page.sh'), script.join('\n'))
-  const PATH = [dirname(process.execPath), join(ROOT, 'node_modules/.bin'), process.env['PATH']].join(delimiter)
+  const PATH = [dirname(process.execPath), join(ROOT, 'node_modules/.bin'), process.env['PATH']].join(
+    delimiter,
+  )
   const shell = promisify(execFile)('bash', [join(scratch.path, 'page.sh')], {
     cwd: folder,
     env: { ...process.env, ...env, PATH },
@@ -88,7 +90,9 @@ async function commandOf(block: ReadmeBlock, input: string): Promise<string> {
 function checkOutput(block: ReadmeBlock, output: string, shown: string | undefined): void {
   let lines = output.split('\n')
   if (isProgram(block)) {
-    const results: [string, string, number][] = lines.filter(line => RESULT.test(line)).map(line => JSON.parse(line))
+    const results: [string, string, number][] = lines
+      .filter(line => RESULT.test(line))
+      .map(line => JSON.parse(line))
     expect(results, `line ${block.line}`).toHaveLength(programOf(block, 'shoal').shown)
     expect(results.length > 0 || shown !== undefined, `line ${block.line} shows a result`).toBe(true)
     for (const [expected, actual, line] of results) expect(actual, `line ${line}`).toBe(expected)
