@@ -1,7 +1,11 @@
 /** Identifiers. All are strings on the wire; the brands prevent passing one kind as another. */
 
 declare const brand: unique symbol
-type Branded<Name extends string> = string & { readonly [brand]: Name }
+/** A string that the compiler distinguishes from other kinds of id. */
+type Branded<Name extends string> = string & {
+  /** Exists only for the compiler. */
+  readonly [brand]: Name
+}
 
 /** A peer or a client: the libp2p peer id of its key, in base58 ("12D3KooW…"). */
 export type PeerId = Branded<'PeerId'>

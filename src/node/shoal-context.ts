@@ -1,8 +1,11 @@
 import type { SqlContext } from '../sql/client.ts'
 import type { FileSystem } from './files/file-system.ts'
 
+/** The methods of `fs` that read. */
 type Reading = 'get' | 'text' | 'head' | 'tail' | 'ls' | 'stat' | 'glob' | 'walk'
+/** The methods of `fs` that write or change the namespace. */
 type Changing = 'put' | 'append' | 'mkdir' | 'mv' | 'rename' | 'rm'
+/** The methods of `fs` that copy. */
 type Copying = 'cp' | 'cpTree' | 'upload' | 'uploadTree' | 'download' | 'downloadTree'
 
 /**

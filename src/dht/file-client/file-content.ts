@@ -1,6 +1,7 @@
 import { WholeBody } from '../../base/body.ts'
 import { ShoalError } from '../../base/errors.ts'
 
+/** A chunk of text or bytes. */
 type Piece = string | Uint8Array
 
 /** The content of a file, whole or in chunks. Strings are stored as UTF-8. */

@@ -215,7 +215,7 @@ const storeHealth = documented({
   }),
 })
 /** The state of one peer's block store. */
-export type StoreHealth = z.infer<typeof storeHealth>
+export interface StoreHealth extends z.infer<typeof storeHealth> {}
 
 /** The health counters of one peer's block store. */
 export const blockHealth = message({

@@ -14,6 +14,7 @@ export interface RepairDriverPorts extends FileServicePorts {
   askToCopy(peer: PeerId, request: CopyRequest, options?: CopyOptions): Promise<CopyResult>
 }
 
+/** The `repair` option of `createPeer`: timers and limits of re-replication, rebalancing and the trash. */
 export interface RepairDriverOptions extends Partial<RepairOptions> {
   /** Interval of the planner's ticks while retries, grace periods or scans are pending. @default 250 */
   tickMs?: number

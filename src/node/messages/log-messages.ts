@@ -3,9 +3,9 @@ import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/index.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import { outputMerge } from '../../base/output-merge-schema.ts'
-import { blockHealth } from '../../dht/client.ts'
+import { blockHealth, type StoreHealth } from '../../dht/client.ts'
 import { detachedTerms, jobQuery } from '../../rdd/watch.ts'
-import { runDetails } from './run-messages.ts'
+import { runDetails, type RunDetails } from './run-messages.ts'
 
 /** Atomically publishes a saved dataset's part files as one directory. */
 export const commitOutput = message({
@@ -73,6 +73,10 @@ const memberStatus = documented({
   /** Its role in Raft. A learner receives the log but does not vote. */
   role: z.enum(['leader', 'voter', 'learner']),
 })
+
+// By name, because the declarations omit the comments of types that they inline from other files.
+const store: z.ZodType<StoreHealth> = blockHealth.reply
+const submitted: z.ZodType<RunDetails> = runDetails
 
 const meshStatus = documented({
   /** The id of the peer that answered. */
@@ -152,7 +156,7 @@ const meshStatus = documented({
     slotsOwned: z.number(),
   }),
   /** The answering peer's block store: space, bad replicas found and repaired, and the block scanner. */
-  store: blockHealth.reply.optional(),
+  store: store.optional(),
 })
 
 /** What one peer knows of itself and the mesh. Answered from local state: it works without a leader too. */
@@ -213,7 +217,7 @@ const jobRecord = documented({
   /** For a resumed save, the last resumption that had to start over. */
   partsRun: z.number().optional(),
   /** Set for a run of a submitted program, which is listed like a job. */
-  submitted: runDetails.optional(),
+  submitted: submitted.optional(),
   /** Set for a job that a submitted program has started. */
   startedBy: documented({
     /** The id of the program's run. */
@@ -253,18 +257,16 @@ const electionView = documented({
   /** The index of the last entry in its snapshot. */
   snapshotIndex: z.number(),
   /** The last time it was a candidate, and the answers that it got. */
-  candidacy: z
-    .object({
-      /** The term of that election. */
-      term: z.number(),
-      /** The time since that election. */
-      agoMs: z.number(),
-      /** The ids of the peers that voted for it. */
-      granted: z.array(z.string()),
-      /** The ids of the peers that refused. */
-      refused: z.array(z.string()),
-    })
-    .optional(),
+  candidacy: documented({
+    /** The term of that election. */
+    term: z.number(),
+    /** The time since that election. */
+    agoMs: z.number(),
+    /** The ids of the peers that voted for it. */
+    granted: z.array(z.string()),
+    /** The ids of the peers that refused. */
+    refused: z.array(z.string()),
+  }).optional(),
   /** The peers that it sends the log to, while it leads. */
   followers: z.array(
     documented({

@@ -53,7 +53,6 @@ const attempt = documented({
   }).exactOptional(),
 })
 
-/** What distinguishes a run from a job in the job list. */
 export const runDetails = documented({
   /** The submitted program. */
   program: listedProgram,
@@ -64,6 +63,8 @@ export const runDetails = documented({
   /** The attempts, oldest first. A run is waiting while its status is `running` and all of these have ended. */
   attempts: z.array(attempt),
 })
+/** What distinguishes a run from a job in the job list. */
+export interface RunDetails extends z.infer<typeof runDetails> {}
 
 export const runRecord = runDetails.extend({
   jobId: runId,

@@ -444,7 +444,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
  * Events contain user data: job names, query texts, keys of the largest groups, printed lines and error messages.
  */
 export type JobEvent = z.infer<typeof jobEventSchema>
-export type JobEventOf<Type extends JobEvent['type']> = Extract<JobEvent, { type: Type }>
+/** The job event with the given `type`. */
+export type JobEventOf<Type extends JobEvent['type']> = Extract<JobEvent, Record<'type', Type>>
 
 /** Returns undefined unless the value is an event that this version knows. */
 export function asJobEvent(value: unknown): JobEvent | undefined {

@@ -6,19 +6,30 @@ import { folded } from '../../duckdb/sql-text.ts'
 import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
 import type { SqlTuning } from '../../planner/steps/tuning.ts'
 
+/** The JavaScript type of each kind in the option `columns`. */
 interface ValueTypes {
+  /** VARCHAR, JSON, UUID, ENUM, TIME and INTERVAL. */
   string: string
+  /** Integers of up to 32 bits, FLOAT, DOUBLE and DECIMAL. */
   number: number
+  /** BIGINT and HUGEINT, which includes counts and sums of integers. */
   bigint: bigint
+  /** BOOLEAN. */
   boolean: boolean
+  /** DATE and timestamps. */
   date: Date
+  /** BLOB. */
   bytes: Uint8Array
+  /** Lists and arrays. */
   array: readonly unknown[]
+  /** STRUCT and MAP. */
   object: object
 }
 
+/** The kinds that correspond to one specific JavaScript type. */
 type SpecificKind = Exclude<ValueKind, 'object'>
 
+/** The kind that describes values of type `T`. */
 type KindOf<T> = unknown extends T
   ? ValueKind
   : T extends ValueTypes[SpecificKind]
