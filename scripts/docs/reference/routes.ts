@@ -50,6 +50,8 @@ const DETAILS: Partial<Record<string, string>> = {
     'The body is a JSON object, whatever its `Content-Type`. Unknown keys are refused.',
     keysTable('Key', QUERY_KEYS),
     `\`Accept\` selects the format of the result: ${OFFERED_TYPES.map(code).join(', ')}. The default is a JSON object with \`command\`, \`columns\`, \`rows\` and \`warnings\`. The header \`Shoal-Warnings\` is a JSON array of the warnings that are known when the response begins.`,
+    'An error has the body and the status of the JSON API, except that a missing or expired token and a foreign `Host` or `Origin` get status 401 or 403 in plain text. Status 406 means that `Accept` allows none of the formats. After status 429 or 503 with `Retry-After`, nothing has run.',
+    'A failure after the response has begun breaks the connection, and the peer logs the cause. If it can still be sent, a JSON result then ends with the line `],"error":{…}`.',
   ),
   '/api/v1/live': blocks(
     keysTable('Event', LIVE_EVENTS),
