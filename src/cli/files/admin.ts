@@ -10,11 +10,16 @@ import { consistency, expandPaths } from './paths.ts'
 
 const UNITS: Record<string, number> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40, p: 2 ** 50 }
 
-/** A number with a unit as HDFS takes it ('10g'), or null for 'none'. @throws CONFIG_INVALID */
-export function limitOf(option: string, text: string): number | null {
+const LIMITS = {
+  '--names': /^(\d+)([kmgtp]?)$/i,
+  '--bytes': /^(\d+(?:\.\d+)?)\s*([kmgtp]?)(?:i?b)?$/i,
+}
+
+/** A number with a unit as HDFS takes it ('10g'), a size ('1.5GiB'), or null for 'none'. @throws CONFIG_INVALID */
+export function limitOf(option: keyof typeof LIMITS, text: string): number | null {
   if (text === 'none') return null
-  const [, digits = '', unit = ''] = /^(\d+)([kmgtp]?)$/i.exec(text) ?? []
-  const value = Number(digits) * (UNITS[unit.toLowerCase()] ?? Number.NaN)
+  const [, digits = '', unit = ''] = LIMITS[option].exec(text) ?? []
+  const value = Math.floor(Number(digits) * (UNITS[unit.toLowerCase()] ?? Number.NaN))
   if (digits !== '' && Number.isSafeInteger(value)) return value
   throw invalidOption(option, `it is a number such as 1000 or 10g, or none, not ${JSON.stringify(text)}`)
 }

@@ -12,8 +12,21 @@ describe('arguments of quota, chmod and chown', () => {
       2 ** 41,
     ])
     expect(limitOf('--bytes', 'none')).toBeNull()
-    for (const text of ['', '-1', '1.5g', '10x', 'k', '9999999999p'])
+    for (const text of ['', '-1', '1.g', '10x', 'k', '9999999999p'])
       expect(() => limitOf('--bytes', text), text).toThrow(/^--bytes: it is a number such as/)
+  })
+
+  it('a space quota takes the sizes of other options, and a name quota does not', () => {
+    const sizes = ['1.5GiB', '10gb', '512 MB', '7b', '1p']
+    expect(sizes.map(text => limitOf('--bytes', text))).toEqual([
+      1.5 * 2 ** 30,
+      10 * 2 ** 30,
+      2 ** 29,
+      7,
+      2 ** 50,
+    ])
+    expect(limitOf('--names', '2k')).toBe(2048)
+    for (const text of ['1.5', '10gb']) expect(() => limitOf('--names', text), text).toThrow(/^--names: /)
   })
 
   it('modes are octal', () => {
