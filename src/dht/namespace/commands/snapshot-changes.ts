@@ -8,6 +8,7 @@ import type {
 import { mutablePath, type CommandContext } from './command-context.ts'
 import { ancestors, type DirectoryNode, type SnapshotRecord, type TreeNode } from '../tree/nodes.ts'
 import { alreadyExists, notADirectory, notFound } from '../../../base/path-errors.ts'
+import { counted } from '../../../base/units.ts'
 import { copyString } from '../tree/compact-strings.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { SNAPSHOT_NAME } from '../tree/snapshots.ts'
@@ -24,8 +25,7 @@ export function createSnapshot(
     root => root !== directory && [...ancestors(root)].includes(directory),
   )
   for (const other of [outer, inner]) {
-    if (other !== undefined)
-      throw hasSnapshots(context, other, 'directories with snapshots do not lie in each other')
+    if (other !== undefined) throw hasSnapshots(context, other, 'directories with snapshots cannot be nested')
   }
   if (state.tree.topOf(directory) === TRASH_NAME)
     throw invalidPath(command.path, 'the trash has no snapshots')
@@ -69,10 +69,11 @@ export function checkNoSnapshots(context: CommandContext, node: TreeNode): void 
 function hasSnapshots({ state }: CommandContext, directory: DirectoryNode, reason: string) {
   const path = state.tree.pathOf(directory)
   const snapshots = (directory.snapshots ?? []).map(({ name }) => name)
+  const names = snapshots.slice(0, 3).join(', ') + (snapshots.length > 3 ? ', …' : '')
   return new ShoalError(
     'HAS_SNAPSHOTS',
     { path, snapshots: snapshots.slice(0, 10) },
-    `${path} has ${snapshots.length} snapshots (${snapshots.slice(0, 3).join(', ')} …): ${reason}`,
+    `${path} has ${counted(snapshots.length, 'snapshot')} (${names}): ${reason}`,
   )
 }
 

@@ -77,6 +77,9 @@ it('reads a snapshot as it was, while the directory goes on, and its blocks stay
   expect(await bytesOf(fs.get('/d/.snapshot/then/f'))).toEqual(text('old\n'))
   expect((await fs.locate('/d/.snapshot/then/f')).partitions[0]).toMatchObject({ live: 3, wanted: 3 })
   await expect(fs.rm('/d', { recursive: true })).rejects.toSatisfy(coded('HAS_SNAPSHOTS'))
+  await expect(fs.createSnapshot('/', 'all')).rejects.toThrow(
+    '/d has 1 snapshot (then): directories with snapshots cannot be nested',
+  )
   await expect(fs.put('/d/.snapshot/then/g', chunked(text('x')))).rejects.toSatisfy(coded('READ_ONLY'))
   await fs.deleteSnapshot('/d', 'then')
   await expect(fs.stat('/d/.snapshot/then')).rejects.toSatisfy(coded('NOT_FOUND'))
