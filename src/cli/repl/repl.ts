@@ -17,7 +17,7 @@ import { colors, note, print, shown } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 import { complete, type Completions } from './completion.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
-import { OPERATOR_COMMANDS } from './operator-commands.ts'
+import { OPERATOR_COMMANDS, type OperatorCommand } from './operator-commands.ts'
 import { pythonHint } from './python-hint.ts'
 import { IncompleteSnippet } from './snippet-parser.ts'
 import { hookModules } from './snippet-runtime.ts'
@@ -171,11 +171,16 @@ class Session {
   /** @returns false when the statement needs more lines */
   async #runPiped(source: string): Promise<boolean> {
     const query = /^\s*\.sql(?=\s)[ \t]*([^]*)/.exec(source)?.[1]
+    const [, name, argument = ''] = /^\s*\.([a-z]\w*)(.*)/i.exec(source) ?? []
     if (query !== undefined) {
       if (query.startsWith('\n') && !isQueryEnded(query)) return false
       await this.#runCommand(signal => showQuery(this.#mesh, query.trim(), signal))
     } else if (source.trim() === '.tables') {
       await this.#runCommand(signal => showTables(this.#mesh, signal))
+    } else if (name !== undefined) {
+      await this.#runCommand(async signal =>
+        print(await pipedCommand(name).run(this.#mesh, argument.trim(), signal)),
+      )
     } else {
       const prepared = this.#prepare(source)
       if (prepared === 'incomplete') return false
@@ -319,6 +324,14 @@ class Session {
     process.on('uncaughtException', report)
     process.on('unhandledRejection', report)
   }
+}
+
+/** @throws SYNTAX_ERROR for a command that needs a terminal, and for a chain whose line begins with the dot */
+function pipedCommand(name: string): OperatorCommand {
+  if (Object.hasOwn(OPERATOR_COMMANDS, name)) return OPERATOR_COMMANDS[name]!
+  const names = ['sql', 'tables', ...Object.keys(OPERATOR_COMMANDS)].join(', .')
+  const reason = `piped input has no command .${name}, only .${names}; to continue a chain, end the line before with the dot`
+  throw new ShoalError('SYNTAX_ERROR', { file: 'input', reason }, reason)
 }
 
 /** Explains a line that begins with a dot. Chains are often written so, but the line before has run already. */

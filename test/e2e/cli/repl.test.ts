@@ -167,6 +167,19 @@ test('input from a pipe runs to its end; an error in it is the exit code', async
   expect(wrong.stderr).toMatch(/^error: ReferenceError: nope is not defined/)
 })
 
+test('input from a pipe runs dot commands, and explains other lines that begin with a dot', async () => {
+  const fine = await shoal(['repl'], { cwd, env, input: '.status\n.fsck /\n.5 + 1\n' })
+  expect(fine).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/leads in term[^]*HEALTHY[^]*\n1\.5\n$/),
+  })
+  const wrong = await shoal(['repl'], { cwd, env, input: '.editor\n  .toString()\n1 + 1\n' })
+  expect(wrong).toMatchObject({ code: 1, stdout: '2\n' })
+  expect(wrong.stderr).toMatch(
+    /no command \.editor, only \.sql, [^]*no command \.toString.*end the line before/,
+  )
+})
+
 test('Python that fails gets a hint with the TypeScript form; other input gets none', async () => {
   const cases: [line: string, hint?: string][] = [
     ['mesh.range(3).map(lambda x: x + 1)', '`x => x + 1`'],
