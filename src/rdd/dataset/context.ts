@@ -57,7 +57,7 @@ interface WholeTextOptions extends CorruptFileOptions {
 export interface DatasetOptions {
   runner: JobRunner
   files: FileResolver
-  /** Submits detached jobs, which are rejected without it. `connect()` provides one. */
+  /** Submits detached jobs, which are rejected without it. `connect()` provides one. @internal */
   detacher?: Detacher
   /**
    * The default number of partitions of `parallelize` and `range`. It does not depend on the size of the mesh.

@@ -9,6 +9,7 @@ export interface CorruptFileOptions {
   ignoreCorruptFiles?: boolean
 }
 
+/** Whether a malformed record fails the job or is skipped. */
 type Mode = 'failFast' | 'dropMalformed'
 
 /** How a source handles malformed records and damaged files. */

@@ -25,9 +25,13 @@ export const SQL_NAMES = {
 /** With a column's name, the key of Parquet metadata that marks a TIMESTAMP which DuckDB wrote as that of a `Date`. */
 export const INSTANT_KEY = 'shoal.instant.'
 
+/** A column type without parameters. */
 export type ScalarType = keyof typeof SQL_NAMES
+/** The name of a scalar type, or its alias in SQL. */
 type TypeName = ScalarType | 'INT' | 'TEXT' | (typeof SQL_NAMES)[ScalarType]
+/** A name in upper or lower case. */
 type EitherCase<Name extends string> = Name | Lowercase<Name>
+/** A column type that is not a list. */
 type ItemType = EitherCase<TypeName> | `${EitherCase<'DECIMAL' | 'STRUCT' | 'MAP'>}(${string})`
 
 /** A type as DuckDB spells it: `BIGINT`, `DECIMAL(9,2)`, `FLOAT[]`, `STRUCT(a INTEGER, b VARCHAR[])`, `MAP(VARCHAR, DATE)`. */
