@@ -45,8 +45,7 @@ const app = await Application.bootstrapWithPlugins({
   readme: index,
   projectDocuments: documents,
   // Users meet many types, such as that of `mesh.fs`, that the package does not export by name.
-  plugin: ['missing-exports', 'zod'].map(name =>
-    fileURLToPath(import.meta.resolve(`typedoc-plugin-${name}`)),
+  plugin: [import.meta.resolve('typedoc-plugin-missing-exports'), import.meta.resolve('typedoc-plugin-zod')].map(url => fileURLToPath(url)),
   ),
   alwaysCreateEntryPointModule: true,
   excludeExternals: true,

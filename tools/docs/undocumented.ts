@@ -1,4 +1,4 @@
-import { ReflectionKind, type ProjectReflection, type Reflection } from 'typedoc'
+import { ReflectionKind, type DeclarationReflection, type ProjectReflection, type Reflection } from 'typedoc'
 import { declarationsOf } from './public-api.ts'
 
 /** Its members are the error codes, which have a page of their own. */
@@ -11,9 +11,14 @@ const EXPLAINED_ELSEWHERE = 'ErrorDetails'
 export function undocumentedNames(project: ProjectReflection): string[] {
   return declarationsOf(project)
     .filter(({ name }) => name !== EXPLAINED_ELSEWHERE)
-    .flatMap(declaration => [declaration, ...(declaration.children ?? []), ...optionsOf(declaration)])
+    .flatMap(declaration => [declaration, ...membersOf(declaration), ...optionsOf(declaration)])
     .filter(reflection => !isDocumented(reflection))
     .map(reflection => reflection.getFriendlyFullName())
+}
+
+function membersOf({ kind, children, type }: DeclarationReflection): Reflection[] {
+  const isAlias = kind === ReflectionKind.TypeAlias && type?.type === 'reflection'
+  return (isAlias ? type.declaration.children : children) ?? []
 }
 
 /** The fields of objects that are declared in a list of parameters. */

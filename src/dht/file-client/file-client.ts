@@ -625,7 +625,7 @@ export class FileClient extends AdminClient {
    * Returns the state of each live peer's block store: disk space, bad replicas and the block scanner's progress.
    * @example
    * const { peers } = await mesh.fs.blockHealth()
-   * peers.some(peer => peer.health?.freeBytes > 0) // → true
+   * peers.some(peer => (peer.health?.freeBytes ?? 0) > 0) // → true
    */
   async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
     return this.#requests.ask(meshBlockHealth, {}, options.signal)

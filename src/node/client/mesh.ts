@@ -146,7 +146,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
    * catch up. Works without a leader.
    * @example
    * const { peers } = await mesh.report()
-   * peers.some(peer => peer.vitals?.workers > 0) // → true
+   * peers.some(peer => (peer.vitals?.workers ?? 0) > 0) // → true
    */
   readonly report = (
     options?: AbortOptions,
@@ -277,7 +277,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
    * @example
    * const { jobId } = await mesh.range(10).detached().count()
    * const events = await Array.fromAsync(mesh.jobEvents(jobId, { follow: true }))
-   * events.at(-1).type // → 'job-ended'
+   * events.at(-1)?.type // → 'job-ended'
    */
   readonly jobEvents = (jobId: string, options?: JobEventsOptions): AsyncIterable<JobEvent> =>
     this.#control.jobEvents(jobId, options)
@@ -306,7 +306,7 @@ export class Mesh extends SqlContext implements MeshOperations, ShoalContext {
    * every 200 ms, without those of successful tasks. A shorter job reports only `submitted` and `settled`, unless it
    * was skewed. {@link Mesh.jobEvents} reads the whole log.
    * @example
-   * const types = []
+   * const types: string[] = []
    * const listening = mesh.onJobEvent(event => types.push(event.type))
    * await mesh.range(10).count()
    * listening[Symbol.dispose]()

@@ -91,7 +91,7 @@ export class FileSystem extends FileClient {
    * @example
    * await mesh.fs.put('/follow.log', 'one\n')
    * for await (const event of mesh.fs.follow('/follow.log', { start: 0 })) {
-   *   Buffer.from(event.bytes).toString() // → 'one\n'
+   *   if ('bytes' in event) Buffer.from(event.bytes).toString() // → 'one\n'
    *   break
    * }
    */

@@ -164,7 +164,8 @@ export class DatasetContext {
    * @param options Its `signal` aborts reading and closes the source.
    * @throws the error of the source; VALUE_REFUSED for a value that cannot be serialized
    * @example
-   * const letters = await mesh.fromAsync(ReadableStream.from(['a', 'b', 'c']))
+   * const { Readable } = await import('node:stream')
+   * const letters = await mesh.fromAsync(Readable.from(['a', 'b', 'c']))
    * await letters.collect() // → [ 'a', 'b', 'c' ]
    */
   async fromAsync<T extends Row>(

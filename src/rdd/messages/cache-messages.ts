@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { documented } from '../../base/documented-schema.ts'
 import { message } from '../../base/transport.ts'
 import { count } from '../plan/schema/fields.ts'
 
@@ -11,7 +12,7 @@ const sizes = {
   diskBytes: count,
 }
 
-const cachedDataset = z.object({
+const cachedDataset = documented({
   /** Identifies the cached data. */
   fingerprint: z.string(),
   /** The session of the program that owns it. */

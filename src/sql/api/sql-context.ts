@@ -138,7 +138,7 @@ export class SqlContext extends DatasetContext {
    * @example
    * await mesh.execute('create view listed_view as select 1 as n')
    * const stored = await mesh.storedTables()
-   * stored.find(({ name }) => name === 'listed_view').type // → 'view'
+   * stored.find(({ name }) => name === 'listed_view')?.type // → 'view'
    */
   async storedTables(options: AbortOptions = {}): Promise<
     {
@@ -181,7 +181,7 @@ export class SqlContext extends DatasetContext {
    * Lists the registered names. `storedTables` lists the tables of the mesh.
    * @example
    * mesh.registerTable('trips', '/trips/*.parquet')
-   * mesh.tables().find(({ name }) => name === 'trips').source // → '/trips/*.parquet'
+   * mesh.tables().find(({ name }) => name === 'trips')?.source // → '/trips/*.parquet'
    */
   tables(): {
     /** The registered name. */

@@ -155,7 +155,7 @@ describe('modes', () => {
     const mixed = mesh.parallelize([{ a: 1 }, { a: 'x' }], 1)
     await expect(mixed.saveAsTable('t')).rejects.toThrow(/saveAsTable\(\): column "a".*saveAsTable\(name, /)
     await expect(mixed.saveAsTable('t', { columns: { b: 'INT32' } })).rejects.toThrow(
-      /saveAsTable\(\): a row has a column "a"/,
+      /saveAsTable\(\): a row has a column "a" that is not among the columns/,
     )
     await expect(mixed.map(() => ({ a: Symbol() })).saveAsTable('t')).rejects.toThrow(
       /saveAsTable\(\): column "a".* a symbol/,

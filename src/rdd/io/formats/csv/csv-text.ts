@@ -186,7 +186,7 @@ function filled(row: readonly unknown[], length: number): readonly unknown[] {
 
 function unknownColumn(name: string): TypeError {
   return new TypeError(
-    `${OPERATOR}(): a row has a column ${JSON.stringify(name)} that the first rows have not: name the columns to write, ` +
+    `${OPERATOR}(): a row has a column ${JSON.stringify(name)} that the first rows lack: name the columns to write, ` +
       `saveAsCsv(path, { columns: [${JSON.stringify(name)}, …] })`,
   )
 }

@@ -19,7 +19,7 @@ export function rowError({ value, path, field, message }: Mismatch, target: RowT
     return new TypeError(
       field === undefined
         ? `${operator}(): rows must be objects, their columns by name; of pairs map(([key, value]) => ({ key, value })) makes them`
-        : `${operator}(): a row has a column "${field}" that the first rows have not: declare its type, ${example(target, field, 'VARCHAR')}`,
+        : `${operator}(): a row has a column "${field}" that ${target.option === 'columns' ? 'is not among the columns' : 'the first rows lack'}: declare its type, ${example(target, field, 'VARCHAR')}`,
     )
   const type = columns[column] ?? ''
   const steps = inside.map(step => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
