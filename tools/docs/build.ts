@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Application, Converter, IndexEvent, ReflectionKind } from 'typedoc'
 import { brokenLinks } from './broken-links.ts'
 import { limitToPublicApi } from './public-api.ts'
@@ -39,29 +38,12 @@ function emitDeclarations(): { entryPoint: string; tsconfig: string } {
 const { entryPoint, tsconfig } = emitDeclarations()
 const { index, documents } = await writeSitePages(work.path)
 const app = await Application.bootstrapWithPlugins({
-  name: 'Shoal',
+  options: join(import.meta.dirname, 'typedoc.jsonc'),
   entryPoints: [entryPoint],
   tsconfig,
   readme: index,
   projectDocuments: documents,
-  // Users meet many types, such as that of `mesh.fs`, that the package does not export by name.
-  plugin: [import.meta.resolve('typedoc-plugin-missing-exports'), import.meta.resolve('typedoc-plugin-zod')].map(url => fileURLToPath(url)),
-  ),
-  alwaysCreateEntryPointModule: true,
-  excludeExternals: true,
-  excludeProtected: true,
-  disableSources: true,
-  skipErrorChecking: true,
-  sortEntryPoints: false,
-  searchInComments: true,
-  searchInDocuments: true,
-  headings: { readme: false },
-  hideGenerator: true,
-  customCss: join(import.meta.dirname, 'site.css'),
-  highlightLanguages: ['ts', 'js', 'json', 'sh', 'sql', 'python', 'yaml', 'ini', 'csv', 'console'],
-  validation: { invalidLink: true, notExported: false },
 })
-app.options.setValue('placeInternalsInOwningModule', true)
 limitToPublicApi(app)
 app.converter.on(Converter.EVENT_CREATE_DECLARATION, (_, reflection) => {
   if (reflection.kindOf(ReflectionKind.Module)) reflection.name = 'API'

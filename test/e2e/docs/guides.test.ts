@@ -28,7 +28,7 @@ function stepsOf(page: string): ReadmeBlock[] {
   return [...opening, ...rest.filter((block, i) => isProgram(block) || showsOutput(block, i))]
 }
 
-const pages = globSync('{guides,concepts,reference}/*.md', { cwd: DOCS }).toSorted()
+const pages = globSync('{guides,concepts,reference,internals}/*.md', { cwd: DOCS }).toSorted()
 const startsMesh = (page: string): boolean =>
   openingOf(page).some(({ code }) => /^[^#\n]*shoal up/m.test(code))
 
