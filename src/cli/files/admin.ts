@@ -44,7 +44,7 @@ export async function quota(
     const { names, bytes } = status
     const of = (limit: number | undefined, show: (value: number) => string): string =>
       limit === undefined ? 'no limit' : `of ${show(limit)}`
-    print(`${status.path}: ${names.used} names, ${of(names.limit, String)}`)
+    print(`${status.path}: ${counted(names.used, 'name')}, ${of(names.limit, String)}`)
     print(`${status.path}: ${humanBytes(bytes.used)} with all replicas, ${of(bytes.limit, humanBytes)}`)
   })
 }
