@@ -178,7 +178,7 @@ test.for([
   [[SUMS, '--out', 'sums.csv'], '> sums.csv'],
   [[SUMS, '--format', 'csv', '--max-rows', '1'], 'LIMIT'],
   [[SUMS, '--escape-formulas'], '--format csv'],
-  [[SUMS, '--value', 'Oslo'], 'a name'],
+  [[SUMS, '--value', 'Oslo'], 'NAME=VALUE'],
 ] as const)('wrong use %# says what to do', async ([args, advice]) => {
   expect(await mesh.run('sql', ...args)).toMatchObject({ code: 2, stderr: expect.stringContaining(advice) })
 })
