@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { inspect } from 'node:util'
-import colors from 'picocolors'
+import picocolors from 'picocolors'
 
 /** Exits quietly on EPIPE, as in `shoal fs cat … | head`. */
 export function quietOnBrokenPipe(): void {
@@ -44,12 +44,19 @@ export function isTerminal(): boolean {
   return process.stderr.isTTY === true && process.env['TERM'] !== 'dumb'
 }
 
-/** Colours for stderr; picocolors checks only stdout. */
-export const errorColors = colors.createColors(
-  process.stderr.isTTY === true && (process.env['NO_COLOR'] ?? '') === '' && process.env['TERM'] !== 'dumb',
-)
+/** picocolors' own detection checks only stdout, and colours pipes and files whenever `CI` is set. */
+function hasColors(stream: NodeJS.WriteStream): boolean {
+  const { NO_COLOR = '', FORCE_COLOR = '', TERM } = process.env
+  if (NO_COLOR !== '') return false
+  if (FORCE_COLOR !== '') return FORCE_COLOR !== '0' && FORCE_COLOR !== 'false'
+  return stream.isTTY === true && TERM !== 'dumb'
+}
 
-export { default as colors } from 'picocolors'
+/** Colours for stdout. */
+export const colors = picocolors.createColors(hasColors(process.stdout))
+
+/** Colours for stderr. */
+export const errorColors = picocolors.createColors(hasColors(process.stderr))
 
 export function shown(value: unknown): string {
   return inspect(value, { colors: process.stdout.isTTY === true && colors.isColorSupported })

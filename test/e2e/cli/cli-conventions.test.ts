@@ -35,6 +35,18 @@ test('run prints what a job returns: with --print, and on a terminal', async () 
   await terminal.expect(/0\s+1\s+4/)
 })
 
+test.for([
+  [{ CI: 'true' }, false],
+  [{ FORCE_COLOR: '0' }, false],
+  [{ FORCE_COLOR: '1' }, true],
+  [{ FORCE_COLOR: '1', NO_COLOR: '1' }, false],
+])('with %j, piped output is coloured: %s', async ([env, isColored]) => {
+  const status = await shoal(['status'], { cwd, env })
+  const failed = await shoal(['fs', 'cat', '/nowhere'], { cwd, env })
+  expect([status.code, failed.code]).toEqual([0, 1])
+  expect([status.stdout, failed.stderr].map(text => text.includes('\x1b['))).toEqual([isColored, isColored])
+})
+
 test('a returned dataset is not run, and the job is told so in a line', async () => {
   const job = await file('lazy.mjs', 'export default mesh => mesh.range(3)')
   const ran = await run('run', '--print', job)

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
+import picocolors from 'picocolors'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { colors } from '../../terminal/terminal.ts'
 import { shortened } from '../display/showable.ts'
 
 /** An error in Jupyter's message format. */
@@ -17,7 +17,7 @@ const MESSAGE_CHARS_MAX = 10_000
 const LINE_CHARS_MAX = 200
 const OWN_SOURCES = new URL('../../../', import.meta.url).href
 /** All frontends draw the colours of errors. */
-const { red, dim } = colors.createColors(true)
+const { red, dim } = picocolors.createColors(true)
 
 /** A cell's file name in stack traces and plans. */
 export function cellName(count: number): string {
