@@ -13,7 +13,7 @@ import { dialAny } from './dial-any.ts'
 import type { ClientTransport } from '../../net/client.ts'
 import { CHANNEL_LIMITS } from '../../net/config.ts'
 
-/** Delays the discovery of other peers, which short-lived programs do not need. */
+/** The delay between a failover and the refresh of the peer list. */
 const DISCOVER_AFTER_MS = 1_000
 /** How long a peer may take to list the other peers. */
 const DISCOVER_TIMEOUT_MS = 10_000
@@ -68,7 +68,6 @@ export class Attachment implements Disposable {
   #searching: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
   #epoch = 0
-  #hasDiscovered = false
   /** Uses the wall clock, which advances while the machine sleeps. */
   #checked = { atMs: Date.now(), done: Promise.resolve() }
   #discoverRetryMs = DISCOVER_RETRY_MS
@@ -88,7 +87,8 @@ export class Attachment implements Disposable {
       // Fail over at once: a client that only waits for results sends no request that would trigger it.
       if (this.#isLost) this.#failOverNow()
     })
-    this.#scheduleDiscovery(DISCOVER_AFTER_MS)
+    // The client may have been given one address only, and that peer can die during the first request.
+    void this.#discover()
   }
 
   /** The attached peer, and the number of failovers so far. */
@@ -119,14 +119,6 @@ export class Attachment implements Disposable {
       this.#checked = { atMs: Date.now(), done: this.probe(this.#peer).catch(() => {}) }
     await this.#checked.done
     return await this.peer()
-  }
-
-  /** Discovers other peers now, because a job is starting and must survive the loss of the attached one. */
-  prepare(): void {
-    if (this.#hasDiscovered) return
-    this.#hasDiscovered = true
-    clearTimeout(this.#timer)
-    void this.#discover()
   }
 
   /** A call failed. @returns true when the attached peer is gone, so that the next call goes to another one */
@@ -325,7 +317,6 @@ export class Attachment implements Disposable {
   }
 
   async #discover(): Promise<void> {
-    this.#hasDiscovered = true
     try {
       const { head } = await this.#transport.call(
         this.#peer,

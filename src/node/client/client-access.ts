@@ -162,7 +162,6 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
       return { client: transport.self, relay: peer, epoch }
     },
     async callLeader(type, head, { body, ...options } = {}) {
-      attachment.prepare()
       const reply = await relayed(options, (peer, signal) =>
         transport.call(
           peer,

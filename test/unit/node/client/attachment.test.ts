@@ -21,6 +21,9 @@ beforeEach(() => {
   inVain = 0
   told = [GIVEN, OTHER]
   questions = 0
+})
+
+function attach() {
   attachment = new Attachment({
     transport: {
       async call(peer, type) {
@@ -45,16 +48,23 @@ beforeEach(() => {
     address: addressOf(GIVEN),
     addresses: [addressOf(GIVEN)],
   })
-})
+}
 
 afterEach(() => {
   attachment[Symbol.dispose]()
   vi.useRealTimers()
 })
 
+test('a client outlives a peer that dies right after its first answer', async () => {
+  attach()
+  await vi.advanceTimersByTimeAsync(0)
+  lose()
+  expect(await attachment.peer()).toBe(OTHER)
+})
+
 test('a client whose first look-up of other peers failed soon asks again, and outlives its peer', async () => {
   inVain = 1
-  attachment.prepare()
+  attach()
   await vi.advanceTimersByTimeAsync(1_000)
   lose()
   expect(await attachment.peer()).toBe(OTHER)
@@ -62,7 +72,7 @@ test('a client whose first look-up of other peers failed soon asks again, and ou
 
 test('so does one whose peer had not yet heard of the others', async () => {
   told = [GIVEN]
-  attachment.prepare()
+  attach()
   await vi.advanceTimersByTimeAsync(100)
   told = [GIVEN, OTHER]
   await vi.advanceTimersByTimeAsync(1_000)
@@ -72,7 +82,7 @@ test('so does one whose peer had not yet heard of the others', async () => {
 
 test('one whose peer is alone asks ever more rarely, and one that knows others once a minute', async () => {
   told = [GIVEN]
-  attachment.prepare()
+  attach()
   await vi.advanceTimersByTimeAsync(600_000)
   expect(questions).toBeLessThan(20)
   told = [GIVEN, OTHER]

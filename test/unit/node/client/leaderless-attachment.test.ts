@@ -63,8 +63,9 @@ test('it stays, and keeps no other connection, when nobody has a leader', async 
 })
 
 test('it stays when an election ends during the search', async () => {
+  // The first request lists the other peers, and the second starts the search.
   let asked = 0
-  const { attachment, connected } = setUp(() => (asked++ === 0 ? {} : HEARS))
+  const { attachment, connected } = setUp(() => (asked++ < 2 ? {} : HEARS))
   await attachment.findLeader()
   expect(attachment.current().peer).toBe(A)
   expect(connected).toEqual(new Set([A]))
@@ -93,7 +94,7 @@ test('it believes an error about a full disk, whatever the status says', async (
 })
 
 test('it follows the advice of a stopping peer, and does not return to one', async () => {
-  const { attachment, connected, dialled } = setUp(() => HEARS)
+  const { attachment, connected, dialled } = setUp(() => ({ ...HEARS, members: [] }))
   attachment.onStopping(A, [['/memory/p2p/b']])
   expect(await attachment.peer()).toBe(B)
   expect(connected).toContain(A)
@@ -106,9 +107,11 @@ test.each([
   { what: 'stays with a slow peer that answers before another one', timeouts: 1, peer: A },
   { what: 'leaves a peer that hangs', timeouts: 2, peer: B },
 ])('it $what, after one probe for all requests', async ({ timeouts, peer }) => {
-  let asked = 0
+  // The first request lists the other peers.
+  let asked = -1
   const says = (): object => {
-    if (asked++ < timeouts) throw new ShoalError('TIMEOUT', { what: 'a probe', timeoutMs: 3_000 })
+    if (++asked > 0 && asked <= timeouts)
+      throw new ShoalError('TIMEOUT', { what: 'a probe', timeoutMs: 3_000 })
     return HEARS
   }
   const { attachment } = setUp(says, { addresses: ['host-b'] })
