@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { runSeed } from './run-seed.ts'
-import { runs } from '../support/test-mode.ts'
+import { runs } from '../support/seeds.ts'
 
 const SEEDS = runs(15, 2_000)
 const SEEDS_PER_TEST = runs(15, 25)

@@ -9,7 +9,7 @@ import { MemberChecker } from './membership/member-checker.ts'
 import { PeerProgram } from './peer-program.ts'
 import { RaftChecker } from './raft/raft-checker.ts'
 import { World } from './world.ts'
-import { runs } from '../support/test-mode.ts'
+import { runs } from '../support/seeds.ts'
 
 /** A machine with far more to do than it can: every process stands still again and again, and so does the disk. */
 interface Machine {

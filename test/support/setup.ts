@@ -2,10 +2,10 @@ import { flushCompileCache } from 'node:module'
 import * as fc from 'fast-check'
 import { beforeAll, expect } from 'vitest'
 import { pinSlowdown } from '../../src/base/time/overload.ts'
-import { isFull } from './test-mode.ts'
+import { hasManySeeds } from './seeds.ts'
 
-// `npm test` always runs the same cases. The full run draws new ones, and prints the seed of a failure.
-if (!isFull) fc.configureGlobal({ seed: 1 })
+// By default, every run has the same cases. With many seeds they are new each time, and a failure prints its seed.
+if (!hasManySeeds) fc.configureGlobal({ seed: 1 })
 
 // Tests of timeouts must not depend on the machine's load. The clients of real meshes adapt to it, as those of users do.
 pinSlowdown(/test\/(?:e2e|chaos)\//.test(expect.getState().testPath ?? '') ? undefined : 1)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { FUZZ_TARGETS, playRound } from '../fuzz/play.ts'
-import { runs } from '../support/test-mode.ts'
+import { runs } from '../support/seeds.ts'
 
 /** The same seeds each time; `npm run test:fuzz` plays new ones for as long as is wanted. */
 const ROUNDS = runs(200, 10_000)

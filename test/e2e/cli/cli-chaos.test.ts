@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { shoal } from '../../support/cli/cli-process.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 const ROUNDS = runs(2, 10)
 

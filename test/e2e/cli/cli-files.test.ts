@@ -8,7 +8,6 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /**
  * The file commands on one local mesh of three peers. Those that read, wait for signals or are killed are processes of their
@@ -346,7 +345,7 @@ describe('uploads that are interrupted', () => {
     await ok('rm', '--skip-trash', path)
   })
 
-  test.runIf(isFull).each(['--resume', '--quiet'])(
+  test.each(['--resume', '--quiet'])(
     'by the death of the peer that takes them go on at another one (%s)',
     async flag => {
       await mesh.up('--peers', '3', '--workers', '1')

@@ -8,7 +8,6 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { startShoal } from '../../support/cli/cli-process.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import { KEYS, TerminalSession } from '../../support/cli/terminal-session.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { workbook } from '../../support/sql/workbooks.ts'
 
@@ -214,7 +213,7 @@ test('the REPL answers .sql of one line or several, lists tables, and outlives e
   await session.expect(/42\s+1 row/)
 })
 
-test.runIf(isFull)('a script that is piped into the REPL has the same commands', async () => {
+test('a script that is piped into the REPL has the same commands', async () => {
   const script = `mesh.registerTable('t', mesh.range(4).map(n => ({ n })))\n.tables\n.sql select count(*) c from t\n.sql\nselect max(n)::int m\nfrom t;\n1 + 1\n`
   expect(await mesh.runWithInput(script, 'repl')).toMatchObject({
     code: 0,
@@ -222,7 +221,7 @@ test.runIf(isFull)('a script that is piped into the REPL has the same commands',
   })
 })
 
-test.runIf(isFull)('a query is followed, cancelled and shown by its id', async () => {
+test('a query is followed, cancelled and shown by its id', async () => {
   const text = `${ENDLESS} where range <> 31`
   const running = mesh.runWithInput('', 'sql', text)
   const id = await waitFor('the query is listed', async () => {

@@ -2,9 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
-import { isFull } from '../../support/test-mode.ts'
 
-describe.runIf(isFull)('stored tables at the terminal', () => {
+describe('stored tables at the terminal', () => {
   let mesh: CliMesh
 
   beforeAll(async () => {

@@ -15,7 +15,6 @@ import { PROGRAM, shoal, startShoal, type CommandResult } from '../../support/cl
 import { uniquePath } from '../../support/unique-path.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /**
  * One local mesh, used as a person would. Commands that start peers, load programs of the user, read, or wait for signals are
@@ -167,7 +166,7 @@ function busyJob(name: string, after = ''): string {
 }
 
 test('run --profile saves the profiles of its own tasks, and names their costliest function', async () => {
-  const names = isFull ? ['first', 'second'] : ['first']
+  const names = ['first', 'second']
   await Promise.all(
     names.map(async name => {
       await writeFile(join(cwd, `${name}.ts`), busyJob(`${name}Loop`))
@@ -184,22 +183,19 @@ test('run --profile saves the profiles of its own tasks, and names their costlie
   )
 })
 
-test.runIf(isFull)(
-  'run --profile reports after a failure, and names the profiles that died with workers',
-  async () => {
-    await writeFile(
-      join(cwd, 'dies.ts'),
-      busyJob('loop', 'await mesh.range(1).map(() => process.abort()).count()'),
-    )
-    const { code, stderr } = await run('run', '--profile', 'profiles/dies', 'dies.ts')
-    expect(code).toBe(1)
-    expect(stderr).toMatch(/profiles of p\d are missing: \d+ dropped, by a worker's exit/)
-    expect(stderr).toMatch(/TASK_POISON[^]*(?:SELF TIME|no profiles)/)
-    expect((await run('run', '--profile', 'dies.ts/below', 'dies.ts')).stderr).toMatch(/^error LOCAL_FILE/)
-  },
-)
+test('run --profile reports after a failure, and names the profiles that died with workers', async () => {
+  await writeFile(
+    join(cwd, 'dies.ts'),
+    busyJob('loop', 'await mesh.range(1).map(() => process.abort()).count()'),
+  )
+  const { code, stderr } = await run('run', '--profile', 'profiles/dies', 'dies.ts')
+  expect(code).toBe(1)
+  expect(stderr).toMatch(/profiles of p\d are missing: \d+ dropped, by a worker's exit/)
+  expect(stderr).toMatch(/TASK_POISON[^]*(?:SELF TIME|no profiles)/)
+  expect((await run('run', '--profile', 'dies.ts/below', 'dies.ts')).stderr).toMatch(/^error LOCAL_FILE/)
+})
 
-test.runIf(isFull)('the examples answer', async () => {
+test('the examples answer', async () => {
   const [words, delays] = await Promise.all([
     run('run', join(EXAMPLES, 'word-count.ts')),
     run('run', join(EXAMPLES, 'mean-delay.ts')),
@@ -253,9 +249,7 @@ test('wrong jobs: each says what, where, and ends with 1', async () => {
     `export default async mesh => {\n  const nothing = undefined\n  nothing.x\n}\n`,
   )
   const [syntax, throws, socket, own, missing] = await Promise.all(
-    ['syntax.ts', 'throws.ts', 'socket.ts', 'own.ts', 'missing.ts'].map(file =>
-      isFull ? run('run', file) : mesh.run('run', file),
-    ),
+    ['syntax.ts', 'throws.ts', 'socket.ts', 'own.ts', 'missing.ts'].map(file => run('run', file)),
   )
   expect(syntax!.stderr).toMatch(/^error SYNTAX_ERROR: syntax\.ts:2: .*\n {2}const wrong = = 2\n/)
   expect(throws!.stderr).toMatch(/^error TASK_FAILED: RangeError: no 2, at .*throws\.ts:3:\d+/)
@@ -343,88 +337,76 @@ test('where there is no mesh, commands say how to get one', async () => {
   expect(down).toMatchObject({ code: 0, stdout: 'no peer runs here\n' })
 })
 
-test.runIf(isFull)(
-  'a peer that cannot start: its own error is shown, and what was started is stopped',
-  async () => {
-    await using broken = await tempFolder('cli-broken')
-    const p2 = join(broken.path, '.shoal', 'peers', 'p2')
-    await mkdir(p2, { recursive: true })
-    await writeFile(join(p2, 'mesh.json'), 'damaged')
-    await writeFile(join(broken.path, '.shoal', 'mesh.key'), `${'0a'.repeat(32)}\n`, { mode: 0o600 })
-    const ran = await shoal(['up', '--peers', '2', '--workers', '1'], { cwd: broken.path })
-    expect(ran.code).toBe(1)
-    expect(ran.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
-    expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
-  },
-)
+test('a peer that cannot start: its own error is shown, and what was started is stopped', async () => {
+  await using broken = await tempFolder('cli-broken')
+  const p2 = join(broken.path, '.shoal', 'peers', 'p2')
+  await mkdir(p2, { recursive: true })
+  await writeFile(join(p2, 'mesh.json'), 'damaged')
+  await writeFile(join(broken.path, '.shoal', 'mesh.key'), `${'0a'.repeat(32)}\n`, { mode: 0o600 })
+  const ran = await shoal(['up', '--peers', '2', '--workers', '1'], { cwd: broken.path })
+  expect(ran.code).toBe(1)
+  expect(ran.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
+  expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
+})
 
-test.runIf(isFull)(
-  'one peer stops, is said to be stopped, and starts again as it was; one that cannot start leaves the others serving',
-  async () => {
-    const stateOf = async (name: string): Promise<string | undefined> =>
-      (await mesh.json<PeerStatus>('status')).members.find(member => member.name === name)?.liveness
-    const before = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as {
-      addresses: string[]
-    }
-    expect(await ranJson('stop', 'p2')).toEqual({ stopped: ['p2'], killed: [] })
-    expect(await stateOf('p2')).toBe('stopped')
-    const record = join(cwd, '.shoal/peers/p2/mesh.json')
-    const kept = await readFile(record)
-    await writeFile(record, '')
-    const up = await shoal(['up'], { cwd })
-    expect(up.code).toBe(1)
-    expect(up.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
-    expect(up.stderr).toContain('`shoal start p2` tries again')
-    expect(up.stdout).toContain('2 peers agree')
-    await writeFile(record, kept)
-    expect(await ranJson('start', 'p2')).toMatchObject({ started: ['p2'], addresses: before.addresses })
-    await waitFor('p2 to be back', async () => (await stateOf('p2')) === 'alive')
-    expect(await ranJson('stop', 'p3', '--kill')).toEqual({ stopped: ['p3'], killed: ['p3'] })
-    expect(await ranJson('start', 'p3')).toMatchObject({ started: ['p3'] })
-    expect((await run('stop', 'p9')).stderr).toContain('there are p1, p2, p3')
-  },
-)
+test('one peer stops, is said to be stopped, and starts again as it was; one that cannot start leaves the others serving', async () => {
+  const stateOf = async (name: string): Promise<string | undefined> =>
+    (await mesh.json<PeerStatus>('status')).members.find(member => member.name === name)?.liveness
+  const before = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as {
+    addresses: string[]
+  }
+  expect(await ranJson('stop', 'p2')).toEqual({ stopped: ['p2'], killed: [] })
+  expect(await stateOf('p2')).toBe('stopped')
+  const record = join(cwd, '.shoal/peers/p2/mesh.json')
+  const kept = await readFile(record)
+  await writeFile(record, '')
+  const up = await shoal(['up'], { cwd })
+  expect(up.code).toBe(1)
+  expect(up.stderr).toMatch(/^error DATA_DIR_INVALID: peer p2 did not start: .*mesh\.json is damaged/)
+  expect(up.stderr).toContain('`shoal start p2` tries again')
+  expect(up.stdout).toContain('2 peers agree')
+  await writeFile(record, kept)
+  expect(await ranJson('start', 'p2')).toMatchObject({ started: ['p2'], addresses: before.addresses })
+  await waitFor('p2 to be back', async () => (await stateOf('p2')) === 'alive')
+  expect(await ranJson('stop', 'p3', '--kill')).toEqual({ stopped: ['p3'], killed: ['p3'] })
+  expect(await ranJson('start', 'p3')).toMatchObject({ started: ['p3'] })
+  expect((await run('stop', 'p9')).stderr).toContain('there are p1, p2, p3')
+})
 
-test.runIf(isFull)(
-  'up in the foreground stays until Ctrl-C, which is no failure and takes the mesh down',
-  async () => {
-    await using place = await tempFolder('cli-foreground')
-    const command = startShoal(['up', '--peers', '1', '--workers', '1', '--foreground'], { cwd: place.path })
-    await waitFor('the mesh to be up', () => command.output().includes('Ctrl-C stops them'))
-    const { pid } = JSON.parse(await readFile(join(place.path, '.shoal/run/p1.json'), 'utf8')) as {
-      pid: number
-    }
-    expect(isUp(pid)).toBe(true)
-    command.kill('SIGINT')
-    expect((await command.ended).code).toBe(0)
-    expect(isUp(pid)).toBe(false)
-  },
-)
+test('up in the foreground stays until Ctrl-C, which is no failure and takes the mesh down', async () => {
+  await using place = await tempFolder('cli-foreground')
+  const command = startShoal(['up', '--peers', '1', '--workers', '1', '--foreground'], { cwd: place.path })
+  await waitFor('the mesh to be up', () => command.output().includes('Ctrl-C stops them'))
+  const { pid } = JSON.parse(await readFile(join(place.path, '.shoal/run/p1.json'), 'utf8')) as {
+    pid: number
+  }
+  expect(isUp(pid)).toBe(true)
+  command.kill('SIGINT')
+  expect((await command.ended).code).toBe(0)
+  expect(isUp(pid)).toBe(false)
+})
 
-test.runIf(isFull)(
-  'with its log on a full disk a peer serves and stops; logs are readable, and followed into a new file',
-  async () => {
-    await using place = await tempFolder('cli-logs')
-    const at = { cwd: place.path }
-    const deaf = startShoal(['peer', '--workers', '1', '--log', '/dev/full'], at)
-    await waitFor('the peer to serve', () => deaf.output().includes('serves at'))
-    expect((await shoal(['status'], at)).stdout).toContain('p1 leads')
-    deaf.kill('SIGTERM')
-    expect((await deaf.ended).code).toBe(0)
-    await shoal(['start', 'p1'], at)
-    const following = startShoal(['logs', 'p1', '--follow'], at)
-    await waitFor('its lines', () => /^\d\d:\d\d:\d\d this peer leads/m.test(following.output()))
-    const { pid } = JSON.parse(await readFile(join(place.path, '.shoal/run/p1.json'), 'utf8')) as {
-      pid: number
-    }
-    await rename(join(place.path, '.shoal/log/p1.log'), join(place.path, 'old.log'))
-    process.kill(pid, 'SIGHUP')
-    expect(await ranJson('stop', 'p1', '--dir', place.path)).toEqual({ stopped: ['p1'], killed: [] })
-    await waitFor('the line of the new file', () => following.output().includes('stopped'))
-    following.kill('SIGINT')
-    expect((await following.ended).code).toBe(0)
-  },
-)
+test('with its log on a full disk a peer serves and stops; logs are readable, and followed into a new file', async () => {
+  await using place = await tempFolder('cli-logs')
+  const at = { cwd: place.path }
+  const deaf = startShoal(['peer', '--workers', '1', '--log', '/dev/full'], at)
+  await waitFor('the peer to serve', () => deaf.output().includes('serves at'))
+  expect((await shoal(['status'], at)).stdout).toContain('p1 leads')
+  deaf.kill('SIGTERM')
+  expect((await deaf.ended).code).toBe(0)
+  await shoal(['start', 'p1'], at)
+  const following = startShoal(['logs', 'p1', '--follow'], at)
+  await waitFor('its lines', () => /^\d\d:\d\d:\d\d this peer leads/m.test(following.output()))
+  const { pid } = JSON.parse(await readFile(join(place.path, '.shoal/run/p1.json'), 'utf8')) as {
+    pid: number
+  }
+  await rename(join(place.path, '.shoal/log/p1.log'), join(place.path, 'old.log'))
+  process.kill(pid, 'SIGHUP')
+  expect(await ranJson('stop', 'p1', '--dir', place.path)).toEqual({ stopped: ['p1'], killed: [] })
+  await waitFor('the line of the new file', () => following.output().includes('stopped'))
+  following.kill('SIGINT')
+  expect((await following.ended).code).toBe(0)
+})
 
 test('commands run for a user without a home directory, as in a container', async context => {
   if (process.getuid?.() !== 0) return context.skip('needs root, to be somebody who is unknown here')
@@ -436,54 +418,48 @@ test('commands run for a user without a home directory, as in a container', asyn
   expect(ran).toMatchObject({ stdout: expect.stringMatching(/^\d+\.\d+\.\d+/) })
 })
 
-test.runIf(isFull)(
-  'what Node compiled of the program is on disk while a peer runs, not only when it ends',
-  async () => {
-    await using place = await tempFolder('cli-cache')
-    const at = {
-      cwd: place.path,
-      env: { XDG_CACHE_HOME: join(place.path, 'cache'), NODE_COMPILE_CACHE: undefined },
-    }
-    const compiled = (): number =>
-      readdirSync(at.env.XDG_CACHE_HOME, { recursive: true, withFileTypes: true }).filter(entry =>
-        entry.isFile(),
-      ).length
-    expect((await shoal(['up', '--peers', '1', '--workers', '1'], at)).code).toBe(0)
-    const early = compiled()
-    expect((await shoal(['down'], at)).code).toBe(0)
-    expect(early).toBeGreaterThan(compiled() * 0.7)
-  },
-)
+test('what Node compiled of the program is on disk while a peer runs, not only when it ends', async () => {
+  await using place = await tempFolder('cli-cache')
+  const at = {
+    cwd: place.path,
+    env: { XDG_CACHE_HOME: join(place.path, 'cache'), NODE_COMPILE_CACHE: undefined },
+  }
+  const compiled = (): number =>
+    readdirSync(at.env.XDG_CACHE_HOME, { recursive: true, withFileTypes: true }).filter(entry =>
+      entry.isFile(),
+    ).length
+  expect((await shoal(['up', '--peers', '1', '--workers', '1'], at)).code).toBe(0)
+  const early = compiled()
+  expect((await shoal(['down'], at)).code).toBe(0)
+  expect(early).toBeGreaterThan(compiled() * 0.7)
+})
 
-test.runIf(isFull)(
-  'up starts only what is missing; down stops all; up again brings the files back',
-  async () => {
-    const path = uniquePath('kept')
-    const bytes = Buffer.from('one\ntwo\n'.repeat(1000))
-    expect((await shoal(['fs', 'put', '-', path], { cwd, input: bytes })).code).toBe(0)
-    const again = await ranJson<{ started: string[] }>('up')
-    expect(again.started).toEqual([])
+test('up starts only what is missing; down stops all; up again brings the files back', async () => {
+  const path = uniquePath('kept')
+  const bytes = Buffer.from('one\ntwo\n'.repeat(1000))
+  expect((await shoal(['fs', 'put', '-', path], { cwd, input: bytes })).code).toBe(0)
+  const again = await ranJson<{ started: string[] }>('up')
+  expect(again.started).toEqual([])
 
-    const { pid } = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as { pid: number }
-    expect(isShoal(pid)).toBe(true)
-    process.kill(pid, 'SIGKILL')
-    await waitFor('p2 to be gone', () => !isUp(pid))
-    expect((await ranJson<{ started: string[] }>('up', '--workers', '1')).started).toEqual(['p2'])
+  const { pid } = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as { pid: number }
+  expect(isShoal(pid)).toBe(true)
+  process.kill(pid, 'SIGKILL')
+  await waitFor('p2 to be gone', () => !isUp(pid))
+  expect((await ranJson<{ started: string[] }>('up', '--workers', '1')).started).toEqual(['p2'])
 
-    const pids = [...mesh.pids().values()]
-    expect(pids).toHaveLength(3)
-    expect(await ranJson('down')).toEqual({ stopped: ['p1', 'p2', 'p3'], killed: [] })
-    expect(pids.filter(isUp)).toEqual([])
-    expect([...mesh.pids()]).toEqual([])
-    expect(readdirSync(join(cwd, '.shoal', 'run'))).toEqual([])
-    expect((await run('down')).stdout).toBe('no peer runs here\n')
+  const pids = [...mesh.pids().values()]
+  expect(pids).toHaveLength(3)
+  expect(await ranJson('down')).toEqual({ stopped: ['p1', 'p2', 'p3'], killed: [] })
+  expect(pids.filter(isUp)).toEqual([])
+  expect([...mesh.pids()]).toEqual([])
+  expect(readdirSync(join(cwd, '.shoal', 'run'))).toEqual([])
+  expect((await run('down')).stdout).toBe('no peer runs here\n')
 
-    expect((await ranJson<{ started: string[] }>('up', '--workers', '1')).started).toEqual(['p1', 'p2', 'p3'])
-    const back = await run('fs', 'get', path, '-')
-    expect(back.stdoutBytes.equals(bytes)).toBe(true)
-    expect((await run('down')).code).toBe(0)
-  },
-)
+  expect((await ranJson<{ started: string[] }>('up', '--workers', '1')).started).toEqual(['p1', 'p2', 'p3'])
+  const back = await run('fs', 'get', path, '-')
+  expect(back.stdoutBytes.equals(bytes)).toBe(true)
+  expect((await run('down')).code).toBe(0)
+})
 
 function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')

@@ -6,10 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { shoal, startShoal } from '../../support/cli/cli-process.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-test.runIf(isFull)('a command uses the code that a peer has compiled', async () => {
+test('a command uses the code that a peer has compiled', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
   const cwd = folder.path
   const env = { NODE_COMPILE_CACHE: join(cwd, 'compiled') }
@@ -23,7 +22,7 @@ test.runIf(isFull)('a command uses the code that a peer has compiled', async () 
   expect(stderr.match(/.* was rejected/g)).toBeNull()
 })
 
-test.runIf(isFull)('a program that imports a checkout uses the code of the program before it', async () => {
+test('a program that imports a checkout uses the code of the program before it', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
   const env = { XDG_CACHE_HOME: folder.path, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' }
   const library = fileURLToPath(new URL('../../../bin/library.js', import.meta.url))

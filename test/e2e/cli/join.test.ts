@@ -5,7 +5,6 @@ import { z } from 'zod'
 import { MeshDirectory } from '../../../src/node/control.ts'
 import { shoal, startShoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 /** Each machine is a home directory, and a working directory outside of it. All peers listen on loopback. */
@@ -73,31 +72,25 @@ test('one line makes a member, which commands find from any folder, and which th
   expect(await membersOn('a')).toEqual(['p1', 'b'])
 })
 
-test.runIf(isFull)(
-  'a client remembers the mesh, starts nothing, and renews its key by a new code',
-  async () => {
-    await succeeds('client', ...(await invitation()), '--client')
-    writeFileSync(
-      join(workOf('client'), 'job.mjs'),
-      'export default mesh => mesh.parallelize([20, 22]).sum()',
-    )
-    expect(await succeeds('client', 'run', '--print', 'job.mjs')).toContain('42')
-    expect(await succeeds('client', 'join')).toContain('is a client')
-    expect(await fails('client', 'up')).toContain('has joined a mesh')
-    expect(existsSync(join(homeOf('client'), '.shoal', 'peers'))).toBe(false)
+test('a client remembers the mesh, starts nothing, and renews its key by a new code', async () => {
+  await succeeds('client', ...(await invitation()), '--client')
+  writeFileSync(join(workOf('client'), 'job.mjs'), 'export default mesh => mesh.parallelize([20, 22]).sum()')
+  expect(await succeeds('client', 'run', '--print', 'job.mjs')).toContain('42')
+  expect(await succeeds('client', 'join')).toContain('is a client')
+  expect(await fails('client', 'up')).toContain('has joined a mesh')
+  expect(existsSync(join(homeOf('client'), '.shoal', 'peers'))).toBe(false)
 
-    const voided = await invitation()
-    await succeeds('b', 'down')
-    await succeeds('a', 'key', 'rotate', '--without', 'b')
-    expect(await fails('client', ...voided, '--client')).toContain('has voided it')
-    for (const machine of ['client', 'b']) expect(await fails(machine, 'join')).toContain('key was rotated')
-    await succeeds('client', ...(await invitation()), '--client')
-    expect(await succeeds('b', ...(await invitation()))).toContain('b has joined the mesh')
-    expect(await membersOn('client')).toEqual(['p1', 'b'])
-  },
-)
+  const voided = await invitation()
+  await succeeds('b', 'down')
+  await succeeds('a', 'key', 'rotate', '--without', 'b')
+  expect(await fails('client', ...voided, '--client')).toContain('has voided it')
+  for (const machine of ['client', 'b']) expect(await fails(machine, 'join')).toContain('key was rotated')
+  await succeeds('client', ...(await invitation()), '--client')
+  expect(await succeeds('b', ...(await invitation()))).toContain('b has joined the mesh')
+  expect(await membersOn('client')).toEqual(['p1', 'b'])
+})
 
-test.runIf(isFull)('a join that fails in the middle continues with the same code', async () => {
+test('a join that fails in the middle continues with the same code', async () => {
   const line = await invitation()
   const [first] = await new MeshDirectory(join(workOf('a'), '.shoal')).peers()
   const taken = `127.0.0.1:${first!.addresses[0]!.split('/')[4]}`
@@ -111,7 +104,7 @@ test.runIf(isFull)('a join that fails in the middle continues with the same code
   expect(await succeeds('c', 'join')).toContain('ran already')
 })
 
-test.runIf(isFull)('mistakes are named, and do not spend the code', async () => {
+test('mistakes are named, and do not spend the code', async () => {
   const [, code = ''] = await invitation()
   expect(await fails('new', 'join')).toContain('has not joined a mesh')
   expect(await fails('new', 'join', code.slice(0, -1))).toContain('mistyped or incomplete')
@@ -127,7 +120,7 @@ test.runIf(isFull)('mistakes are named, and do not spend the code', async () => 
   expect(await fails('late', 'join', late)).toMatch(/cannot reach the inviting peer.*nothing listens there/)
 })
 
-test.runIf(isFull)('one code adds several peers of one host, which the usual commands manage', async () => {
+test('one code adds several peers of one host, which the usual commands manage', async () => {
   const data = join(root.path, 'big-disk')
   const line = [
     ...(await invitation()),

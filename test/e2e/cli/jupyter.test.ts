@@ -9,7 +9,6 @@ import { requiresTools } from '../../support/ci-tools.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, shoal, startShoal } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../fixtures/jupyter/kernel_samples.py', import.meta.url))
@@ -45,7 +44,7 @@ test.each([
   expect(readdirSync(folder.path)).toEqual([])
 })
 
-test.runIf(isFull)("Jupyter's own test of kernels passes", async ({ skip }) => {
+test("Jupyter's own test of kernels passes", async ({ skip }) => {
   skip(!requiresTools && lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
   await using mesh = new CliMesh('jupyter')
   await mesh.up('--peers', '1', '--workers', '1', '--no-http')
@@ -57,31 +56,28 @@ test.runIf(isFull)("Jupyter's own test of kernels passes", async ({ skip }) => {
   expect(stderr).toMatch(/Ran 12 tests.*OK \(skipped=1\)/s)
 })
 
-test.runIf(isFull)(
-  'shoal notebook starts a mesh and a JupyterLab that asks for its token',
-  async ({ skip }) => {
-    skip(lacks('jupyterlab'), 'python3 has no jupyterlab')
-    await using mesh = new CliMesh('jupyter')
-    const home = join(mesh.cwd, '.jupyter')
-    const lab = startShoal(['notebook', 'new.ipynb', '--no-browser'], {
-      cwd: mesh.cwd,
-      env: { JUPYTER_DATA_DIR: home, JUPYTER_CONFIG_DIR: home },
-    })
-    try {
-      const [, origin, token] = await waitFor(
-        'its address',
-        () => /(http:\/\/127\.0\.0\.1:\d+)\/lab\S*(\?token=\w+)\s/.exec(lab.output()) ?? false,
-        90_000,
-      )
-      const get = async path => await (await fetch(`${origin}/api/${path}${token}`)).json()
-      expect(await get('kernelspecs')).toMatchObject({ default: 'shoal', kernelspecs: { shoal: {} } })
-      expect((await get('contents/new.ipynb')).content.metadata.kernelspec.name).toBe('shoal')
-      expect((await fetch(`${origin}/api/kernelspecs`)).status).toBe(403)
-    } finally {
-      lab.kill('SIGTERM')
-      await lab.ended
-    }
-    expect(lab.output()).toContain('The mesh still runs')
-    expect(mesh.pids().size).toBe(3)
-  },
-)
+test('shoal notebook starts a mesh and a JupyterLab that asks for its token', async ({ skip }) => {
+  skip(lacks('jupyterlab'), 'python3 has no jupyterlab')
+  await using mesh = new CliMesh('jupyter')
+  const home = join(mesh.cwd, '.jupyter')
+  const lab = startShoal(['notebook', 'new.ipynb', '--no-browser'], {
+    cwd: mesh.cwd,
+    env: { JUPYTER_DATA_DIR: home, JUPYTER_CONFIG_DIR: home },
+  })
+  try {
+    const [, origin, token] = await waitFor(
+      'its address',
+      () => /(http:\/\/127\.0\.0\.1:\d+)\/lab\S*(\?token=\w+)\s/.exec(lab.output()) ?? false,
+      90_000,
+    )
+    const get = async path => await (await fetch(`${origin}/api/${path}${token}`)).json()
+    expect(await get('kernelspecs')).toMatchObject({ default: 'shoal', kernelspecs: { shoal: {} } })
+    expect((await get('contents/new.ipynb')).content.metadata.kernelspec.name).toBe('shoal')
+    expect((await fetch(`${origin}/api/kernelspecs`)).status).toBe(403)
+  } finally {
+    lab.kill('SIGTERM')
+    await lab.ended
+  }
+  expect(lab.output()).toContain('The mesh still runs')
+  expect(mesh.pids().size).toBe(3)
+})

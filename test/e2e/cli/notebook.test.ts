@@ -12,7 +12,6 @@ import { begin, heldJob, textOf } from '../../support/cli/notebook-cells.ts'
 import { CliMesh, isShoal } from '../../support/cli/cli-mesh.ts'
 import { SESSION_STEPS } from '../../support/cli/session-cases.ts'
 import { SNIPPET_CASES } from '../../support/cli/snippet-cases.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const place = new CliMesh('notebook')
@@ -71,15 +70,12 @@ describe('cells', () => {
     expect(await shows('import { RDD } from "shoal"\nmesh.range(1) instanceof RDD')).toBe('true')
   })
 
-  test.runIf(isFull)(
-    "prefer the user's names to Node's, check imports, and reload edited modules",
-    async () => {
-      for (const [line, shown = ''] of SESSION_STEPS)
-        expect(await shows(line), line).toEqual(
-          typeof shown === 'string' ? shown : expect.stringMatching(shown),
-        )
-    },
-  )
+  test("prefer the user's names to Node's, check imports, and reload edited modules", async () => {
+    for (const [line, shown = ''] of SESSION_STEPS)
+      expect(await shows(line), line).toEqual(
+        typeof shown === 'string' ? shown : expect.stringMatching(shown),
+      )
+  })
 
   test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {
     const gate = newFile()
@@ -214,7 +210,7 @@ describe('an interrupt', () => {
     ['a loop', `${BEGUN} for (;;);`],
     ['a loop behind an await', `await new Promise(resolve => setTimeout(resolve)); ${BEGUN} for (;;);`],
     ['a command', '!echo begun; sleep 1000'],
-    ...(isFull ? RARE : []),
+    ...RARE,
   ])('ends %s, and variables stay', async (what, code) => {
     await kernel.run(`const kept = '${what}'`)
     const cell = await begin(kernel, code)
@@ -366,7 +362,7 @@ test('a kernel ends when its parent is killed, also in a loop', async () => {
   await waitFor('the end of the kernel', () => !isShoal(pid))
 })
 
-test.runIf(isFull)('a restart ends the kernel in a loop, and frees the workers of its job', async () => {
+test('a restart ends the kernel in a loop, and frees the workers of its job', async () => {
   await using other = await start()
   await begin(other, heldJob(newFile()).replace('await mesh', 'void mesh'))
   await begin(other, 'await 1; console.log("begun"); for (;;);')
@@ -377,7 +373,7 @@ test.runIf(isFull)('a restart ends the kernel in a loop, and frees the workers o
   expect(await shows('await mesh.range(5).sum()')).toBe('10')
 })
 
-test.runIf(isFull)('a kernel finds its mesh again after down and up', async () => {
+test('a kernel finds its mesh again after down and up', async () => {
   await kernel.run('mesh')
   await kernel.run('!shoal down')
   expect(await shows('await mesh.range(5).sum()')).toMatch(/^UNREACHABLE/)
@@ -385,7 +381,7 @@ test.runIf(isFull)('a kernel finds its mesh again after down and up', async () =
   expect(await shows('await mesh.range(5).sum()')).toMatch(/^10$/m)
 })
 
-test.runIf(isFull)('a cell survives the death of its peer, of the leader, and of both', async () => {
+test('a cell survives the death of its peer, of the leader, and of both', async () => {
   await using five = new CliMesh('notebook-deaths')
   for (const dying of [['attached'], ['leader'], ['attached', 'leader']]) {
     await five.up('--peers', '5', '--workers', '1', '--no-http')

@@ -6,7 +6,6 @@ import { commandEnvironment } from '../../support/cli/cli-process.ts'
 import { runHardCases, type Verdict } from '../../support/closure/hard-cases.ts'
 import { IDIOMS, OwnProject } from '../../support/closure/own-project.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 const bare = new PackageFolder()
@@ -42,7 +41,7 @@ async function run(project: OwnProject, runner: keyof typeof PROGRAMS, text: str
   return await project.run(runner, [file], cluster())
 }
 
-const runners = isFull ? (['node', 'tsx', 'vitest'] as const) : (['node'] as const)
+const runners = ['node', 'tsx', 'vitest'] as const
 
 test.each(runners)('the idioms are right under %s, and the one that reads a variable warns', async runner => {
   using project = new OwnProject()
@@ -127,7 +126,7 @@ test.each(runners)(
   },
 )
 
-describe.runIf(isFull)('the rest', () => {
+describe('the rest', () => {
   test.each(runners)('under %s, warnings and guards name the lines as they were written', async runner => {
     using project = new OwnProject()
     project.write(

@@ -4,7 +4,6 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { attach, type Mesh } from '../../../src/node/index.ts'
 import { BUNDLES } from '../../../src/node/packages/config.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 /** The peers' own packages. */
@@ -161,7 +160,7 @@ test("a package for another platform is refused before any task runs, or replace
   expect(await marked.distinct().collect()).toEqual(['peer'])
 })
 
-describe.runIf(isFull)('failures', () => {
+describe('failures', () => {
   test('a detached job keeps its packages when its program, its manifest and all peer processes are gone', async () => {
     using gate = new PackageFolder()
     const open = join(gate.directory, 'open')

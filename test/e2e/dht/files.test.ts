@@ -4,7 +4,6 @@ import { bytesOf, gatherBytes, textOf } from '../../support/file-bytes.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -103,66 +102,60 @@ test('a peer killed during a put: the file is whole or not there, and what was a
   await cluster().ready()
 })
 
-test.runIf(isFull)(
-  'copies of a killed peer are made again elsewhere; meanwhile the status says what lacks',
-  async () => {
-    const [witness, ...rest] = cluster().running()
-    const mesh = await cluster().connect(witness)
-    const bytes = randomBytes(4 * MIB)
-    await mesh.fs.put(own('/copied.bin'), bytesOf(bytes), { format: 'binary', partitionBytes: 256 * KIB })
-    await waitFor('all copies', async () => (await mesh.fs.health()).underReplicated === 0)
-    const victim = rest.at(-1)!
-    const before = (await mesh.fs.locate(own('/copied.bin'))).partitions
-    expect(before.some(place => place.holders.includes(victim.id as never))).toBe(true)
-    await victim.kill()
-    await waitFor('lacking copies to show', async () => (await witness!.status()).files.underReplicated > 0)
-    await waitFor(
-      'copies to be made',
-      async () => (await witness!.status()).files.underReplicated === 0,
-      90_000,
-    )
-    const after = (await mesh.fs.locate(own('/copied.bin'))).partitions
-    for (const place of after) {
-      expect(place.holders.filter(holder => holder !== victim.id).length).toBeGreaterThanOrEqual(3)
-    }
-    expect(sha256(await gatherBytes(mesh.fs.get(own('/copied.bin'))))).toBe(sha256(bytes))
-    await victim.start()
-    await cluster().ready()
-  },
-)
+test('copies of a killed peer are made again elsewhere; meanwhile the status says what lacks', async () => {
+  const [witness, ...rest] = cluster().running()
+  const mesh = await cluster().connect(witness)
+  const bytes = randomBytes(4 * MIB)
+  await mesh.fs.put(own('/copied.bin'), bytesOf(bytes), { format: 'binary', partitionBytes: 256 * KIB })
+  await waitFor('all copies', async () => (await mesh.fs.health()).underReplicated === 0)
+  const victim = rest.at(-1)!
+  const before = (await mesh.fs.locate(own('/copied.bin'))).partitions
+  expect(before.some(place => place.holders.includes(victim.id as never))).toBe(true)
+  await victim.kill()
+  await waitFor('lacking copies to show', async () => (await witness!.status()).files.underReplicated > 0)
+  await waitFor(
+    'copies to be made',
+    async () => (await witness!.status()).files.underReplicated === 0,
+    90_000,
+  )
+  const after = (await mesh.fs.locate(own('/copied.bin'))).partitions
+  for (const place of after) {
+    expect(place.holders.filter(holder => holder !== victim.id).length).toBeGreaterThanOrEqual(3)
+  }
+  expect(sha256(await gatherBytes(mesh.fs.get(own('/copied.bin'))))).toBe(sha256(bytes))
+  await victim.start()
+  await cluster().ready()
+})
 
-test.runIf(isFull)(
-  'all peers killed in the middle of a put and started again: all acknowledged files are back, nothing half-written',
-  async () => {
-    const mesh = await cluster().connect(cluster().peers[0])
-    const files = new Map<string, string>()
-    for (let i = 0; i < 5; i++) {
-      const bytes = randomBytes(200 * KIB + i)
-      await mesh.fs.put(own(`/back/${i}.bin`), bytesOf(bytes), { parents: true, format: 'binary' })
-      files.set(own(`/back/${i}.bin`), sha256(bytes))
+test('all peers killed in the middle of a put and started again: all acknowledged files are back, nothing half-written', async () => {
+  const mesh = await cluster().connect(cluster().peers[0])
+  const files = new Map<string, string>()
+  for (let i = 0; i < 5; i++) {
+    const bytes = randomBytes(200 * KIB + i)
+    await mesh.fs.put(own(`/back/${i}.bin`), bytesOf(bytes), { parents: true, format: 'binary' })
+    files.set(own(`/back/${i}.bin`), sha256(bytes))
+  }
+  const halfway = Promise.withResolvers<void>()
+  async function* endless(): AsyncGenerator<Uint8Array> {
+    for (let i = 0; ; i++) {
+      if (i === 8) halfway.resolve()
+      yield randomBytes(256 * KIB)
     }
-    const halfway = Promise.withResolvers<void>()
-    async function* endless(): AsyncGenerator<Uint8Array> {
-      for (let i = 0; ; i++) {
-        if (i === 8) halfway.resolve()
-        yield randomBytes(256 * KIB)
-      }
-    }
-    const cut = mesh.fs
-      .put(own('/back/half.bin'), endless(), { format: 'binary', partitionBytes: MIB })
-      .catch((error: unknown) => error)
-    await halfway.promise
-    await Promise.all(
-      cluster()
-        .running()
-        .map(peer => peer.kill()),
-    )
-    expect(await cut).toBeInstanceOf(Error)
+  }
+  const cut = mesh.fs
+    .put(own('/back/half.bin'), endless(), { format: 'binary', partitionBytes: MIB })
+    .catch((error: unknown) => error)
+  await halfway.promise
+  await Promise.all(
+    cluster()
+      .running()
+      .map(peer => peer.kill()),
+  )
+  expect(await cut).toBeInstanceOf(Error)
 
-    await Promise.all(cluster().peers.map(peer => peer.start()))
-    await cluster().ready()
-    const again = await cluster().connect()
-    expect((await again.fs.ls(own('/back'))).map(entry => entry.path).sort()).toEqual([...files.keys()])
-    for (const [path, hash] of files) expect(sha256(await gatherBytes(again.fs.get(path)))).toBe(hash)
-  },
-)
+  await Promise.all(cluster().peers.map(peer => peer.start()))
+  await cluster().ready()
+  const again = await cluster().connect()
+  expect((await again.fs.ls(own('/back'))).map(entry => entry.path).sort()).toEqual([...files.keys()])
+  for (const [path, hash] of files) expect(sha256(await gatherBytes(again.fs.get(path)))).toBe(hash)
+})

@@ -7,7 +7,7 @@ import { below, seededRandom } from '../../../src/base/random.ts'
 import { blockDataPath, type FileFormat } from '../../../src/dht/index.ts'
 import type { Mesh, RDD } from '../../../src/index.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 /** Files that are built by appends, `concat` and `truncate`, at any byte, read as their bytes do in a plain buffer. */
 
@@ -26,7 +26,7 @@ const NOTES = [
 let peers: InProcessMesh
 let mesh: Mesh
 beforeAll(async () => {
-  peers = await InProcessMesh.start(runs(1, 3))
+  peers = await InProcessMesh.start(3)
   mesh = peers.peers[0]!.mesh
 })
 afterAll(() => peers[Symbol.asyncDispose]())
@@ -102,27 +102,24 @@ test.for(recipes)('CSV records are read whole and once, seed $seed', async ({ ro
   expect(await csv.collect()).toEqual(rows)
   if (recipe.seed % 3 === 0) expect(await csv.getNumPartitions()).toBeGreaterThan(1)
   expect(await mesh.textFile(path, 7).collect()).toEqual(linesOf(bytes))
-  if (isFull) expect(await select(`read_csv('${path}', header = true)`)).toEqual(rows)
+  expect(await select(`read_csv('${path}', header = true)`)).toEqual(rows)
 })
 
-test.runIf(isFull).for(recipes)(
-  'lines are read whole and once, seed $seed',
-  async ({ rows: count, ...recipe }) => {
-    const rows = rowsOf(recipe.seed, count)
-    const bytes = Buffer.from(rows.map(row => `${JSON.stringify(row)}\n`).join(''))
-    const path = `/lines/${recipe.seed}.jsonl`
-    await build({ ...recipe, path, format: recipe.seed % 5 === 0 ? 'binary' : 'lines' }, bytes)
-    expect(await mesh.textFile(path, 5).collect()).toEqual(linesOf(bytes))
-    expect(await mesh.jsonLines(path).collect()).toEqual(rows)
-    expect(await mesh.wholeTextFiles(path).values().collect()).toEqual([bytes.toString()])
-    const pieces = await mesh.binaryRecords(path, 1).count()
-    expect(pieces).toBe(bytes.length)
-    expect(linesOf(Buffer.from(await mesh.fs.tail(path, 50)))).toEqual(linesOf(bytes).slice(-50))
-    expect(await select(`read_json('${path}')`)).toEqual(rows)
-  },
-)
+test.for(recipes)('lines are read whole and once, seed $seed', async ({ rows: count, ...recipe }) => {
+  const rows = rowsOf(recipe.seed, count)
+  const bytes = Buffer.from(rows.map(row => `${JSON.stringify(row)}\n`).join(''))
+  const path = `/lines/${recipe.seed}.jsonl`
+  await build({ ...recipe, path, format: recipe.seed % 5 === 0 ? 'binary' : 'lines' }, bytes)
+  expect(await mesh.textFile(path, 5).collect()).toEqual(linesOf(bytes))
+  expect(await mesh.jsonLines(path).collect()).toEqual(rows)
+  expect(await mesh.wholeTextFiles(path).values().collect()).toEqual([bytes.toString()])
+  const pieces = await mesh.binaryRecords(path, 1).count()
+  expect(pieces).toBe(bytes.length)
+  expect(linesOf(Buffer.from(await mesh.fs.tail(path, 50)))).toEqual(linesOf(bytes).slice(-50))
+  expect(await select(`read_json('${path}')`)).toEqual(rows)
+})
 
-test.runIf(isFull).for(recipes.slice(0, 6))(
+test.for(recipes.slice(0, 6))(
   'gzip members are read whole, seed $seed',
   async ({ rows: count, ...recipe }) => {
     const rows = rowsOf(recipe.seed, count)

@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Screen } from '../../../scripts/demo/screen.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const DEMO = fileURLToPath(new URL('../../../scripts/demo/demo.ts', import.meta.url))
@@ -38,25 +37,22 @@ async function leftovers(): Promise<string[]> {
   return stdout.split('\n').filter(line => line.includes(folder))
 }
 
-test.runIf(isFull)(
-  'the demo finds every answer right although it kills the leader and another peer, and leaves nothing',
-  async () => {
-    const child = startDemo()
-    const ended = once(child, 'close') as Promise<[number | null]>
-    const [output, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), ended])
-    expect(errors).toBe('')
-    expect(code, output).toBe(0)
-    expect(output).toMatch(/SIGKILL for p\d .*, the leader/)
-    expect(output).toMatch(/p\d leads now/)
-    expect(output).toMatch(/SIGKILL for p\d .*: its tasks are rescheduled/)
-    expect(output).toMatch(/✓ 13 of 13 checks passed/)
-    expect(output).not.toContain('✗')
-    expect(readdirSync(folder)).toEqual([])
-    expect(await leftovers()).toEqual([])
-  },
-)
+test('the demo finds every answer right although it kills the leader and another peer, and leaves nothing', async () => {
+  const child = startDemo()
+  const ended = once(child, 'close') as Promise<[number | null]>
+  const [output, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), ended])
+  expect(errors).toBe('')
+  expect(code, output).toBe(0)
+  expect(output).toMatch(/SIGKILL for p\d .*, the leader/)
+  expect(output).toMatch(/p\d leads now/)
+  expect(output).toMatch(/SIGKILL for p\d .*: its tasks are rescheduled/)
+  expect(output).toMatch(/✓ 13 of 13 checks passed/)
+  expect(output).not.toContain('✗')
+  expect(readdirSync(folder)).toEqual([])
+  expect(await leftovers()).toEqual([])
+})
 
-test.runIf(isFull)('the demo interrupted among its questions ends with 130 and leaves nothing', async () => {
+test('the demo interrupted among its questions ends with 130 and leaves nothing', async () => {
   const child = startDemo()
   const ended = once(child, 'close') as Promise<[number | null]>
   let output = ''

@@ -4,7 +4,6 @@ import { expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { createProject, followBlocks, isFile } from '../../support/docs/follow-blocks.ts'
 import { blocksOf, type ReadmeBlock } from '../../support/readme-blocks.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /** The first two pages that a reader follows. Their `npm` commands are left to package.test.ts and demo.test.ts. */
 
@@ -25,7 +24,7 @@ test('the job of the README prints what it shows', async () => {
   expect(await followBlocks(steps, mesh.cwd)).toContain(`${shown}\n`)
 })
 
-test.runIf(isFull)('Getting started works as it is printed', async () => {
+test('Getting started works as it is printed', async () => {
   await using mesh = new CliMesh('getting-started')
   await createProject(mesh.cwd)
   await symlink(join(ROOT, 'node_modules/@stdlib'), join(mesh.cwd, 'node_modules/@stdlib'))

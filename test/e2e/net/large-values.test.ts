@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 const cluster = useCluster(3, { throughProxies: true })
@@ -57,7 +56,7 @@ test('rows of parallelize leave the client once for all actions, and no host sen
   expect(later).toBeLessThan(0.5)
 })
 
-test.runIf(isFull)('large rows serve as a table of SQL, and as the source of a persisted RDD', async () => {
+test('large rows serve as a table of SQL, and as the source of a persisted RDD', async () => {
   const mesh = await cluster().connect()
   const rows = noise().map(([n, text]) => ({ n, text }))
   const table = mesh.parallelize(rows, 4)

@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 const TEXT_BYTES = 1_000_000
 /** The plan takes 13 s: two lease renewals, and more than the timeout of a call to the leader. */
 const BYTES_PER_SECOND = 75_000
 
-describe.runIf(isFull)('a large plan', () => {
+describe('a large plan', () => {
   const cluster = useCluster(2, { throughProxies: true })
 
   test.each(['client', 'relay'])('crosses a slow link from the %s once', async slow => {

@@ -5,7 +5,6 @@ import { gatherBytes } from '../../support/file-bytes.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 const BYTES = new Uint8Array(200_000).map((_, i) => (i * 31) >> 3)
 const SOON = {
@@ -21,30 +20,27 @@ async function fourPeersWithFile(): Promise<InProcessMesh> {
   return started
 }
 
-test.runIf(isFull)(
-  'a plan for a death names every copy that would be made, and who dies is nowhere in it',
-  async () => {
-    await using started = await fourPeersWithFile()
-    const [{ mesh }, dying] = started.peers as [(typeof started.peers)[0], (typeof started.peers)[0]]
-    await waitFor('all slots to rest', async () => (await mesh.status()).files.slotsMoving === 0)
-    const places = (await mesh.fs.locate('/f')).partitions
-    const plan = await mesh.planIfPeerDies(dying.name)
-    const held = places.filter(({ holders }) => holders.includes(dying.id)).length
-    expect(plan).toMatchObject({
-      name: dying.name,
-      blocks: held,
-      copyBlocks: held,
-      lostBlocks: 0,
-      singleBlocks: 0,
-    })
-    expect(plan.copies.reduce((sum, copy) => sum + copy.blocks, 0)).toBe(held)
-    for (const { from, to } of plan.copies) {
-      expect([from, to]).not.toContain(dying.name)
-      expect(from).not.toBe(to)
-    }
-    await expect(mesh.planIfPeerDies('nobody')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
-  },
-)
+test('a plan for a death names every copy that would be made, and who dies is nowhere in it', async () => {
+  await using started = await fourPeersWithFile()
+  const [{ mesh }, dying] = started.peers as [(typeof started.peers)[0], (typeof started.peers)[0]]
+  await waitFor('all slots to rest', async () => (await mesh.status()).files.slotsMoving === 0)
+  const places = (await mesh.fs.locate('/f')).partitions
+  const plan = await mesh.planIfPeerDies(dying.name)
+  const held = places.filter(({ holders }) => holders.includes(dying.id)).length
+  expect(plan).toMatchObject({
+    name: dying.name,
+    blocks: held,
+    copyBlocks: held,
+    lostBlocks: 0,
+    singleBlocks: 0,
+  })
+  expect(plan.copies.reduce((sum, copy) => sum + copy.blocks, 0)).toBe(held)
+  for (const { from, to } of plan.copies) {
+    expect([from, to]).not.toContain(dying.name)
+    expect(from).not.toBe(to)
+  }
+  await expect(mesh.planIfPeerDies('nobody')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
+})
 
 test('a peer that has just joined finds the members before it has applied the log', async () => {
   await using started = await InProcessMesh.start(1)
@@ -88,45 +84,42 @@ test('a drained peer, be it the leader, gives everything away, is voted out, lea
   expect(await mesh.drain(drained.name)).toMatchObject({ name: drained.name, state: 'left' })
 })
 
-test.runIf(isFull)(
-  'a dead peer is forgotten at once, by forget or drain, unless it has the last copy of something',
-  async () => {
-    await using started = await InProcessMesh.start(4, { ...SOON, membership: { restartMs: 300 } })
-    const [first, ...others] = started.peers
-    const { mesh } = first!
-    await expect(mesh.forget(others[0]!.name)).rejects.toMatchObject({ code: 'DRAIN_REFUSED' })
-    await mesh.fs.put('/sole', Readable.from([BYTES]), {
-      replication: 1,
-      partitionBytes: 4_096,
-      format: 'binary',
-    })
-    const { partitions } = await mesh.fs.locate('/sole')
-    const holder = others.find(peer => partitions.some(({ holders }) => holders.includes(peer.id)))
-    const other = others.find(peer => peer !== holder)
-    const stateOf = async (id: string) => (await mesh.status()).members.find(({ peerId }) => peerId === id)
-    await holder!.stop()
-    await waitFor(
-      'gossip to say that it was stopped',
-      async () => (await stateOf(holder!.id))?.liveness === 'stopped',
-    )
-    await waitFor('the log to name it as down', async () => (await stateOf(holder!.id))?.state === 'down')
-    await expect(mesh.drain(holder!.name)).rejects.toThrow(/no live peer has a replica of .*\/sole/)
-    await mesh.fs.rm('/sole', { skipTrash: true })
-    await mesh.forget(holder!.name)
-    expect(await stateOf(holder!.id)).toMatchObject({ state: 'left' })
-    // The next peer may only stop once the three that remain vote.
-    await waitFor('the learner to replace it', async () => {
-      const { voters } = await mesh.status()
-      return voters.length === 3 && !voters.includes(holder!.id)
-    })
-    await other!.stop()
-    await waitFor(
-      'the log to name the next one as down',
-      async () => (await stateOf(other!.id))?.state === 'down',
-    )
-    expect(await mesh.drain(other!.name)).toMatchObject({ state: 'left' })
-  },
-)
+test('a dead peer is forgotten at once, by forget or drain, unless it has the last copy of something', async () => {
+  await using started = await InProcessMesh.start(4, { ...SOON, membership: { restartMs: 300 } })
+  const [first, ...others] = started.peers
+  const { mesh } = first!
+  await expect(mesh.forget(others[0]!.name)).rejects.toMatchObject({ code: 'DRAIN_REFUSED' })
+  await mesh.fs.put('/sole', Readable.from([BYTES]), {
+    replication: 1,
+    partitionBytes: 4_096,
+    format: 'binary',
+  })
+  const { partitions } = await mesh.fs.locate('/sole')
+  const holder = others.find(peer => partitions.some(({ holders }) => holders.includes(peer.id)))
+  const other = others.find(peer => peer !== holder)
+  const stateOf = async (id: string) => (await mesh.status()).members.find(({ peerId }) => peerId === id)
+  await holder!.stop()
+  await waitFor(
+    'gossip to say that it was stopped',
+    async () => (await stateOf(holder!.id))?.liveness === 'stopped',
+  )
+  await waitFor('the log to name it as down', async () => (await stateOf(holder!.id))?.state === 'down')
+  await expect(mesh.drain(holder!.name)).rejects.toThrow(/no live peer has a replica of .*\/sole/)
+  await mesh.fs.rm('/sole', { skipTrash: true })
+  await mesh.forget(holder!.name)
+  expect(await stateOf(holder!.id)).toMatchObject({ state: 'left' })
+  // The next peer may only stop once the three that remain vote.
+  await waitFor('the learner to replace it', async () => {
+    const { voters } = await mesh.status()
+    return voters.length === 3 && !voters.includes(holder!.id)
+  })
+  await other!.stop()
+  await waitFor(
+    'the log to name the next one as down',
+    async () => (await stateOf(other!.id))?.state === 'down',
+  )
+  expect(await mesh.drain(other!.name)).toMatchObject({ state: 'left' })
+})
 
 test('with too few other peers for all copies a drain is refused and says how to go on', async () => {
   await using started = await InProcessMesh.start(2)

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { connectControl, MeshDirectory, rotateKey, type PeerStatus } from '../../../src/node/control.ts'
 import { connect } from '../../../src/node/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const NAMES = ['p1', 'p2', 'p3']
@@ -107,7 +106,7 @@ test.for(['offer', 'use'])(
       if (step === last) throw new Error('interrupted')
     }
     await expect(rotateKey({ from, keyFile, onStep })).rejects.toThrow('interrupted')
-    if (isFull) await kill('p3').then(() => start('p3'))
+    await kill('p3').then(() => start('p3'))
     const between = copyOfKey()
     expect(await admitting(keyFile)).toEqual(NAMES)
     expect(await admitting(between)).toEqual(NAMES)
@@ -127,31 +126,23 @@ test.for([
   expect(await local.meshKey()).toEqual(before)
 })
 
-test.runIf(isFull)(
-  'a dead peer stops a rotation from afar, and gets the key from one beside its folder',
-  async () => {
-    const afar = { from: '/', peer: (await local.peers())[0]!.addresses[0]!, keyFile: local.keyFile }
-    await expect(rotateKey({ ...afar, onStep: () => kill('p3') })).rejects.toThrow(
-      /p3 does not answer.*again/,
-    )
-    await cli.run('fs', 'mkdir', `/${randomUUID()}`)
-    await expect(rotateKey(afar)).rejects.toThrow(/Nothing has changed.*--without p3/)
-    expect((await rotateKey({ from })).peers).toEqual(NAMES)
-    await start('p3')
-  },
-)
+test('a dead peer stops a rotation from afar, and gets the key from one beside its folder', async () => {
+  const afar = { from: '/', peer: (await local.peers())[0]!.addresses[0]!, keyFile: local.keyFile }
+  await expect(rotateKey({ ...afar, onStep: () => kill('p3') })).rejects.toThrow(/p3 does not answer.*again/)
+  await cli.run('fs', 'mkdir', `/${randomUUID()}`)
+  await expect(rotateKey(afar)).rejects.toThrow(/Nothing has changed.*--without p3/)
+  expect((await rotateKey({ from })).peers).toEqual(NAMES)
+  await start('p3')
+})
 
-test.runIf(isFull)(
-  'a peer that is left out loses its connections, and returns with a copy of the key',
-  async () => {
-    expect((await cli.run('key', 'rotate', '--peer', 'p1', '--without', 'p3')).stdout).toContain(
-      'p3 is shut out',
-    )
-    await using mesh = await connectControl({ from, peer: 'p1' })
-    const { peerId } = (await mesh.status()).members.find(({ name }) => name === 'p3')!
-    await expect(mesh.statusOf(peerId)).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
-    await kill('p3')
-    copyFileSync(local.keyFile, join(local.dataDirectory('p3'), 'mesh.key'))
-    await start('p3')
-  },
-)
+test('a peer that is left out loses its connections, and returns with a copy of the key', async () => {
+  expect((await cli.run('key', 'rotate', '--peer', 'p1', '--without', 'p3')).stdout).toContain(
+    'p3 is shut out',
+  )
+  await using mesh = await connectControl({ from, peer: 'p1' })
+  const { peerId } = (await mesh.status()).members.find(({ name }) => name === 'p3')!
+  await expect(mesh.statusOf(peerId)).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
+  await kill('p3')
+  copyFileSync(local.keyFile, join(local.dataDirectory('p3'), 'mesh.key'))
+  await start('p3')
+})

@@ -7,7 +7,6 @@ import { sleepSync } from '../../support/sleep-sync.ts'
 import { bytesOf, textOf } from '../../support/file-bytes.ts'
 import { PeerStartError } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
@@ -87,7 +86,7 @@ test('a client with the wrong secret is not admitted', async () => {
 
 test('without a majority writes and jobs, also one under way, end in NO_QUORUM and stale reads go on; with it again, all goes on', async () => {
   const [survivor, ...others] = cluster().running()
-  const options = isFull ? {} : { waitMs: 3_000 }
+  const options = { waitMs: 3_000 }
   const mesh = await cluster().connectWith(options, survivor)
   await mesh.fs.put(own('/kept.txt'), bytesOf('kept\n'))
   const busy = await cluster().connectWith(options, survivor)

@@ -10,7 +10,6 @@ import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 import { createPeer, readMeshKey, type Peer, type PeerOptions } from '../../../src/node/index.ts'
 import { startShoal } from '../../support/cli/cli-process.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /** Peers in this process: what happens to them between two starts, at moments that a kill rarely hits. */
 
@@ -76,7 +75,7 @@ test('a peer that was killed while it drew the name of its directory draws anoth
   expect(await stateOf('a', peer)).toBe('up')
 })
 
-test.runIf(isFull)('a peer that left comes back as a member when it is started again', async () => {
+test('a peer that left comes back as a member when it is started again', async () => {
   const [first, second] = await startMesh(['a', 'b'])
   await second!.leave()
   await waitFor('the log to say that it left', async () => (await stateOf('b', first!)) === 'left')
@@ -87,23 +86,20 @@ test.runIf(isFull)('a peer that left comes back as a member when it is started a
   expect(await again.mesh.range(0, 10, 1, 4).sum()).toBe(45)
 })
 
-test.runIf(isFull)(
-  'a peer that was drained for good is told so when it is started again, until the drain is called off',
-  async () => {
-    const [first, second] = await startMesh(['a', 'b'])
-    await first!.mesh.drain('b', { degraded: true, forGood: true })
-    await second!.drained
-    await second!.stop()
-    const refused = await start('b')
-    expect(await refused.failed).toMatchObject({
-      code: 'NOT_ADMITTED',
-      message: expect.stringContaining('--cancel'),
-    })
-    await refused.stop()
-    await first!.mesh.drain('b', { cancel: true })
-    await (await start('b')).ready({ peers: 2 })
-  },
-)
+test('a peer that was drained for good is told so when it is started again, until the drain is called off', async () => {
+  const [first, second] = await startMesh(['a', 'b'])
+  await first!.mesh.drain('b', { degraded: true, forGood: true })
+  await second!.drained
+  await second!.stop()
+  const refused = await start('b')
+  expect(await refused.failed).toMatchObject({
+    code: 'NOT_ADMITTED',
+    message: expect.stringContaining('--cancel'),
+  })
+  await refused.stop()
+  await first!.mesh.drain('b', { cancel: true })
+  await (await start('b')).ready({ peers: 2 })
+})
 
 test('a peer that was stopped before the log of its mesh had come finds the mesh again at its next start', async () => {
   const secret = newMeshKey()
@@ -131,34 +127,28 @@ test('a peer that was stopped before the log of its mesh had come finds the mesh
   await waitFor('it to come back', () => came.length === 2, 20_000)
 })
 
-test.runIf(isFull)(
-  'peers that were all stopped together find each other again, each at its last port',
-  async () => {
-    const before = await startMesh(['a', 'b', 'c'])
-    const addresses = before.map(peer => peer.addresses())
-    await Promise.all(before.map(peer => peer.stop()))
-    const after = await Promise.all(['a', 'b', 'c'].map(name => start(name)))
-    await after[0]!.ready({ peers: 3 })
-    expect(after.map(peer => peer.addresses())).toEqual(addresses)
-  },
-)
+test('peers that were all stopped together find each other again, each at its last port', async () => {
+  const before = await startMesh(['a', 'b', 'c'])
+  const addresses = before.map(peer => peer.addresses())
+  await Promise.all(before.map(peer => peer.stop()))
+  const after = await Promise.all(['a', 'b', 'c'].map(name => start(name)))
+  await after[0]!.ready({ peers: 3 })
+  expect(after.map(peer => peer.addresses())).toEqual(addresses)
+})
 
-test.runIf(isFull)(
-  'when all addresses have changed, --join brings peers with data together, with host and port alone',
-  async () => {
-    const before = await startMesh(['a', 'b', 'c'])
-    await Promise.all(before.map(peer => peer.stop()))
-    // Other loopback addresses stand for those of other machines.
-    const first = await start('a', { listen: ['127.0.3.1:0'] })
-    const join = [first.addresses()[0]!.split('/').slice(2, 5).join('/').replace('/tcp/', ':')]
-    await Promise.all([
-      start('b', { listen: ['127.0.3.2:0'], join }),
-      start('c', { listen: ['127.0.3.3:0'], join }),
-    ])
-    await first.ready({ peers: 3 })
-    await first.mesh.fs.mkdir('/works')
-  },
-)
+test('when all addresses have changed, --join brings peers with data together, with host and port alone', async () => {
+  const before = await startMesh(['a', 'b', 'c'])
+  await Promise.all(before.map(peer => peer.stop()))
+  // Other loopback addresses stand for those of other machines.
+  const first = await start('a', { listen: ['127.0.3.1:0'] })
+  const join = [first.addresses()[0]!.split('/').slice(2, 5).join('/').replace('/tcp/', ':')]
+  await Promise.all([
+    start('b', { listen: ['127.0.3.2:0'], join }),
+    start('c', { listen: ['127.0.3.3:0'], join }),
+  ])
+  await first.ready({ peers: 3 })
+  await first.mesh.fs.mkdir('/works')
+})
 
 test('of two machines from one image the second is turned away and told why; the mesh goes on without it', async () => {
   const [first, second, third] = await startMesh(['a', 'b', 'c'])
@@ -177,21 +167,18 @@ test('of two machines from one image the second is turned away and told why; the
   await original.mesh.fs.mkdir('/works/here-too')
 })
 
-test.runIf(isFull)(
-  'when all peers were down and one never comes back, it is found dead though nobody has heard of it',
-  async () => {
-    const mesh = await startMesh(['a', 'b', 'c', 'd'])
-    await mesh[0]!.mesh.fs.mkdir('/kept')
-    const listened = mesh.slice(0, 3).map(peer => ({
-      name: peer.name,
-      listen: peer.addresses().map(address => address.replace(/\/p2p\/.*$/, '')),
-    }))
-    await Promise.all(mesh.map(peer => peer.stop()))
-    const back = await Promise.all(listened.map(({ name, listen }) => start(name, { listen })))
-    await waitFor('the log to say that it is down', async () => (await stateOf('d', back[0]!)) === 'down')
-    expect((await back[0]!.mesh.fs.stat('/kept')).type).toBe('directory')
-  },
-)
+test('when all peers were down and one never comes back, it is found dead though nobody has heard of it', async () => {
+  const mesh = await startMesh(['a', 'b', 'c', 'd'])
+  await mesh[0]!.mesh.fs.mkdir('/kept')
+  const listened = mesh.slice(0, 3).map(peer => ({
+    name: peer.name,
+    listen: peer.addresses().map(address => address.replace(/\/p2p\/.*$/, '')),
+  }))
+  await Promise.all(mesh.map(peer => peer.stop()))
+  const back = await Promise.all(listened.map(({ name, listen }) => start(name, { listen })))
+  await waitFor('the log to say that it is down', async () => (await stateOf('d', back[0]!)) === 'down')
+  expect((await back[0]!.mesh.fs.stat('/kept')).type).toBe('directory')
+})
 
 test('a peer whose data directory is removed or replaced under it stops, and says why', async () => {
   const [first, second] = [await start('a'), await start('b')]
@@ -205,17 +192,14 @@ test('a peer whose data directory is removed or replaced under it stops, and say
   expect(reasons[1].message).toContain('is not what it was')
 })
 
-test.runIf(isFull)(
-  'the process of a peer whose data directory is removed ends with one line that says so',
-  async () => {
-    const data = join(directory, 'c')
-    const peer = startShoal(['peer', '--data', data], { cwd: directory })
-    await waitFor('the peer to serve', () => peer.output().includes('serves at'))
-    rmSync(data, { recursive: true })
-    const { code, stderr } = await peer.ended
-    expect(code).toBe(1)
-    expect(stderr.split('\n').filter(line => line.startsWith('error'))).toEqual([
-      expect.stringMatching(/^error DATA_DIR_LOST: data directory .* was removed or replaced/),
-    ])
-  },
-)
+test('the process of a peer whose data directory is removed ends with one line that says so', async () => {
+  const data = join(directory, 'c')
+  const peer = startShoal(['peer', '--data', data], { cwd: directory })
+  await waitFor('the peer to serve', () => peer.output().includes('serves at'))
+  rmSync(data, { recursive: true })
+  const { code, stderr } = await peer.ended
+  expect(code).toBe(1)
+  expect(stderr.split('\n').filter(line => line.startsWith('error'))).toEqual([
+    expect.stringMatching(/^error DATA_DIR_LOST: data directory .* was removed or replaced/),
+  ])
+})

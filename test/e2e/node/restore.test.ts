@@ -7,7 +7,6 @@ import { inspectDirectory } from '../../../src/node/disk/recover.ts'
 import { readLife } from '../../../src/gossip/disk/log-damage.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { PROGRAM, shoal } from '../../support/cli/cli-process.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 /** docs/guides/backup.md: real peers whose data directories are replaced by earlier copies. */
@@ -111,7 +110,7 @@ test(
   TEST_MS,
 )
 
-test.runIf(isFull)(
+test(
   'a restored leader that is marked has no vote from its start, and a restored learner is settled too',
   async () => {
     await using mesh = new CliMesh('restore-marked')
@@ -149,7 +148,7 @@ test.runIf(isFull)(
   TEST_MS,
 )
 
-test.runIf(isFull)(
+test(
   'a peer ends rather than mix its newer log with that of a restored majority',
   async () => {
     await using mesh = new CliMesh('restore-majority')
@@ -165,7 +164,7 @@ test.runIf(isFull)(
   TEST_MS,
 )
 
-test.runIf(isFull)(
+test(
   'status is well again when the operator has deleted a damaged log',
   async () => {
     await using mesh = new CliMesh('restore-damaged')

@@ -7,7 +7,6 @@ import { KnownFiles } from '../../support/chaos/known-files.ts'
 import { ClusterLoad } from '../../support/chaos/cluster-load.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import type { PeerProcess } from '../../support/cluster/peer-process.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -68,26 +67,23 @@ test('the leader is killed during changes, and the answers that clients got have
   await load.audit()
 })
 
-test.runIf(isFull)(
-  'a peer whose log cannot be synced stops, the others go on, and it comes back',
-  async () => {
-    await using load = new ClusterLoad(cluster(), {
-      name: uniquePath('eio').slice(1),
-      clients: 4,
-      random: seededRandom(SEED),
-    })
-    const [victim] = await cluster().followers()
-    await waitFor('clients at work', () => load.acknowledged() > 10)
-    victim!.failSyncs('meta')
-    await waitFor('it to stop', () => !victim!.isRunning)
-    expect(victim!.takeCrash()).toContain('EIO')
-    const known = load.acknowledged()
-    await waitFor('the others to go on', () => load.acknowledged() > known + 10)
-    await load.stop()
-    await load.audit()
-    await cluster().heal()
-  },
-)
+test('a peer whose log cannot be synced stops, the others go on, and it comes back', async () => {
+  await using load = new ClusterLoad(cluster(), {
+    name: uniquePath('eio').slice(1),
+    clients: 4,
+    random: seededRandom(SEED),
+  })
+  const [victim] = await cluster().followers()
+  await waitFor('clients at work', () => load.acknowledged() > 10)
+  victim!.failSyncs('meta')
+  await waitFor('it to stop', () => !victim!.isRunning)
+  expect(victim!.takeCrash()).toContain('EIO')
+  const known = load.acknowledged()
+  await waitFor('the others to go on', () => load.acknowledged() > known + 10)
+  await load.stop()
+  await load.audit()
+  await cluster().heal()
+})
 
 test('wall clocks jump by days: nobody votes, nothing expires', async () => {
   const mesh = await cluster().connect()
@@ -109,30 +105,27 @@ test('wall clocks jump by days: nobody votes, nothing expires', async () => {
   await mesh.close()
 })
 
-test.runIf(isFull)(
-  'two of three holders die: everything can still be read, and has three copies again',
-  async () => {
-    const files = new KnownFiles(seededRandom(SEED))
-    const writer = await cluster().connect()
-    const directory = uniquePath('last')
-    for (let i = 0; i < 12; i++) await files.put(writer, `${directory}/${i}`, FILE_BYTES)
-    await writer.close()
-    const [first, second, third] = shuffled(seededRandom(SEED), cluster().peers) as [
-      PeerProcess,
-      PeerProcess,
-      PeerProcess,
-    ]
-    const mesh = await cluster().connect(third)
-    await Promise.all([first.kill(), second.kill()])
-    await files.check(mesh)
-    await waitFor('three copies of all', async () => {
-      const located = await Promise.all(files.paths.map(path => mesh.fs.locate(path)))
-      const dead: readonly string[] = [first.id, second.id]
-      return located
-        .flatMap(({ partitions }) => partitions)
-        .every(({ holders }) => holders.filter(id => !dead.includes(id)).length === 3)
-    })
-    await files.check(mesh)
-    await mesh.close()
-  },
-)
+test('two of three holders die: everything can still be read, and has three copies again', async () => {
+  const files = new KnownFiles(seededRandom(SEED))
+  const writer = await cluster().connect()
+  const directory = uniquePath('last')
+  for (let i = 0; i < 12; i++) await files.put(writer, `${directory}/${i}`, FILE_BYTES)
+  await writer.close()
+  const [first, second, third] = shuffled(seededRandom(SEED), cluster().peers) as [
+    PeerProcess,
+    PeerProcess,
+    PeerProcess,
+  ]
+  const mesh = await cluster().connect(third)
+  await Promise.all([first.kill(), second.kill()])
+  await files.check(mesh)
+  await waitFor('three copies of all', async () => {
+    const located = await Promise.all(files.paths.map(path => mesh.fs.locate(path)))
+    const dead: readonly string[] = [first.id, second.id]
+    return located
+      .flatMap(({ partitions }) => partitions)
+      .every(({ holders }) => holders.filter(id => !dead.includes(id)).length === 3)
+  })
+  await files.check(mesh)
+  await mesh.close()
+})

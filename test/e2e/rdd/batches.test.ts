@@ -6,7 +6,6 @@ import { createLocal } from '../../../src/index.ts'
 import { callsIn } from '../../support/rdd/counted-calls.ts'
 import { registry, settings } from '../../support/closure/model-registry.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -65,7 +64,7 @@ test('a setup follows the variables of a module that runs on workers', async () 
   for (let action = 0; action < 2; action++) expect(await words.collect()).toEqual(Array(6).fill('zero'))
 })
 
-describe.runIf(isFull)('a detached save of vectors', () => {
+describe('a detached save of vectors', () => {
   test('survives failed calls and a killed peer', async () => {
     const [victim] = await cluster().followers()
     const mesh = await cluster().connect(await cluster().leader())

@@ -8,7 +8,6 @@ import type { PeerProcess } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 6
@@ -17,7 +16,7 @@ const PARTITION_BYTES = 160_000
 
 /** Memory for some three partitions a peer; a task may hold less than one partition of the large dataset below. */
 describe.each([4, 1])('on peers with %i workers', workers => {
-  const cluster = useCluster(runs(3, 4), {
+  const cluster = useCluster(4, {
     workers,
     cacheBytes: 512 * 1024,
     taskBytes: 8 * MIB,
@@ -88,29 +87,26 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     await waitFor('the files to go', async () => (await keptFiles(cluster().running())).length === 0)
   })
 
-  test.runIf(isFull)(
-    'one copy that dies with its peer is computed again, unless the lineage was cut: then an action says so',
-    async () => {
-      const leader = await cluster().leader()
-      const mesh = await cluster().connect(leader)
-      const { numbers, computed } = noted(mesh, 12)
-      numbers.persist('DISK_ONLY')
-      const { numbers: cut, computed: cutComputed } = noted(mesh, 12)
-      const later = cut.map(n => n * 2)
-      cut.persist('DISK_ONLY')
-      await numbers.count()
-      await cut.localCheckpoint()
-      const once = [computed(), cutComputed()]
-      expect(await later.sum()).toBe(2 * sumOf(12))
-      expect([computed(), cutComputed()]).toEqual(once)
-      const victim = await keeper()
-      await victim.kill()
-      expect(await numbers.sum()).toBe(sumOf(12))
-      expect(computed()).toBeGreaterThan(once[0]!)
-      await expect(later.sum()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
-      numbers.unpersist()
-    },
-  )
+  test('one copy that dies with its peer is computed again, unless the lineage was cut: then an action says so', async () => {
+    const leader = await cluster().leader()
+    const mesh = await cluster().connect(leader)
+    const { numbers, computed } = noted(mesh, 12)
+    numbers.persist('DISK_ONLY')
+    const { numbers: cut, computed: cutComputed } = noted(mesh, 12)
+    const later = cut.map(n => n * 2)
+    cut.persist('DISK_ONLY')
+    await numbers.count()
+    await cut.localCheckpoint()
+    const once = [computed(), cutComputed()]
+    expect(await later.sum()).toBe(2 * sumOf(12))
+    expect([computed(), cutComputed()]).toEqual(once)
+    const victim = await keeper()
+    await victim.kill()
+    expect(await numbers.sum()).toBe(sumOf(12))
+    expect(computed()).toBeGreaterThan(once[0]!)
+    await expect(later.sum()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+    numbers.unpersist()
+  })
 
   // What follows does not depend on how many there are.
   if (workers > 1) return
@@ -141,29 +137,26 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     numbers.unpersist()
   })
 
-  test.runIf(isFull)(
-    'a new leader knows what is cached where, and a damaged file is computed again',
-    async () => {
-      const leader = await cluster().leader()
-      const [attached] = await cluster().followers()
-      const mesh = await cluster().connect(attached)
-      const { numbers, computed } = noted(mesh)
-      numbers.persist('DISK_ONLY_2')
-      await numbers.count()
-      const once = computed()
-      await leader.kill()
-      expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
-      // A new leader waits half a second for what executors keep: a starved one may say it later.
-      expect(computed()).toBeLessThan(once + PARTITIONS)
-      const undamaged = computed()
-      for (const path of await keptFiles(cluster().running())) {
-        const bytes = await readFile(path)
-        bytes[Math.floor(PARTITION_BYTES / 2)]! ^= 1
-        await writeFile(path, bytes)
-      }
-      expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
-      expect(computed()).toBeGreaterThan(undamaged)
-      numbers.unpersist()
-    },
-  )
+  test('a new leader knows what is cached where, and a damaged file is computed again', async () => {
+    const leader = await cluster().leader()
+    const [attached] = await cluster().followers()
+    const mesh = await cluster().connect(attached)
+    const { numbers, computed } = noted(mesh)
+    numbers.persist('DISK_ONLY_2')
+    await numbers.count()
+    const once = computed()
+    await leader.kill()
+    expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
+    // A new leader waits half a second for what executors keep: a starved one may say it later.
+    expect(computed()).toBeLessThan(once + PARTITIONS)
+    const undamaged = computed()
+    for (const path of await keptFiles(cluster().running())) {
+      const bytes = await readFile(path)
+      bytes[Math.floor(PARTITION_BYTES / 2)]! ^= 1
+      await writeFile(path, bytes)
+    }
+    expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
+    expect(computed()).toBeGreaterThan(undamaged)
+    numbers.unpersist()
+  })
 })

@@ -10,10 +10,9 @@ import { tempFolder } from '../../support/temp-folder.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
 
 const own = useUniquePaths()
-const cluster = useCluster(runs(2, 3))
+const cluster = useCluster(3)
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
@@ -129,42 +128,37 @@ test('what a detached job saves has as many copies as were asked for', async () 
   expect(await replicationIn(own('/as-ever'))).toEqual([3, 3])
 })
 
-test.runIf(isFull)(
-  'the command line hands over what a module returns, lists it, and fetches its result once',
-  async () => {
-    const cwd = cluster().directory
-    const [peer] = cluster().running()
-    const env = {
-      SHOAL_PEER: peer!.addresses[0]!,
-      SHOAL_KEY: join(peer!.dataDirectory, 'mesh.key'),
-    }
-    const run = async (...args: string[]) => await shoal(args, { cwd, env })
-    writeFileSync(
-      join(cwd, 'squares.ts'),
-      `import type { Mesh } from 'shoal'
+test('the command line hands over what a module returns, lists it, and fetches its result once', async () => {
+  const cwd = cluster().directory
+  const [peer] = cluster().running()
+  const env = {
+    SHOAL_PEER: peer!.addresses[0]!,
+    SHOAL_KEY: join(peer!.dataDirectory, 'mesh.key'),
+  }
+  const run = async (...args: string[]) => await shoal(args, { cwd, env })
+  writeFileSync(
+    join(cwd, 'squares.ts'),
+    `import type { Mesh } from 'shoal'
 export default (mesh: Mesh, [last = '0']: string[]) => mesh.range(1, Number(last) + 1, 1, 3).map(each => each * each)
 `,
-    )
-    const handed = await run('run', '--detach', 'squares.ts', '5')
-    expect(handed, handed.stderr).toMatchObject({ code: 0 })
-    const jobId = handed.stdout.trim()
-    expect(jobId).toMatch(/^[0-9a-f]{12}\/1$/)
-    const kept = await run('job', 'result', jobId, '--keep')
-    expect(kept, kept.stderr).toMatchObject({ code: 0, stdout: '1\n4\n9\n16\n25\n' })
-    const jobs = await run('jobs')
-    expect(jobs.stdout).toMatch(
-      new RegExp(`${jobId} +done .*collect \\(detached, its result expires in .+\\)`),
-    )
-    const taken = await run('job', 'result', jobId, '--json')
-    expect(JSON.parse(taken.stdout)).toEqual({ result: [1, 4, 9, 16, 25] })
-    const saved = await run('run', '--json', '--detach', '--save', own('/squares'), 'squares.ts', '5')
-    const { jobId: other } = JSON.parse(saved.stdout) as { jobId: string }
-    expect(await run('job', 'result', other)).toMatchObject({
-      code: 0,
-      stdout: `saved in ${own('/squares')}\n`,
-    })
-  },
-)
+  )
+  const handed = await run('run', '--detach', 'squares.ts', '5')
+  expect(handed, handed.stderr).toMatchObject({ code: 0 })
+  const jobId = handed.stdout.trim()
+  expect(jobId).toMatch(/^[0-9a-f]{12}\/1$/)
+  const kept = await run('job', 'result', jobId, '--keep')
+  expect(kept, kept.stderr).toMatchObject({ code: 0, stdout: '1\n4\n9\n16\n25\n' })
+  const jobs = await run('jobs')
+  expect(jobs.stdout).toMatch(new RegExp(`${jobId} +done .*collect \\(detached, its result expires in .+\\)`))
+  const taken = await run('job', 'result', jobId, '--json')
+  expect(JSON.parse(taken.stdout)).toEqual({ result: [1, 4, 9, 16, 25] })
+  const saved = await run('run', '--json', '--detach', '--save', own('/squares'), 'squares.ts', '5')
+  const { jobId: other } = JSON.parse(saved.stdout) as { jobId: string }
+  expect(await run('job', 'result', other)).toMatchObject({
+    code: 0,
+    stdout: `saved in ${own('/squares')}\n`,
+  })
+})
 
 test('a failure, a cancellation and an existing output are reported to any client, and leave nothing behind', async () => {
   const [mesh] = await cluster().clients(1)
@@ -218,75 +212,72 @@ test('a failure, a cancellation and an existing output are reported to any clien
   })
 })
 
-test.runIf(isFull)(
-  'a job goes on without its client while leaders die, and after all peers were killed; finished parts never run again',
-  async () => {
-    const [mesh] = await cluster().clients(1)
-    const log = join(cluster().directory, 'runs')
-    writeFileSync(log, '')
-    const parts = 18
-    // However slow the machine: six can be finished from the beginning, six more once the leader is gone, and the rest when all
-    // peers were down. Which they are is not known: nothing says that parts are made in their order.
-    const gates = ['leader', 'all'].map(name => join(cluster().directory, `gone-${name}`))
-    const job = await mesh!
-      .range(0, 10 * parts, 1, 4)
-      .map(each => [each % 60, 1] as const)
-      .reduceByKey((left, right) => left + right, parts)
-      .mapPartitionsWithIndex((part, pairs) => {
-        const { appendFileSync, existsSync, readFileSync: read } = process.getBuiltinModule('node:fs')
-        const made = read(log, 'utf8').split('\n').length - 1
-        const gate = gates[Math.floor(made / 6) - 1] ?? log
-        const still = new Int32Array(new SharedArrayBuffer(4))
-        for (let waited = 0; !existsSync(gate) && waited < 2_000; waited++) Atomics.wait(still, 0, 0, 50)
-        appendFileSync(log, `${part}\n`)
-        return pairs.map(([key, count]) => `${key} ${count}`)
-      })
-      .detached({ name: 'long' })
-      .saveAsTextFile(own('/long'))
-    await mesh!.close()
-    const finished = async (least: number): Promise<number[]> => {
-      const asked = await cluster().connect()
-      const directory = `/.jobs/${job.jobId.replace('/', '-')}/out`
-      return await waitFor(
-        `${least} finished parts`,
-        async () => {
-          const names = (await asked.fs.ls(directory)).map(({ name }) => Number(name.slice('part-'.length)))
-          return names.length >= least ? names : undefined
-        },
-        FINISH.timeoutMs,
-      )
-    }
-    const first = await finished(3)
-    const early = runsIn(log)
-    await (await cluster().leader()).kill()
-    writeFileSync(gates[0]!, '')
-    const second = await finished(first.length + 1)
-    await Promise.all(cluster().peers.map(peer => peer.kill()))
-    const before = runsIn(log)
-    writeFileSync(gates[1]!, '')
-    await cluster().heal()
-    const again = await cluster().connect()
-    await again.detachedJob(job.jobId).wait()
-    const lines = (await again.textFile(own('/long')).collect()).map(line => line.split(' ').map(Number))
-    expect(lines.toSorted(([a = 0], [b = 0]) => a - b)).toEqual(
-      Array.from({ length: 60 }, (_, key) => [key, 3]),
-    )
-    const runs = runsIn(log)
-    expect(first.filter(part => runs.get(part) !== early.get(part))).toEqual([])
-    expect(second.filter(part => runs.get(part) !== before.get(part))).toEqual([])
-    expect(second.length).toBeLessThan(parts)
-    expect(runs.size).toBe(parts)
-    // Exactly the output: the parts and the marker.
-    expect((await again.fs.ls(own('/long'))).length).toBe(parts + 1)
-    expect(await again.detachedJob(job.jobId).status()).toMatchObject({
-      status: 'done',
-      path: own('/long'),
-      parts: { done: parts, of: parts },
+test('a job goes on without its client while leaders die, and after all peers were killed; finished parts never run again', async () => {
+  const [mesh] = await cluster().clients(1)
+  const log = join(cluster().directory, 'runs')
+  writeFileSync(log, '')
+  const parts = 18
+  // However slow the machine: six can be finished from the beginning, six more once the leader is gone, and the rest when all
+  // peers were down. Which they are is not known: nothing says that parts are made in their order.
+  const gates = ['leader', 'all'].map(name => join(cluster().directory, `gone-${name}`))
+  const job = await mesh!
+    .range(0, 10 * parts, 1, 4)
+    .map(each => [each % 60, 1] as const)
+    .reduceByKey((left, right) => left + right, parts)
+    .mapPartitionsWithIndex((part, pairs) => {
+      const { appendFileSync, existsSync, readFileSync: read } = process.getBuiltinModule('node:fs')
+      const made = read(log, 'utf8').split('\n').length - 1
+      const gate = gates[Math.floor(made / 6) - 1] ?? log
+      const still = new Int32Array(new SharedArrayBuffer(4))
+      for (let waited = 0; !existsSync(gate) && waited < 2_000; waited++) Atomics.wait(still, 0, 0, 50)
+      appendFileSync(log, `${part}\n`)
+      return pairs.map(([key, count]) => `${key} ${count}`)
     })
-  },
-)
+    .detached({ name: 'long' })
+    .saveAsTextFile(own('/long'))
+  await mesh!.close()
+  const finished = async (least: number): Promise<number[]> => {
+    const asked = await cluster().connect()
+    const directory = `/.jobs/${job.jobId.replace('/', '-')}/out`
+    return await waitFor(
+      `${least} finished parts`,
+      async () => {
+        const names = (await asked.fs.ls(directory)).map(({ name }) => Number(name.slice('part-'.length)))
+        return names.length >= least ? names : undefined
+      },
+      FINISH.timeoutMs,
+    )
+  }
+  const first = await finished(3)
+  const early = runsIn(log)
+  await (await cluster().leader()).kill()
+  writeFileSync(gates[0]!, '')
+  const second = await finished(first.length + 1)
+  await Promise.all(cluster().peers.map(peer => peer.kill()))
+  const before = runsIn(log)
+  writeFileSync(gates[1]!, '')
+  await cluster().heal()
+  const again = await cluster().connect()
+  await again.detachedJob(job.jobId).wait()
+  const lines = (await again.textFile(own('/long')).collect()).map(line => line.split(' ').map(Number))
+  expect(lines.toSorted(([a = 0], [b = 0]) => a - b)).toEqual(
+    Array.from({ length: 60 }, (_, key) => [key, 3]),
+  )
+  const runs = runsIn(log)
+  expect(first.filter(part => runs.get(part) !== early.get(part))).toEqual([])
+  expect(second.filter(part => runs.get(part) !== before.get(part))).toEqual([])
+  expect(second.length).toBeLessThan(parts)
+  expect(runs.size).toBe(parts)
+  // Exactly the output: the parts and the marker.
+  expect((await again.fs.ls(own('/long'))).length).toBe(parts + 1)
+  expect(await again.detachedJob(job.jobId).status()).toMatchObject({
+    status: 'done',
+    path: own('/long'),
+    parts: { done: parts, of: parts },
+  })
+})
 
-test.runIf(isFull)('results expire while the mesh runs, and not while it is down', async () => {
+test('results expire while the mesh runs, and not while it is down', async () => {
   await using alone = await LocalCluster.start(1)
   const numbers = (await alone.connect()).range(0, 100)
   const long = await numbers.detached({ ttlMs: 600_000 }).count()

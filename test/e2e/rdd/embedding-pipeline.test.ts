@@ -7,7 +7,6 @@ import { describe, expect, test } from 'vitest'
 import { commandEnvironment } from '../../support/cli/cli-process.ts'
 import { LocalCluster } from '../../support/cluster/local-cluster.ts'
 import { PackageFolder } from '../../support/closure/package-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { hasS3, PROGRAM_KEYS, setAwsVariables, useS3 } from '../../support/rdd/use-s3.ts'
 
 const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -64,7 +63,7 @@ export function embed(model: Model, rows: { id: number; lang: string; text: stri
 }
 `
 
-describe.runIf(hasS3 && isFull)('a program with a package, a model and input in S3', () => {
+describe.runIf(hasS3)('a program with a package, a model and input in S3', () => {
   const s3 = useS3()
 
   test('embeds on the peer with the GPU, and appends when it runs again with other weights', async () => {

@@ -9,7 +9,6 @@ import type { PeerProcess } from '../../support/cluster/peer-process.ts'
 import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /** One to be attached to, one to kill, and still a majority. */
 const cluster = useCluster(3)
@@ -77,21 +76,16 @@ test('an executor killed in a map stage: the answer is right, and only what it h
   expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
 })
 
-test.runIf(isFull)(
-  'an executor killed in a reduce stage: only its map outputs are computed again',
-  async () => {
-    const { mesh, victim } = await attachedAndVictim()
-    const record = recordFile()
-    const { pid } = victim
-    const job = sumsByKey(mesh, record)
-    await waitFor('the second stage to run', () =>
-      readAttempts(record).some(({ stage }) => stage === 'reduce'),
-    )
-    await victim.kill()
-    expectSums(await job)
-    expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
-  },
-)
+test('an executor killed in a reduce stage: only its map outputs are computed again', async () => {
+  const { mesh, victim } = await attachedAndVictim()
+  const record = recordFile()
+  const { pid } = victim
+  const job = sumsByKey(mesh, record)
+  await waitFor('the second stage to run', () => readAttempts(record).some(({ stage }) => stage === 'reduce'))
+  await victim.kill()
+  expectSums(await job)
+  expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
+})
 
 test('the leader killed in the middle of a job: another serves, the answer is right, what was done stays done', async () => {
   const leader = await cluster().leader()
@@ -107,30 +101,27 @@ test('the leader killed in the middle of a job: another serves, the answer is ri
   expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
 })
 
-test.runIf(isFull)(
-  'the leader killed while a client iterates: the stream goes on without a gap, a repeat or an error',
-  async () => {
-    const leader = await cluster().leader()
-    const { mesh } = await attachedAndVictim()
-    const stream = mesh
-      .range(0, PARTITIONS * 10, 1, PARTITIONS)
-      .mapPartitions(numbers => {
-        sleepSync(150)
-        return numbers
-      })
-      .toLocalIterator()
-    const seen: number[] = []
-    let killed: Promise<void> | undefined
-    for await (const number of stream) {
-      seen.push(number)
-      if (seen.length === 45) killed = leader.kill()
-    }
-    await killed
-    expect(seen).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, number) => number))
-  },
-)
+test('the leader killed while a client iterates: the stream goes on without a gap, a repeat or an error', async () => {
+  const leader = await cluster().leader()
+  const { mesh } = await attachedAndVictim()
+  const stream = mesh
+    .range(0, PARTITIONS * 10, 1, PARTITIONS)
+    .mapPartitions(numbers => {
+      sleepSync(150)
+      return numbers
+    })
+    .toLocalIterator()
+  const seen: number[] = []
+  let killed: Promise<void> | undefined
+  for await (const number of stream) {
+    seen.push(number)
+    if (seen.length === 45) killed = leader.kill()
+  }
+  await killed
+  expect(seen).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, number) => number))
+})
 
-test.runIf(isFull)('the leader killed while results are large: every sealed byte arrives once', async () => {
+test('the leader killed while results are large: every sealed byte arrives once', async () => {
   const leader = await cluster().leader()
   const { mesh } = await attachedAndVictim()
   const rows = mesh.range(0, 16 * 40, 1, 16).mapPartitionsWithIndex((partition, numbers) => {
@@ -149,32 +140,29 @@ test.runIf(isFull)('the leader killed while results are large: every sealed byte
   expect([...lengths.values()].every(length => length === 10_000)).toBe(true)
 })
 
-test.runIf(isFull)(
-  'saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once',
-  async () => {
-    const { mesh, victim } = await attachedAndVictim()
-    const record = recordFile()
-    const path = uniquePath('saved-under-fire')
-    const saving = mesh
-      .range(0, PARTITIONS * 10, 1, PARTITIONS)
-      .mapPartitionsWithIndex((partition, numbers) => {
-        recordAttempt(record, 'save', partition)
-        sleepSync(150)
-        return [...numbers].map(number => `n${number}`)
-      })
-      .saveAsTextFile(path)
-    await waitFor('some parts to be written', () => readAttempts(record).length >= 8)
-    await victim.kill()
-    await saving
-    const parts = await mesh.fs.ls(path)
-    expect(parts.filter(entry => entry.name.startsWith('part-'))).toHaveLength(PARTITIONS)
-    expect(await mesh.textFile(path).collect()).toEqual(
-      Array.from({ length: PARTITIONS * 10 }, (_, number) => `n${number}`),
-    )
-  },
-)
+test('saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once', async () => {
+  const { mesh, victim } = await attachedAndVictim()
+  const record = recordFile()
+  const path = uniquePath('saved-under-fire')
+  const saving = mesh
+    .range(0, PARTITIONS * 10, 1, PARTITIONS)
+    .mapPartitionsWithIndex((partition, numbers) => {
+      recordAttempt(record, 'save', partition)
+      sleepSync(150)
+      return [...numbers].map(number => `n${number}`)
+    })
+    .saveAsTextFile(path)
+  await waitFor('some parts to be written', () => readAttempts(record).length >= 8)
+  await victim.kill()
+  await saving
+  const parts = await mesh.fs.ls(path)
+  expect(parts.filter(entry => entry.name.startsWith('part-'))).toHaveLength(PARTITIONS)
+  expect(await mesh.textFile(path).collect()).toEqual(
+    Array.from({ length: PARTITIONS * 10 }, (_, number) => `n${number}`),
+  )
+})
 
-test.runIf(isFull)('a peer with a full disk refuses copies and the others take them', async () => {
+test('a peer with a full disk refuses copies and the others take them', async () => {
   const { mesh } = await attachedAndVictim()
   const full = await cluster().add({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
   await cluster().ready()

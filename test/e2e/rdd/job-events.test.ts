@@ -8,9 +8,8 @@ import { gatedJob } from '../../support/rdd/gated-job.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
-const cluster = useCluster(isFull ? 4 : 3)
+const cluster = useCluster(4)
 
 async function idOf(mesh: Mesh, name: string): Promise<string> {
   return await waitFor(`the job ${name} to be listed`, async () => {
@@ -136,101 +135,98 @@ test('events say which file a stage reads, where and when a task ran, and at whi
   })
 })
 
-test.runIf(isFull)(
-  'an executor and the leader are killed: a listener sees all of it, and the events of the dead leader outlive it',
-  async () => {
-    const leader = await cluster().leader()
-    const { members } = await leader.status()
-    const isVoter = (id: string): boolean =>
-      members.some(({ peerId, role }) => peerId === id && role === 'voter')
-    // Of four peers three vote: the fourth may go besides the leader.
-    const victim = cluster()
+test('an executor and the leader are killed: a listener sees all of it, and the events of the dead leader outlive it', async () => {
+  const leader = await cluster().leader()
+  const { members } = await leader.status()
+  const isVoter = (id: string): boolean =>
+    members.some(({ peerId, role }) => peerId === id && role === 'voter')
+  // Of four peers three vote: the fourth may go besides the leader.
+  const victim = cluster()
+    .running()
+    .find(({ id }) => id !== leader.id && !isVoter(id))!
+  const mesh = await cluster().connect(
+    cluster()
       .running()
-      .find(({ id }) => id !== leader.id && !isVoter(id))!
-    const mesh = await cluster().connect(
-      cluster()
-        .running()
-        .find(({ id }) => isVoter(id)),
-    )
-    let retried = 0
-    using _ = mesh.onJobEvent(event => {
-      if (event.type === 'progress') retried = event.progress.retried
-    })
-    await using job = await gatedJob(mesh, 48)
-    const jobId = await idOf(mesh, job.name)
-    await job.letThrough(6)
-    const followed: JobEvent[] = []
-    let done = 0
-    let isVictimKilled = false
-    let finished: Promise<void> | undefined
-    for await (const event of mesh.jobEvents(jobId, { follow: true })) {
-      followed.push(event)
-      if (event.type === 'task-ended' && event.outcome === 'done') done += 1
-      if (done >= 6 && !isVictimKilled) {
-        isVictimKilled = true
-        await victim.kill()
-        await job.letThrough(12)
-      }
-      if (done >= 12 && finished === undefined && followed.some(({ type }) => type === 'executor-lost')) {
-        // The count outlives the leader in the requester, which hears of progress only five times a second.
-        await waitFor('the requester to hear of a retry', async () => {
-          if (retried > 0) return true
-          await job.letThrough(1)
-          await sleep(500)
-          return undefined
-        })
-        await waitFor('the events to be replicated', () =>
-          cluster()
-            .running()
-            .some(({ dataDirectory }) =>
-              existsSync(join(dataDirectory, 'events', 'replicas', `${jobId.replace('/', '-')}.jsonl`)),
-            ),
-        )
-        await leader.kill()
-        finished = job.finish()
-      }
+      .find(({ id }) => isVoter(id)),
+  )
+  let retried = 0
+  using _ = mesh.onJobEvent(event => {
+    if (event.type === 'progress') retried = event.progress.retried
+  })
+  await using job = await gatedJob(mesh, 48)
+  const jobId = await idOf(mesh, job.name)
+  await job.letThrough(6)
+  const followed: JobEvent[] = []
+  let done = 0
+  let isVictimKilled = false
+  let finished: Promise<void> | undefined
+  for await (const event of mesh.jobEvents(jobId, { follow: true })) {
+    followed.push(event)
+    if (event.type === 'task-ended' && event.outcome === 'done') done += 1
+    if (done >= 6 && !isVictimKilled) {
+      isVictimKilled = true
+      await victim.kill()
+      await job.letThrough(12)
     }
-    await expect(finished).resolves.toBeUndefined()
-    expect(followed.at(-1)).toMatchObject({ type: 'job-ended', status: 'done' })
-    const terms = [...new Set(followed.map(({ term }) => term))]
-    expect(terms.length).toBeGreaterThanOrEqual(2)
-    expect(terms).toEqual(terms.toSorted((a, b) => a - b))
-    const keys = followed.map(({ term, seq }) => `${term} ${seq}`)
-    expect(new Set(keys).size).toBe(keys.length)
-    const view = viewJob(jobId, followed)
-    expect(view.leaders[0]!.peer).toBe(leader.id)
-    expect(view.stages.map(({ state }) => state)).toEqual(['done', 'done'])
-    expect(view.peers.find(({ peer }) => peer === victim.id)).toMatchObject({ isGone: true })
-    expect(followed.filter(event => event.type === 'job-started').at(-1)).toMatchObject({ resumed: true })
-    expect(followed.find(event => event.former?.isDead && event.former.peer === leader.id)).toBeDefined()
-    expect(view).toMatchObject({
-      running: [],
-      stages: [
-        { done: 48, running: 0 },
-        { done: 2, running: 0 },
-      ],
-    })
-    const listed = await waitFor('the end to be listed', async () =>
-      (await mesh.jobs()).find(each => each.jobId === jobId && each.status === 'done'),
-    )
-    expect(listed.retried).toBeGreaterThan(0)
+    if (done >= 12 && finished === undefined && followed.some(({ type }) => type === 'executor-lost')) {
+      // The count outlives the leader in the requester, which hears of progress only five times a second.
+      await waitFor('the requester to hear of a retry', async () => {
+        if (retried > 0) return true
+        await job.letThrough(1)
+        await sleep(500)
+        return undefined
+      })
+      await waitFor('the events to be replicated', () =>
+        cluster()
+          .running()
+          .some(({ dataDirectory }) =>
+            existsSync(join(dataDirectory, 'events', 'replicas', `${jobId.replace('/', '-')}.jsonl`)),
+          ),
+      )
+      await leader.kill()
+      finished = job.finish()
+    }
+  }
+  await expect(finished).resolves.toBeUndefined()
+  expect(followed.at(-1)).toMatchObject({ type: 'job-ended', status: 'done' })
+  const terms = [...new Set(followed.map(({ term }) => term))]
+  expect(terms.length).toBeGreaterThanOrEqual(2)
+  expect(terms).toEqual(terms.toSorted((a, b) => a - b))
+  const keys = followed.map(({ term, seq }) => `${term} ${seq}`)
+  expect(new Set(keys).size).toBe(keys.length)
+  const view = viewJob(jobId, followed)
+  expect(view.leaders[0]!.peer).toBe(leader.id)
+  expect(view.stages.map(({ state }) => state)).toEqual(['done', 'done'])
+  expect(view.peers.find(({ peer }) => peer === victim.id)).toMatchObject({ isGone: true })
+  expect(followed.filter(event => event.type === 'job-started').at(-1)).toMatchObject({ resumed: true })
+  expect(followed.find(event => event.former?.isDead && event.former.peer === leader.id)).toBeDefined()
+  expect(view).toMatchObject({
+    running: [],
+    stages: [
+      { done: 48, running: 0 },
+      { done: 2, running: 0 },
+    ],
+  })
+  const listed = await waitFor('the end to be listed', async () =>
+    (await mesh.jobs()).find(each => each.jobId === jobId && each.status === 'done'),
+  )
+  expect(listed.retried).toBeGreaterThan(0)
 
-    const history = await mesh.jobHistory(jobId)
-    expect(history.silent.toSorted()).toEqual([leader.id, victim.id].toSorted())
-    expect(history.events[0]).toMatchObject({ type: 'job-started', term: terms[0], resumed: false })
-    expect(new Set(history.events.map(({ term, seq }) => `${term} ${seq}`)).size).toBe(history.events.length)
-    await leader.start()
-    const whole = await waitFor('the old leader to answer', async () => {
-      const now = await mesh.jobHistory(jobId)
-      return now.silent.includes(leader.id) ? undefined : now
-    })
-    // What it had not yet written is lost, and nothing else.
-    expect(whole.events.filter(({ term }) => term === terms[0]).length).toBeGreaterThan(10)
-    expect(viewJob(jobId, whole.events)).toMatchObject({ status: 'done', gaps: [] })
-    expect(readdirSync(join(leader.dataDirectory, 'events'))).toContain(`${jobId.replace('/', '-')}.jsonl`)
-    await victim.start()
-  },
-)
+  const history = await mesh.jobHistory(jobId)
+  expect(history.silent.toSorted()).toEqual([leader.id, victim.id].toSorted())
+  expect(history.events[0]).toMatchObject({ type: 'job-started', term: terms[0], resumed: false })
+  expect(new Set(history.events.map(({ term, seq }) => `${term} ${seq}`)).size).toBe(history.events.length)
+  await leader.start()
+  const whole = await waitFor('the old leader to answer', async () => {
+    const now = await mesh.jobHistory(jobId)
+    return now.silent.includes(leader.id) ? undefined : now
+  })
+  // What it had not yet written is lost, and nothing else.
+  expect(whole.events.filter(({ term }) => term === terms[0]).length).toBeGreaterThan(10)
+  expect(viewJob(jobId, whole.events)).toMatchObject({ status: 'done', gaps: [] })
+  expect(readdirSync(join(leader.dataDirectory, 'events'))).toContain(`${jobId.replace('/', '-')}.jsonl`)
+  await victim.start()
+})
 
 test('the label of a last stage does not end in the internal kind of an action such as top()', async () => {
   const [mesh] = await cluster().clients(1)

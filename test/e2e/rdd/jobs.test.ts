@@ -7,15 +7,12 @@ import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { countWords, sampleText } from '../../support/rdd/word-oracle.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
 
 const MIB = 2 ** 20
 
-describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
+describe.each([4, 1])('on peers with %i workers', workers => {
   const cluster =
-    workers === 1
-      ? useSharedCluster()
-      : useCluster(runs(1, 3), { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
+    workers === 1 ? useSharedCluster() : useCluster(3, { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
 
   async function expectAllPeersAlive(): Promise<void> {
     const { peers } = cluster()
@@ -107,9 +104,8 @@ describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
 
   test('many tiny jobs and many tiny partitions are done, and every peer is alive', async () => {
     const [mesh] = await cluster().clients(1)
-    for (let job = 0; job < runs(20, 200); job++)
-      expect(await mesh!.parallelize([0, 1, 2, 3], 8).count()).toBe(4)
-    const partitions = runs(200, 1_000)
+    for (let job = 0; job < 200; job++) expect(await mesh!.parallelize([0, 1, 2, 3], 8).count()).toBe(4)
+    const partitions = 1_000
     expect(
       await mesh!
         .range(0, partitions, 1, partitions)
@@ -162,22 +158,19 @@ describe.each([runs(2, 4), 1])('on peers with %i workers', workers => {
       expect(heavy).toEqual([[130_000, 'value 0', 'value 129999']])
     })
 
-    test.runIf(isFull)(
-      'a closure that eats the heap of its worker ends that worker only, and fails its job with a code',
-      async () => {
-        const [mesh] = await cluster().clients(1)
-        const eaten = mesh!
-          .range(0, 2, 1, 1)
-          .map(number => {
-            const eaten: number[][] = []
-            for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
-          })
-          .count()
-        await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
-        expect(await mesh!.range(100).sum()).toBe(4950)
-        await expectAllPeersAlive()
-      },
-    )
+    test('a closure that eats the heap of its worker ends that worker only, and fails its job with a code', async () => {
+      const [mesh] = await cluster().clients(1)
+      const eaten = mesh!
+        .range(0, 2, 1, 1)
+        .map(number => {
+          const eaten: number[][] = []
+          for (;;) eaten.push(new Array<number>(100_000).fill(eaten.length + number))
+        })
+        .count()
+      await expect(eaten).rejects.toMatchObject({ code: 'TASK_OOM' })
+      expect(await mesh!.range(100).sum()).toBe(4950)
+      await expectAllPeersAlive()
+    })
     return
   }
 

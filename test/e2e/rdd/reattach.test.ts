@@ -5,7 +5,6 @@ import { uniquePath } from '../../support/unique-path.ts'
 import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd/attempt-log.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 /** One may be gone, whether it leads or not. */
 const cluster = useCluster(3)
@@ -21,54 +20,48 @@ afterEach(async () => {
   await cluster().heal()
 })
 
-test.runIf(isFull)(
-  'the peer that a client is attached to is killed in a job: the job goes on, and no task that lives runs again',
-  async () => {
-    const [attached] = await cluster().followers()
-    const mesh = await cluster().connect(attached)
-    const moved: string[] = []
-    mesh.onJobEvent(event => void moved.push(event.type))
-    const record = recordFile()
-    const { pid } = attached!
-    const job = mesh
-      .range(0, PARTITIONS * 10, 1, PARTITIONS)
-      .mapPartitionsWithIndex((partition, numbers) => {
-        recordAttempt(record, 'only', partition)
-        sleepSync(300)
-        return numbers
-      })
-      .collect()
-    await waitFor('some tasks to have run', () => readAttempts(record).length >= 10)
-    await attached!.kill()
-    expect(await job).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, i) => i))
-    expect(moved).toContain('reattached')
-    expect(repeatsElsewhere(record, 'only', pid)).toBeLessThan(PARTITIONS / 6)
-    // And so do the next job and the files.
-    expect(await mesh.range(0, 10).count()).toBe(10)
-    await mesh.fs.mkdir(uniquePath('after'))
-  },
-)
+test('the peer that a client is attached to is killed in a job: the job goes on, and no task that lives runs again', async () => {
+  const [attached] = await cluster().followers()
+  const mesh = await cluster().connect(attached)
+  const moved: string[] = []
+  mesh.onJobEvent(event => void moved.push(event.type))
+  const record = recordFile()
+  const { pid } = attached!
+  const job = mesh
+    .range(0, PARTITIONS * 10, 1, PARTITIONS)
+    .mapPartitionsWithIndex((partition, numbers) => {
+      recordAttempt(record, 'only', partition)
+      sleepSync(300)
+      return numbers
+    })
+    .collect()
+  await waitFor('some tasks to have run', () => readAttempts(record).length >= 10)
+  await attached!.kill()
+  expect(await job).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, i) => i))
+  expect(moved).toContain('reattached')
+  expect(repeatsElsewhere(record, 'only', pid)).toBeLessThan(PARTITIONS / 6)
+  // And so do the next job and the files.
+  expect(await mesh.range(0, 10).count()).toBe(10)
+  await mesh.fs.mkdir(uniquePath('after'))
+})
 
-test.runIf(isFull)(
-  'it is killed while the client reads a stream of large results: no gap, no repeat',
-  async () => {
-    const [attached] = await cluster().followers()
-    const mesh = await cluster().connect(attached)
-    const perPartition = 30_000
-    const stream = mesh
-      .range(0, PARTITIONS * perPartition, 1, PARTITIONS)
-      .map(number => number)
-      .toLocalIterator()
-    let seen = 0
-    for await (const number of stream) {
-      // expect() would take longer than all else.
-      if (number !== seen) expect.fail(`${number} came in place of ${seen}`)
-      seen += 1
-      if (seen === 5 * perPartition) await attached!.kill()
-    }
-    expect(seen).toBe(PARTITIONS * perPartition)
-  },
-)
+test('it is killed while the client reads a stream of large results: no gap, no repeat', async () => {
+  const [attached] = await cluster().followers()
+  const mesh = await cluster().connect(attached)
+  const perPartition = 30_000
+  const stream = mesh
+    .range(0, PARTITIONS * perPartition, 1, PARTITIONS)
+    .map(number => number)
+    .toLocalIterator()
+  let seen = 0
+  for await (const number of stream) {
+    // expect() would take longer than all else.
+    if (number !== seen) expect.fail(`${number} came in place of ${seen}`)
+    seen += 1
+    if (seen === 5 * perPartition) await attached!.kill()
+  }
+  expect(seen).toBe(PARTITIONS * perPartition)
+})
 
 test('the leader is the peer that one is attached to, and is killed: the job goes on under the next one', async () => {
   const leader = await cluster().leader()
@@ -90,7 +83,7 @@ test('the leader is the peer that one is attached to, and is killed: the job goe
   expect(new Map(await job)).toEqual(sums)
 })
 
-test.runIf(isFull)('it stands still instead: the client leaves it, and the job goes on', async () => {
+test('it stands still instead: the client leaves it, and the job goes on', async () => {
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)
   const record = recordFile()

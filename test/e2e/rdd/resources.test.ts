@@ -6,7 +6,6 @@ import { createPeer, type Mesh, type PeerStatus } from '../../../src/node/index.
 import type { RDD } from '../../../src/rdd/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import type { PeerProcess } from '../../support/cluster/peer-process.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -114,7 +113,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     expect(await sum).toBe(3)
   })
 
-  test.runIf(isFull)('a new leader counts the task that still runs', async () => {
+  test('a new leader counts the task that still runs', async () => {
     if ((await cluster().leader()) === gpuPeer) {
       await gpuPeer.stop()
       await cluster().leader()
@@ -132,7 +131,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
   })
 })
 
-describe.runIf(isFull)('the command line', () => {
+describe('the command line', () => {
   let local: CliMesh
 
   beforeAll(() => {

@@ -5,12 +5,11 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { DetachedJob, Mesh, RDD } from '../../../src/index.ts'
 import { shoal } from '../../support/cli/cli-process.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const own = useUniquePaths()
-const cluster = useCluster(runs(1, 3))
+const cluster = useCluster(3)
 beforeEach(async () => await cluster().heal())
 
 /**
@@ -151,7 +150,7 @@ test('a recomputed shuffle must fit the finished parts, also after all peers wer
   expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 200 }, (_, n) => n))
 })
 
-describe.runIf(isFull)('in full', () => {
+describe('in full', () => {
   test('the command line shows and resumes a save whose commit failed, under another leader', async () => {
     const mesh = await cluster().connect()
     const { job, path, order } = await heldSave(mesh.range(0, 2, 1, 2), 'out')

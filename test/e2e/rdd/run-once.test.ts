@@ -5,11 +5,10 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../src/node/index.ts'
 import { callsIn, countedRows, TWO_PASSES } from '../../support/rdd/counted-calls.ts'
 import { useUniquePaths } from '../../support/unique-path.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-describe.runIf(isFull)('on three peers', () => {
+describe('on three peers', () => {
   const own = useUniquePaths()
   const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 320 * 2 ** 20 })
   let mesh: Mesh

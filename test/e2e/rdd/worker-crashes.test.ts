@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
 
 /** Each ends its worker, or would never end by itself. The peer, other jobs and cached partitions survive. */
 
@@ -58,8 +57,8 @@ const LOOPS: [name: string, crash: Deed][] = [
   ['of a regular expression', () => /^(a+)+$/.test(`${'a'.repeat(40)}b`)],
 ]
 
-describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processes', workers => {
-  const cluster = useCluster(runs(2, 3), { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
+describe.each([1, 4])('on peers with %i workers that are processes', workers => {
+  const cluster = useCluster(3, { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
 
   test('a function that ends its worker fails its own job and nothing else', async () => {
     const [crashing, bystander] = await cluster().clients(2)
@@ -68,7 +67,7 @@ describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processe
       .map(number => number * 2)
       .cache()
     const sum = await cached.sum()
-    for (const [name, crash, code, says] of isFull ? [...CRASHES, ...RARER] : CRASHES) {
+    for (const [name, crash, code, says] of [...CRASHES, ...RARER]) {
       const isOver = { yet: false }
       const others = (async () => {
         do expect(await cached.map(number => number).sum()).toBe(sum)
@@ -83,7 +82,7 @@ describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processe
     expect(cluster().running()).toEqual(cluster().peers)
   })
 
-  test.each(isFull ? LOOPS : LOOPS.slice(0, 1))('an endless loop %s ends with its job', async (_, crash) => {
+  test.each(LOOPS)('an endless loop %s ends with its job', async (_, crash) => {
     const [mesh] = await cluster().clients(1)
     const abort = new AbortController()
     const looping = mesh!.range(0, 6, 1, 6).map(crash).count({ signal: abort.signal })

@@ -12,7 +12,6 @@ import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { commandEnvironment, type CommandResult } from '../../support/cli/cli-process.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { unpackTar } from '../../support/releases/tar.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
@@ -81,7 +80,7 @@ describe('a mesh of 0.4.0', () => {
 
   test('files have the content that they had, in every replica', async () => {
     await expectChecksums('mesh-0.4', 6)
-    await run('fs', 'verify', isFull ? '/' : '/after/files')
+    await run('fs', 'verify', '/')
   })
 
   describe.each([
@@ -232,7 +231,7 @@ describe('a mesh of 0.4.0', () => {
       expect(schedules[1]).not.toHaveProperty('nextMs')
     })
 
-    test.runIf(isFull)('the leader removes the snapshot of a killed sync', async () => {
+    test('the leader removes the snapshot of a killed sync', async () => {
       await expect
         .poll(() => mesh.fs.snapshots(`/${when}/small`), { timeout: 120_000, interval: 500 })
         .toEqual([])
@@ -286,7 +285,7 @@ describe('a mesh of 0.4.0', () => {
   })
 })
 
-describe.runIf(isFull)('a mesh of 0.3.0', () => {
+describe('a mesh of 0.3.0', () => {
   const byKey = pairs => pairs.toSorted(([a], [b]) => a - b)
   const TOWNS = ['Faro', 'Brno', 'Ys/Bay é', null]
   const ROWS = upTo(30).map(n => ({ n, town: TOWNS[n % 3] }))
@@ -429,7 +428,7 @@ describe.runIf(isFull)('a mesh of 0.3.0', () => {
   })
 })
 
-describe.runIf(isFull)('a mesh of 0.2.0', () => {
+describe('a mesh of 0.2.0', () => {
   const TOKENS = { present: 'ee6f1980076a60141fb17c49c41d43a6', former: '08d26494d5776f5afc6aa05a763fd9eb' }
   const TOWNS = ['Faro', 'Brno', 'Ys, Bay']
   const SUMS = TOWNS.toSorted().map(town => ({ town, litres: 4_950 }))
@@ -527,7 +526,7 @@ describe.runIf(isFull)('a mesh of 0.2.0', () => {
   })
 })
 
-describe.runIf(isFull)('a mesh of 0.1.0', () => {
+describe('a mesh of 0.1.0', () => {
   /** Where its peers listened, and will look for each other first. */
   const OLD_PORTS = [33_851, 37_155, 45_437]
   const DETACHED_JOB = '47473b823c11/1'
@@ -624,33 +623,30 @@ describe.runIf(isFull)('a mesh of 0.1.0', () => {
   })
 })
 
-test.runIf(isFull)(
-  'a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job',
-  async () => {
-    await using alone = await tempFolder('compatibility-alone')
-    await unpack('peer-0.1/peer.tar.zst', alone.path)
-    // What the last part of the job waits for; worker threads begin with a copy.
-    process.env['RELEASED'] = 'yes'
-    await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
-    await peer.ready()
-    const { fs } = peer.mesh
-    const namesIn = async (path: string): Promise<string[]> => (await fs.ls(path)).map(({ name }) => name)
-    const result = await peer.mesh.detachedJob<[string, number][]>('8d830130f7de/1').result()
-    expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
-      ['0', 6],
-      ['1', 3],
-      ['4', 3],
-      ['5', 3],
-      ['6', 3],
-      ['7', 3],
-    ])
-    expect(await namesIn('/kept')).toEqual(['0.txt', '4.txt', '5.txt', '6.txt', '7.txt', 'one.txt'])
-    expect(await namesIn('/kept/.snapshot/before')).toContain('3.txt')
-    expect(await peer.mesh.textFile('/kept/0.txt').collect()).toEqual(['0 file', '0 more'])
-    expect(await peer.mesh.textFile('/kept/.snapshot/before/0.txt').collect()).toEqual(['0 file'])
-    expect(await fs.quota('/kept')).toMatchObject({ names: { limit: 100 } })
-    expect(
-      (await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b),
-    ).toEqual(Array.from({ length: 30 }, (_, n) => n))
-  },
-)
+test('a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job', async () => {
+  await using alone = await tempFolder('compatibility-alone')
+  await unpack('peer-0.1/peer.tar.zst', alone.path)
+  // What the last part of the job waits for; worker threads begin with a copy.
+  process.env['RELEASED'] = 'yes'
+  await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
+  await peer.ready()
+  const { fs } = peer.mesh
+  const namesIn = async (path: string): Promise<string[]> => (await fs.ls(path)).map(({ name }) => name)
+  const result = await peer.mesh.detachedJob<[string, number][]>('8d830130f7de/1').result()
+  expect(result.toSorted(([a], [b]) => a.localeCompare(b))).toEqual([
+    ['0', 6],
+    ['1', 3],
+    ['4', 3],
+    ['5', 3],
+    ['6', 3],
+    ['7', 3],
+  ])
+  expect(await namesIn('/kept')).toEqual(['0.txt', '4.txt', '5.txt', '6.txt', '7.txt', 'one.txt'])
+  expect(await namesIn('/kept/.snapshot/before')).toContain('3.txt')
+  expect(await peer.mesh.textFile('/kept/0.txt').collect()).toEqual(['0 file', '0 more'])
+  expect(await peer.mesh.textFile('/kept/.snapshot/before/0.txt').collect()).toEqual(['0 file'])
+  expect(await fs.quota('/kept')).toMatchObject({ names: { limit: 100 } })
+  expect((await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b)).toEqual(
+    Array.from({ length: 30 }, (_, n) => n),
+  )
+})

@@ -3,7 +3,6 @@ import { commitName } from '../../../src/sql/delta/log/log-files.ts'
 import { vacuum } from '../../../src/sql/delta/write/vacuum.ts'
 import { copyIn, copyOut, hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 /** deltalake from PyPI reads what Shoal has written. */
@@ -85,7 +84,7 @@ function valuesOf(columns: typeof SCALARS): string {
     .join()}}`
 }
 
-describe.runIf(isFull && hasDeltalake)('deltalake', () => {
+describe.runIf(hasDeltalake)('deltalake', () => {
   test('reads every type, as a column and as a partition column, and finds rows by our statistics', async () => {
     await using folder = await tempFolder('delta')
     const mesh = createLocal()

@@ -1,10 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { listedQuery, queryDetails } from '../../../src/cli/mesh/query-report.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-describe.runIf(isFull)('a query on several peers', () => {
+describe('a query on several peers', () => {
   const cluster = useCluster(3, { workers: 1 })
   const { signal } = new AbortController()
 

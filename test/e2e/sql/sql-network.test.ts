@@ -1,11 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Duck } from '../../support/sql/duckdb.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
 /** Two replicas on five peers, so a peer lacks three fifths of each table. */
-describe.runIf(isFull)('SQL between machines', () => {
+describe('SQL between machines', () => {
   const cluster = useCluster(5, { throughProxies: true })
   const tuning = { network: true, reuse: false }
   const rows = count =>

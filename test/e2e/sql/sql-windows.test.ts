@@ -1,11 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Duck } from '../../support/sql/duckdb.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
 /** Between real peers the outputs of tasks arrive in any order. */
-describe.runIf(isFull)('SQL that depends on the order of rows', () => {
+describe('SQL that depends on the order of rows', () => {
   const cluster = useSharedCluster()
   const options = {
     tables: { t: '/t.parquet' },

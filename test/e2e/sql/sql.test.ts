@@ -6,12 +6,11 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { blockDataPath } from '../../../src/dht/worker.ts'
 import { peerWarnings } from '../../../src/node/control.ts'
 import { Duck } from '../../support/sql/duckdb.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 /** What only a mesh has: files in several blocks, damaged copies, limits of memory, peers that die or differ. */
-describe.runIf(isFull)('SQL on a mesh', () => {
+describe('SQL on a mesh', () => {
   const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 384 * 2 ** 20 })
   const tuning = { wholeBytes: 0, mergeRows: 0, parts: 4, reuse: false }
   const stored = { partitionBytes: 256 * 1024, replication: 2 }

@@ -1,7 +1,6 @@
 import { existsSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -69,7 +68,7 @@ test('a stored result goes with its name, or with its connection', async () => {
   expect((await observer.fs.trash()).filter(({ path }) => path.startsWith('/.sessions'))).toEqual([])
 })
 
-describe.runIf(isFull)('in time', () => {
+describe('in time', () => {
   test('a detached job reads the first result after its program and all peers have gone', async () => {
     await using mesh = await cluster().connect()
     mesh.registerTable('drawn', mesh.sql(RANDOM))

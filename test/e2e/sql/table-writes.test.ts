@@ -7,10 +7,9 @@ import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { hasDeltalake, python } from '../../support/sql/deltalake.ts'
 import { compareRandomChanges } from '../../support/sql/random-changes.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
-describe.runIf(isFull)('writes to tables on a mesh', () => {
+describe('writes to tables on a mesh', () => {
   const cluster = useSharedCluster()
   let mesh
   beforeAll(async () => {

@@ -4,10 +4,9 @@ import { killInStep, stepTimesMs } from '../../../scripts/bench/tpch/kill-in-ste
 import type { Mesh } from '../../../src/node/index.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 
-describe.runIf(isFull)('TPC-H on three peers', () => {
+describe('TPC-H on three peers', () => {
   const cluster = useCluster(3)
   const stack = new AsyncDisposableStack()
   let judge: Judge

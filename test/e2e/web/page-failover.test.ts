@@ -4,13 +4,12 @@ import { expect, test } from 'vitest'
 import { connect } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const open = useBrowser()
 
-test.runIf(isFull && hasBrowser)(
+test.runIf(hasBrowser)(
   'the timeline keeps its beginning when the leader dies that serves the page',
   async () => {
     await using local = new CliMesh('page-failover')

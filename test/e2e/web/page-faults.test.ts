@@ -3,13 +3,12 @@ import { expect, test } from 'vitest'
 import { connect } from '../../../src/index.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const open = useBrowser()
 
-test.runIf(isFull && hasBrowser)(
+test.runIf(hasBrowser)(
   'the page follows five processes through the deaths of its own, the leader, and the majority',
   async () => {
     await using local = new CliMesh('page')

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest'
 import { tablePath } from '../../../src/sql/sources/catalog/catalog.ts'
 import { uniquePath } from '../../support/unique-path.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -80,7 +79,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
     expect((await ui.mesh.fs.ls(folder)).map(({ name }) => name)).toEqual(['d.txt', 'new'])
   })
 
-  test.runIf(isFull)('previews, renames and removes the folder of a partitioned Delta table', async () => {
+  test('previews, renames and removes the folder of a partitioned Delta table', async () => {
     const folder = uniquePath('tables')
     const name = "it's [a] *, 100% #1?+"
     await ui.mesh.execute(`create table parted partitioned by (year) as select 'north' shop, 2025 as year`)

@@ -1,6 +1,5 @@
 import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 
@@ -25,7 +24,7 @@ const OPEN_DIALOG = `(async () => {
   })
 })()`
 
-describe.runIf(isFull && hasBrowser)('the frame of the web UI', () => {
+describe.runIf(hasBrowser)('the frame of the web UI', () => {
   const ui = useWebUi()
 
   async function withDialog(): Promise<Page> {

@@ -2,14 +2,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { JobListing } from '../../../src/node/control.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { gatedJob } from '../../support/rdd/gated-job.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const HERE = /^page-jobs\.test\.ts:\d+$/
 
-describe.runIf(isFull && hasBrowser)('jobs in the web UI', () => {
+describe.runIf(hasBrowser)('jobs in the web UI', () => {
   const ui = useWebUi(2)
 
   async function listed(name: string, status: JobListing['status'] = 'done'): Promise<JobListing> {

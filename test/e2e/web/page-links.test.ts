@@ -4,7 +4,6 @@ import { silentLogger } from '../../../src/base/index.ts'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { startHttpServer } from '../../../src/web/http-server.ts'
 import { LocalCluster } from '../../support/cluster/local-cluster.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, sees, useBrowser } from '../../support/web/use-browser.ts'
 
 /** On a busy machine, even a loopback link can be slow. */
@@ -40,7 +39,7 @@ async function seesCells(page: Page, name: string | RegExp, count: number): Prom
   await expect.poll(() => cells.count(), { timeout: 90_000, message: String(name) }).toBe(count)
 }
 
-test.runIf(isFull && hasBrowser)('a pair is shown as direct, then relayed, then slow', async () => {
+test.runIf(hasBrowser)('a pair is shown as direct, then relayed, then slow', async () => {
   // Peers that lack processor time report no slow links, and other tests may overload this machine.
   await using cluster = await LocalCluster.start(3, { throughProxies: true, slowdown: 1 })
   await using watching = await watch(cluster)
@@ -60,7 +59,7 @@ test.runIf(isFull && hasBrowser)('a pair is shown as direct, then relayed, then 
   await sees(page, 'One peer may fail')
 })
 
-test.runIf(isFull && hasBrowser)('a pair without a relay is shown as cut, until it is back', async () => {
+test.runIf(hasBrowser)('a pair without a relay is shown as cut, until it is back', async () => {
   await using cluster = await LocalCluster.start(3, { throughProxies: true, relay: false })
   await using watching = await watch(cluster)
   const { page } = watching

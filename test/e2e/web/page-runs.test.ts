@@ -4,11 +4,10 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { accessToken } from '../../../src/web/access-token.ts'
 import { shoal } from '../../support/cli/cli-process.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees } from '../../support/web/use-browser.ts'
 import { useWebUi } from '../../support/web/use-web-ui.ts'
 
-describe.runIf(isFull && hasBrowser)('runs in the web UI', () => {
+describe.runIf(hasBrowser)('runs in the web UI', () => {
   const ui = useWebUi(1)
   const cwd = mkdtempSync(join(tmpdir(), 'shoal-page-runs-'))
   afterAll(() => rmSync(cwd, { recursive: true, force: true }))

@@ -11,7 +11,6 @@ import { gatedJob } from '../../support/rdd/gated-job.ts'
 import { InProcessMesh } from '../../support/cluster/in-process-mesh.ts'
 import { largeMesh } from '../../support/web/large-mesh.ts'
 import { uniquePath } from '../../support/unique-path.ts'
-import { isFull } from '../../support/test-mode.ts'
 import {
   expectAccessible,
   expectToFitAllWindows,
@@ -186,39 +185,36 @@ describe.runIf(hasBrowser)('the page', () => {
     expect(await page.locator('img').count()).toBe(0)
   })
 
-  test.runIf(isFull)(
-    'tells what failed, shows markup as text, and suits everybody in every view',
-    async () => {
-      const path = `${uniquePath('bad')}${MARKUP}`
-      await mesh.fs.put(path, `${MARKUP}\n`)
-      const failing = mesh.textFile(path).map(line => {
-        throw new Error(`cannot take ${line}`)
-      })
-      await expect(failing.collect({ name: path })).rejects.toThrow('cannot take')
-      const id = await idOf(path)
-      const page = await open(address(`jobs/${id}`), { reducedMotion: 'reduce' })
-      await page.getByRole('heading', { name: `cannot take ${MARKUP}` }).waitFor()
-      await sees(page, `It was reading ${path}`)
-      await page.getByRole('button', { name: 'Explain' }).click()
-      for (const view of [
-        `jobs/${id}`,
-        '',
-        'jobs',
-        `files${path}`,
-        `how/${id}`,
-        `files/no${MARKUP}`,
-        `jobs/${MARKUP}`,
-      ]) {
-        await page.goto(httpServer.url + view)
-        await sees(page, MARKUP)
-        expect(await page.locator('img').count()).toBe(0)
-        await expectAccessible(page, `view ${view}`)
-        await expectToFitAllWindows(page)
-      }
-    },
-  )
+  test('tells what failed, shows markup as text, and suits everybody in every view', async () => {
+    const path = `${uniquePath('bad')}${MARKUP}`
+    await mesh.fs.put(path, `${MARKUP}\n`)
+    const failing = mesh.textFile(path).map(line => {
+      throw new Error(`cannot take ${line}`)
+    })
+    await expect(failing.collect({ name: path })).rejects.toThrow('cannot take')
+    const id = await idOf(path)
+    const page = await open(address(`jobs/${id}`), { reducedMotion: 'reduce' })
+    await page.getByRole('heading', { name: `cannot take ${MARKUP}` }).waitFor()
+    await sees(page, `It was reading ${path}`)
+    await page.getByRole('button', { name: 'Explain' }).click()
+    for (const view of [
+      `jobs/${id}`,
+      '',
+      'jobs',
+      `files${path}`,
+      `how/${id}`,
+      `files/no${MARKUP}`,
+      `jobs/${MARKUP}`,
+    ]) {
+      await page.goto(httpServer.url + view)
+      await sees(page, MARKUP)
+      expect(await page.locator('img').count()).toBe(0)
+      await expectAccessible(page, `view ${view}`)
+      await expectToFitAllWindows(page)
+    }
+  })
 
-  test.runIf(isFull)('is used with the keyboard alone', async () => {
+  test('is used with the keyboard alone', async () => {
     const name = uniquePath('keys')
     await mesh.fs.put(name, 'a\nb\n')
     await mesh.textFile(name).count({ name })
@@ -243,7 +239,7 @@ describe.runIf(hasBrowser)('the page', () => {
     await sees(page, 'its result counts once')
   })
 
-  test.runIf(isFull)('shows a large folder a page at a time', async () => {
+  test('shows a large folder a page at a time', async () => {
     const folder = uniquePath('many')
     await Promise.all(
       [1, 2, 3, 4, 5].map(async first => {
@@ -260,7 +256,7 @@ describe.runIf(hasBrowser)('the page', () => {
     expect(await page.getByRole('rowheader').count()).toBe(200)
   })
 
-  test.runIf(isFull).each([
+  test.each([
     [30, 4],
     [120, 64],
   ])('draws 10,000 tasks on %i peers of %i workers with few elements', async (peers, workers) => {
@@ -280,35 +276,32 @@ describe.runIf(hasBrowser)('the page', () => {
     await expectToFitAllWindows(page)
   })
 
-  test.runIf(isFull)(
-    'goes on at a peer of another host, and names the command when none is left',
-    async () => {
-      const other = cluster.peers[1]!
-      const first = await httpServerOf({})
-      const second = await httpServerOf({ mesh: other.mesh })
-      onTestFinished(
-        async () =>
-          void (await Promise.all([first, second].map(async each => await each[Symbol.asyncDispose]()))),
-      )
-      cluster.peers[0]!.tellHttp(first.url)
-      // To a browser this is another site, which has none of the first one's cookies.
-      const there = second.url.replace('127.0.0.1', 'localhost')
-      other.tellHttp(there)
-      const page = await open(address('files?after=a', first))
-      await sees(page, 'Upload')
-      await page.getByRole('button', { name: 'Colours' }).click()
-      await first[Symbol.asyncDispose]()
-      await sees(page, 'p1 is gone. You are at p2 now.')
-      expect(page.url()).toBe(`${there}files?after=a`)
-      expect(await page.locator('html').getAttribute('data-theme')).toBe('dark')
-      await sees(page, 'Upload')
-      await second[Symbol.asyncDispose]()
-      await sees(page, 'shoal open p1')
-      await page.getByRole('heading', { name: 'Files' }).waitFor()
-    },
-  )
+  test('goes on at a peer of another host, and names the command when none is left', async () => {
+    const other = cluster.peers[1]!
+    const first = await httpServerOf({})
+    const second = await httpServerOf({ mesh: other.mesh })
+    onTestFinished(
+      async () =>
+        void (await Promise.all([first, second].map(async each => await each[Symbol.asyncDispose]()))),
+    )
+    cluster.peers[0]!.tellHttp(first.url)
+    // To a browser this is another site, which has none of the first one's cookies.
+    const there = second.url.replace('127.0.0.1', 'localhost')
+    other.tellHttp(there)
+    const page = await open(address('files?after=a', first))
+    await sees(page, 'Upload')
+    await page.getByRole('button', { name: 'Colours' }).click()
+    await first[Symbol.asyncDispose]()
+    await sees(page, 'p1 is gone. You are at p2 now.')
+    expect(page.url()).toBe(`${there}files?after=a`)
+    expect(await page.locator('html').getAttribute('data-theme')).toBe('dark')
+    await sees(page, 'Upload')
+    await second[Symbol.asyncDispose]()
+    await sees(page, 'shoal open p1')
+    await page.getByRole('heading', { name: 'Files' }).waitFor()
+  })
 
-  test.runIf(isFull)('is shut out when the key is replaced', async () => {
+  test('is shut out when the key is replaced', async () => {
     let key = KEY
     await using changing = await httpServerOf({ meshKey: () => key })
     const page = await open(address('jobs', changing))

@@ -7,7 +7,6 @@ import { afterAll, beforeEach, describe, expect, test } from 'vitest'
 import type { MeshReport } from '../../../src/node/control.ts'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 import { uniquePath } from '../../support/unique-path.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 
@@ -16,15 +15,15 @@ import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 const CLIENTS = join(import.meta.dirname, '../../support/hdfs-clients')
 
 function python(code: string) {
-  const ran = isFull ? spawnSync('python3', ['-c', code], { encoding: 'utf8' }) : undefined
-  return ran?.status === 0 ? ran.stdout.trim() : undefined
+  const ran = spawnSync('python3', ['-c', code], { encoding: 'utf8' })
+  return ran.status === 0 ? ran.stdout.trim() : undefined
 }
 
 const hasPython = python('import fsspec, hdfs, pandas, pyarrow') !== undefined
 const jars =
   process.env['HADOOP_CLASSPATH'] ?? python('import pyspark; print(pyspark.__path__[0] + "/jars/*")')
 
-describe.runIf(isFull)('three peers', () => {
+describe('three peers', () => {
   let mesh: CliMesh
   /** The leader comes first. */
   let doors: { name: string; hdfs: WebHdfsClient }[]

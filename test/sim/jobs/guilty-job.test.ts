@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Plan, PlanNode } from '../../../src/rdd/plan/plan.ts'
 import { Trace } from '../trace.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { JobWorld, type JobMutant } from './job-world.ts'
 
 /** Two jobs at the same time, on one to five peers of one to three workers. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { JOB_MUTANTS } from './job-mutants.ts'
 import { runJobSeed } from './run-job-seed.ts'
 
@@ -48,7 +48,7 @@ describe('simulated jobs on 1 to 5 peers', () => {
   })
 
   for (const [name, { mutant, symptom, from = 1 }] of Object.entries(JOB_MUTANTS)) {
-    it.runIf(isFull)(`find a mesh that ${name}, within ${MUTANT_SEEDS}`, () => {
+    it(`find a mesh that ${name}, within ${MUTANT_SEEDS}`, () => {
       for (let seed = from; seed < from + MUTANT_SEEDS; seed++) {
         const { failure } = runJobSeed(seed, { mutant: mutant() })
         // A seed that fails without the bug says nothing of it.

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { jobOf } from '../../unit/rdd/scheduler/scheduler-support.ts'
 import { ExecutorCrowd } from './executor-crowd.ts'
 
@@ -20,9 +19,8 @@ function costPerTask(executors: number): { executors: number; requests: number; 
 
 test('a task costs the leader about two requests, and little more processor time with 100 times the executors', () => {
   // The figures of the full mode are those of compiled code.
-  if (isFull) for (const executors of [10, 100]) costPerTask(executors)
+  for (const executors of [10, 100]) costPerTask(executors)
   const costs = [10, 100, 1_000].map(costPerTask)
-  if (isFull) console.table(costs)
   for (const { requests } of costs) expect(requests).toBeLessThan(2.5)
   expect(costs[2]!.microseconds).toBeLessThan(7 * costs[0]!.microseconds)
 }, 120_000)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { MemberCrowd } from './member-crowd.ts'
 import { churnLoad, healing, idleLoad, powerCut } from './member-measures.ts'
 import { asPeerId } from '../../../src/base/index.ts'

@@ -3,7 +3,7 @@ import { checkLinearizable, type Operation } from '../../../src/chaos/index.ts'
 import { meshModel } from './mesh-model.ts'
 import { runMeshSeed } from './run-mesh-seed.ts'
 import { meshProfile } from './storage-nemesis.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 const SEEDS = runs(6, 100)
 const SEEDS_PER_TEST = runs(6, 10)

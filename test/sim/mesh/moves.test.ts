@@ -4,7 +4,7 @@ import { raftDefaults } from '../../../src/gossip/config.ts'
 import { SimMesh } from './sim-mesh.ts'
 import { SimWriter } from './sim-writer.ts'
 import { run } from './task.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 const PEERS = 5
 const FILES = 200

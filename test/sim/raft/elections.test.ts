@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { CLEAN_LINK } from '../fake-network.ts'
 import { LogMesh } from './log-mesh.ts'
 

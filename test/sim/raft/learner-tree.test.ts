@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { asPeerId } from '../../../src/base/index.ts'
 import { parentsOf } from '../../../src/gossip/raft/tree/parents-of.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { CLEAN_LINK } from '../fake-network.ts'
 import { runSeed } from '../run-seed.ts'
 import { LogMesh } from './log-mesh.ts'
@@ -19,25 +19,22 @@ function deepMesh(raft = {}) {
 }
 
 describe('the tree of learners', () => {
-  it.for(isFull ? [10, 100, 1_000] : [10, 100])(
-    'keeps the busiest of %i peers as busy',
-    async (peers, { annotate }) => {
-      const mesh = new LogMesh(7, peers)
-      mesh.messages.clear()
-      mesh.run(9_000)
-      const idle = Math.max(...mesh.messages.values()) / 9
-      mesh.messages.clear()
-      for (let write = 0; write < WRITES; write++) mesh.write()
-      const perWrite = Math.max(...mesh.messages.values()) / WRITES
-      const lagMs = mesh.untilAllApplied()
-      await annotate(
-        `messages in and out: ${perWrite} a write, ${idle.toFixed(1)} a second at rest; lag ${lagMs} ms`,
-      )
-      expect(idle).toBeLessThan(30)
-      expect(perWrite).toBeLessThan(18)
-      expect(lagMs).toBeLessThan(1_000)
-    },
-  )
+  it.for([10, 100, 1_000])('keeps the busiest of %i peers as busy', async (peers, { annotate }) => {
+    const mesh = new LogMesh(7, peers)
+    mesh.messages.clear()
+    mesh.run(9_000)
+    const idle = Math.max(...mesh.messages.values()) / 9
+    mesh.messages.clear()
+    for (let write = 0; write < WRITES; write++) mesh.write()
+    const perWrite = Math.max(...mesh.messages.values()) / WRITES
+    const lagMs = mesh.untilAllApplied()
+    await annotate(
+      `messages in and out: ${perWrite} a write, ${idle.toFixed(1)} a second at rest; lag ${lagMs} ms`,
+    )
+    expect(idle).toBeLessThan(30)
+    expect(perWrite).toBeLessThan(18)
+    expect(lagMs).toBeLessThan(1_000)
+  })
 
   it('is not used by eight peers', () => {
     const mesh = new LogMesh(1, 8)

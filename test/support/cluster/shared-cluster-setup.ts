@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type { TestProject } from 'vitest/node'
 import type { LocalCluster } from './local-cluster.ts'
-import { runs } from '../test-mode.ts'
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -28,7 +27,7 @@ export type LeaseReply = { peers: SharedPeer[] } | { error: string }
 
 const PEERS = 3
 /** Idle peers still use the processor, so they stop after this time. The next lease starts new ones. */
-const IDLE_MS = runs(45_000, 600_000)
+const IDLE_MS = 45_000
 
 /**
  * Leases one cluster to one test file at a time. A lease is a connection, so it also ends when the file's process dies.

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { isFull } from '../test-mode.ts'
+import { hasManySeeds } from '../seeds.ts'
 
-/** `npm test` always runs the same programs, and the full run draws new ones. */
+/** By default, every run generates the same programs. With many seeds they are new each time. */
 export const firstSeed = (): number =>
-  Number(process.env['SHOAL_PROGRAM_SEED'] ?? (isFull ? randomInt(1e9) : 1))
+  Number(process.env['SHOAL_PROGRAM_SEED'] ?? (hasManySeeds ? randomInt(1e9) : 1))

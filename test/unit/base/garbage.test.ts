@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 
 const THREADS = 4
 /** Waits for the other threads, and reports whether an object is gone after a collection. */
@@ -16,7 +15,7 @@ const THREAD = `
     parentPort.postMessage(reference.deref() === undefined)
   }))`
 
-test.runIf(isFull)('threads may begin to collect at the same time', async () => {
+test('threads may begin to collect at the same time', async () => {
   const url = new URL('../../../src/base/process/garbage.ts', import.meta.url).href
   for (let round = 0; round < 20; round++) {
     const workerData = { arrived: new Int32Array(new SharedArrayBuffer(4)), url }

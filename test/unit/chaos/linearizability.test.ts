@@ -9,7 +9,7 @@ import {
   type Operation,
 } from '../../../src/chaos/index.ts'
 import type { Model } from '../../../src/chaos/model.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 type Shape = Partial<Operation> & Pick<Operation, 'op'>
 
@@ -432,7 +432,7 @@ test('on small histories of files, with renames and lists, it agrees with trying
   expect(Math.min(outcomes.linearizable, outcomes.violated)).toBeGreaterThan(300)
 })
 
-test.runIf(isFull)('dozens of unknown outcomes on one file do not stop the search', () => {
+test('dozens of unknown outcomes on one file do not stop the search', () => {
   const history: Operation[] = []
   let ns = 0
   for (let i = 0; i < 40; i++) {

@@ -4,7 +4,6 @@ import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { findTsx } from '../../../src/cli/job/job-file.ts'
 import { OwnProject } from '../../support/closure/own-project.ts'
-import { isFull } from '../../support/test-mode.ts'
 
 const JOB_FILE = new URL('../../../src/cli/job/job-file.ts', import.meta.url).href
 
@@ -49,7 +48,7 @@ test("a job's tsx and tsconfig.json are found from its own folder", () => {
   })
 })
 
-describe.runIf(isFull)('a job that needs a compiler', () => {
+describe('a job that needs a compiler', () => {
   test.each(['module', 'commonjs'])('runs through the tsx of a project of type %s', async type => {
     using project = new OwnProject()
     project.write('package.json', JSON.stringify({ type }))

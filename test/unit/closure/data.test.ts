@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { hasCode } from '../../../src/base/index.ts'
 import type { CapturedClosure, Node } from '../../../src/closure/closure-graph.ts'
 import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 function roundTrip(value: unknown): unknown {
   return deserializeClosure(encodeClosure(capture(() => value, { maxNodes: 100_000 })))()

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { capture, encodeClosure, deserializeClosure } from '../../../src/closure/index.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 const asStep = fn => deserializeClosure(encodeClosure(capture(fn)), { step: 'test' })

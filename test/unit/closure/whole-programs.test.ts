@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { checkProgram } from '../../support/programs/check-program.ts'
 import { FAMILIES, generatePrograms } from '../../support/programs/generate-program.ts'
 import { firstSeed } from '../../support/programs/first-seed.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
 const quietLocal = () => createLocal({ onWarning() {} })

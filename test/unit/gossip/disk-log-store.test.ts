@@ -17,7 +17,7 @@ import { asPeerId, below, seededRandom } from '../../../src/base/index.ts'
 import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
 import type { PersistEffect, RaftEntry, Snapshot } from '../../../src/gossip/raft/raft-types.ts'
 import { MemoryLogStore } from './memory-log-store.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 const VOTERS = ['a', 'b', 'c'].map(asPeerId)
 

@@ -7,7 +7,7 @@ import type { PeerId } from '../../../src/base/index.ts'
 import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
 import type { StoredLog } from '../../../src/gossip/disk/log-store.ts'
 import type { PersistEffect, RaftEntry } from '../../../src/gossip/raft/raft-types.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 const A = asPeerId('a')
 const B = asPeerId('b')

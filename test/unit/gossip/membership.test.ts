@@ -7,7 +7,7 @@ import { Membership } from '../../../src/gossip/membership/membership.machine.ts
 import { MemberChecker } from '../../sim/membership/member-checker.ts'
 import { MemberProgram } from '../../sim/membership/member-program.ts'
 import { World } from '../../sim/world.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 interface Change {
   atMs: number

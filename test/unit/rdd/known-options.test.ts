@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { connect, createPeer } from '../../../src/index.ts'
 import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
@@ -128,7 +127,7 @@ test('connect warns before it looks for a mesh', async () => {
   expect(warnings).toEqual([expect.stringMatching(new RegExp(`^connect\\(\\) ${HERE}: .*"peers".*"peer"`))])
 })
 
-test.runIf(isFull)('createPeer warns of its own options, and of those in their groups', async () => {
+test('createPeer warns of its own options, and of those in their groups', async () => {
   using emitted = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const options = { dataDirectory: import.meta.filename, worker: 1, raft: { tickMs: 5, heartbeat: 1 } }
   await expect(createPeer(options)).rejects.toThrow(import.meta.filename)

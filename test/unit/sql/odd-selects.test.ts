@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull } from '../../support/test-mode.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
@@ -98,7 +97,7 @@ beforeAll(async () => {
 })
 afterAll(() => judge[Symbol.dispose]())
 
-test.runIf(isFull).for(SELECTS)('%s', async sql => {
+test.for(SELECTS)('%s', async sql => {
   const wanted = await judge.answer(sql)
   for (const way of ['in place', 'by key'] as const) {
     const table = local.sql(sql, { tables: { t: '/t', u: '/u', v: '/v' }, tuning: WAYS[way], asText: true })

@@ -5,7 +5,7 @@ import { randomSelect } from '../../support/sql/random-select.ts'
 import { agreedAnswer } from '../../support/sql/rule-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 /** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */
@@ -20,9 +20,6 @@ const TUNINGS = {
   'by key, from all replicas': { ...WAYS['by key'], network: true, joinBudget: 0 },
   'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
 }
-/** The short run plans each query in one of these ways. */
-const QUICK_WAYS = ['in place', 'by key', 'by key, from all replicas']
-
 describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
   'nasty tables %i',
   ([tablesSeed, seeds]) => {
@@ -40,7 +37,6 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
         const query = randomSelect(seed)
         const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
         for (const [way, tuning] of Object.entries(TUNINGS)) {
-          if (!isFull && way !== QUICK_WAYS[seed % QUICK_WAYS.length]) continue
           const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()

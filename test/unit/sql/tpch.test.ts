@@ -4,7 +4,7 @@ import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/ju
 import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
-import { isFull, runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
 const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
@@ -24,10 +24,7 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync())
 
 describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
-  // The short run asks each question in one of the three ways.
-  const ways = Object.entries({ ...WAYS, 'over a network': OVER_NETWORK }).filter(
-    (_, at) => isFull || at === number % 3,
-  )
+  const ways = Object.entries({ ...WAYS, 'over a network': OVER_NETWORK })
 
   test.for(ways)('has the answer of one DuckDB: %s', async ([way, tuning]) => {
     const wanted = await judge.answer(sql)

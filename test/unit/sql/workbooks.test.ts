@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { isFull } from '../../support/test-mode.ts'
 import { formatted, raw, workbook, workbookParts, zip, type TestCell } from '../../support/sql/workbooks.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 
@@ -395,7 +394,7 @@ describe('refusals', () => {
     await expect(read(files)).rejects.toThrow(new RegExp(`^/t/.*${message.source}`))
   })
 
-  test.runIf(isFull)('too many values are refused before the sheet is parsed', async () => {
+  test('too many values are refused before the sheet is parsed', async () => {
     const file = workbook([{ xml: `<row>${'<c><v>1</v></c>'.repeat(10)}</row>`.repeat(510_000) }])
     await expect(read(file)).rejects.toThrow(/has at least 5,\d+,\d+ values.*range = /)
   })

@@ -7,7 +7,7 @@ import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'
 import { workerTimeOf, jobSummary } from '../../../src/web/page/model/job-summary.ts'
 import { JobScript } from '../../support/rdd/job-script.ts'
-import { runs } from '../../support/test-mode.ts'
+import { runs } from '../../support/seeds.ts'
 
 function replayOf(events: JobEvent[], workers = 1, nowMs = 0) {
   const recorder = new JobRecorder('made/1')

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { shoal, type CommandResult } from '../../../support/cli/cli-process.ts'
 import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { ROOT_KEYS as PEER_KEYS } from '../../../support/rdd/minio-server.ts'
 import { hasS3, serve, setAwsVariables, useS3, withLimits } from '../../../support/rdd/use-s3.ts'
 
@@ -48,33 +47,30 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(signersOf(() => true)).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
   })
 
-  test.runIf(isFull)(
-    'a download is read from the mesh, and a detached job refuses what it could not read',
-    async () => {
-      await using server = await serve(({ url }, response) => {
-        if (url === '/whole') response.end('a\nb')
-        else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
-      })
-      const whole = mesh.textFile(`${server.url}/whole`)
-      const signed = mesh.textFile(`${server.url}/signed?signature=url-secret`)
-      expect(await whole.union(signed).collect()).toEqual(['a', 'b', 'c'])
-      await expect(whole.detached().count()).rejects.toThrow('a copy that ends with this program')
-      await expect(signed.detached().count()).rejects.toThrow('/signed: the query or password')
-      expect(
-        await command(
-          'fs',
-          'put',
-          `${server.url}/whole`,
-          `${server.url}/signed?signature=url-secret`,
-          '/web',
-          '--parents',
-        ),
-      ).toMatchObject({ code: 0 })
-      expect(await mesh.textFile('/web').collect()).toEqual(['c', 'a', 'b'])
-    },
-  )
+  test('a download is read from the mesh, and a detached job refuses what it could not read', async () => {
+    await using server = await serve(({ url }, response) => {
+      if (url === '/whole') response.end('a\nb')
+      else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
+    })
+    const whole = mesh.textFile(`${server.url}/whole`)
+    const signed = mesh.textFile(`${server.url}/signed?signature=url-secret`)
+    expect(await whole.union(signed).collect()).toEqual(['a', 'b', 'c'])
+    await expect(whole.detached().count()).rejects.toThrow('a copy that ends with this program')
+    await expect(signed.detached().count()).rejects.toThrow('/signed: the query or password')
+    expect(
+      await command(
+        'fs',
+        'put',
+        `${server.url}/whole`,
+        `${server.url}/signed?signature=url-secret`,
+        '/web',
+        '--parents',
+      ),
+    ).toMatchObject({ code: 0 })
+    expect(await mesh.textFile('/web').collect()).toEqual(['c', 'a', 'b'])
+  })
 
-  test.runIf(isFull)('shoal fs put and get copy directories', async () => {
+  test('shoal fs put and get copy directories', async () => {
     const large = Buffer.alloc(9 * 2 ** 20, 'shoal\n')
     const bucket = await s3.bucket({ 'in/_SUCCESS': '', 'in/deep/large': large, 'in/deep/': '' })
     expect(await command('fs', 'put', `${bucket}/in`, '/copy')).toMatchObject({ code: 0, stderr: '' })
@@ -89,7 +85,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(again.stderr).toContain(`${bucket}/out/copy/_SUCCESS exists already; replace it with --overwrite`)
   })
 
-  test.runIf(isFull)('shoal sql reads from S3 and saves to it', async () => {
+  test('shoal sql reads from S3 and saves to it', async () => {
     const bucket = await s3.bucket({ 'a.csv': 'n\n1\n2\n', 'out/old': 'old' })
     const query = `select sum(n)::int as total from '${bucket}/a.csv'`
     expect(await command('sql', query, '--out', `${bucket}/out`, '--overwrite')).toMatchObject({ code: 0 })
@@ -97,7 +93,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(await mesh.parquet(`${bucket}/out`).collect()).toEqual([{ total: 3 }])
   })
 
-  test.runIf(isFull)('a detached save that fails or is cancelled leaves no upload', async () => {
+  test('a detached save that fails or is cancelled leaves no upload', async () => {
     const bucket = await s3.bucket()
     const staged = Promise.withResolvers<'deny'>()
     s3.fault = ({ url }) => {

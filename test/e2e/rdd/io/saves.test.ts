@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { useUniquePaths } from '../../../support/unique-path.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { useCluster } from '../../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
@@ -82,21 +81,18 @@ function linesWith(mishap: 'throws' | 'is killed' | 'hangs', marker: string) {
   })
 }
 
-test.each(isFull ? (['throws', 'is killed'] as const) : (['is killed'] as const))(
-  'an attempt that %s leaves no draft',
-  async mishap => {
-    const [path, marker] = [own('/out'), join(cluster().directory, mishap)]
-    await linesWith(mishap, marker).saveAsTextFile(path, { replication: 1 })
-    expect(readFileSync(marker, 'utf8')).toMatch(/drafts-\w+\/0/)
-    expect(
-      await mesh
-        .textFile(path)
-        .filter(line => line === LINE)
-        .count(),
-    ).toBe(2_100)
-    await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
-  },
-)
+test.each(['throws', 'is killed'] as const)('an attempt that %s leaves no draft', async mishap => {
+  const [path, marker] = [own('/out'), join(cluster().directory, mishap)]
+  await linesWith(mishap, marker).saveAsTextFile(path, { replication: 1 })
+  expect(readFileSync(marker, 'utf8')).toMatch(/drafts-\w+\/0/)
+  expect(
+    await mesh
+      .textFile(path)
+      .filter(line => line === LINE)
+      .count(),
+  ).toBe(2_100)
+  await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
+})
 
 test('an append has each row once when the leader is killed during it', async () => {
   const path = own('/out')
@@ -114,7 +110,7 @@ test('an append has each row once when the leader is killed during it', async ()
   expect(ids.sort((a, b) => a - b)).toEqual(Array.from({ length: 240 }, (_, at) => at >> 1))
 })
 
-describe.runIf(isFull)('in full', () => {
+describe('in full', () => {
   test('a cancelled save leaves no draft', async () => {
     const marker = join(cluster().directory, 'hangs')
     const stop = new AbortController()

@@ -5,47 +5,43 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
 import { PackageFolder } from '../../../support/closure/package-folder.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
-test.runIf(isFull)(
-  'a package that the program lacks is found on every peer, and a peer without it is named before any task runs',
-  async () => {
-    using folder = new PackageFolder()
-    using installed = new PackageFolder()
-    using bare = new PackageFolder()
-    const manifest = { type: 'module', exports: { './late': './late.js' } }
-    installed.install('coins', manifest, { 'late.js': 'export const twice = x => 2 * x' })
-    const { late } = await folder.program<{ late: (x: number) => Promise<number> }>(
-      'program.mjs',
-      `export const late = async x => (await import('coins/late')).twice(x)`,
-    )
-    await using cluster = await LocalCluster.start(2, { packages: installed.directory })
-    const mesh = await cluster.connect()
-    expect(await mesh.range(4).mapAsync(late).collect()).toEqual([0, 2, 4, 6])
+test('a package that the program lacks is found on every peer, and a peer without it is named before any task runs', async () => {
+  using folder = new PackageFolder()
+  using installed = new PackageFolder()
+  using bare = new PackageFolder()
+  const manifest = { type: 'module', exports: { './late': './late.js' } }
+  installed.install('coins', manifest, { 'late.js': 'export const twice = x => 2 * x' })
+  const { late } = await folder.program<{ late: (x: number) => Promise<number> }>(
+    'program.mjs',
+    `export const late = async x => (await import('coins/late')).twice(x)`,
+  )
+  await using cluster = await LocalCluster.start(2, { packages: installed.directory })
+  const mesh = await cluster.connect()
+  expect(await mesh.range(4).mapAsync(late).collect()).toEqual([0, 2, 4, 6])
 
-    const lacking = await cluster.add({ packages: bare.directory })
-    await cluster.ready()
-    const missing = {
-      code: 'PACKAGE_MISSING',
-      details: { package: 'coins', peer: lacking.id },
-      message: expect.stringContaining(
-        `peer p3 has no package "coins" in ${bare.directory} or above: npm install coins there, or start the peer with --packages DIR`,
-      ),
-    }
-    // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
-    await expect
-      .poll(() => failureOf(mesh.range(100, undefined, 1, 50).mapAsync(late).sum()), { timeout: 30_000 })
-      .toMatchObject(missing)
-    const mark = join(folder.directory, 'ran')
-    const marked = mesh.range(100, undefined, 1, 50).mapAsync(x => {
-      appendFileSync(mark, 'x')
-      return late(x)
-    })
-    expect(await failureOf(marked.sum())).toMatchObject(missing)
-    expect(existsSync(mark), 'no task ran').toBe(false)
-    expect(await mesh.range(10).count(), 'jobs without packages run').toBe(10)
-  },
-)
+  const lacking = await cluster.add({ packages: bare.directory })
+  await cluster.ready()
+  const missing = {
+    code: 'PACKAGE_MISSING',
+    details: { package: 'coins', peer: lacking.id },
+    message: expect.stringContaining(
+      `peer p3 has no package "coins" in ${bare.directory} or above: npm install coins there, or start the peer with --packages DIR`,
+    ),
+  }
+  // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
+  await expect
+    .poll(() => failureOf(mesh.range(100, undefined, 1, 50).mapAsync(late).sum()), { timeout: 30_000 })
+    .toMatchObject(missing)
+  const mark = join(folder.directory, 'ran')
+  const marked = mesh.range(100, undefined, 1, 50).mapAsync(x => {
+    appendFileSync(mark, 'x')
+    return late(x)
+  })
+  expect(await failureOf(marked.sum())).toMatchObject(missing)
+  expect(existsSync(mark), 'no task ran').toBe(false)
+  expect(await mesh.range(10).count(), 'jobs without packages run').toBe(10)
+})
 
 test('local files and streams are read through the mesh, and go with their session', async () => {
   using local = new PackageFolder()

@@ -4,7 +4,7 @@ import { hasCode, sleep, type ErrorCode } from '../../../../src/base/index.ts'
 import type { FileOptions } from '../../../../src/dht/index.ts'
 import { blockPipe, blockRead, blockWrite } from '../../../../src/dht/messages/block-messages.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../../support/dht/dht-mesh.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /** Small buffers, so that small files are large ones; times that a busy machine keeps. */
 const QUICK: Partial<FileOptions> = {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { asFileId, asPeerId, pack, unpack, type FileId } from '../../../../src/base/index.ts'
 import { blockIdOf, Namespace, type NamespaceCommand } from '../../../../src/dht/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /**
  * The namespace against a model that copies everything: a snapshot is a deep copy, the trash a list, a quota a count of

@@ -12,7 +12,7 @@ import {
   type NamespaceResult,
   type Seam,
 } from '../../../../src/dht/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const HOLDERS = ['ada', 'bob', 'eve'].map(asPeerId)
 

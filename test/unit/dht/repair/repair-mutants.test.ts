@@ -3,7 +3,7 @@ import { asPeerId, below, seededRandom } from '../../../../src/base/index.ts'
 import { Repair, type RepairMember } from '../../../../src/dht/repair/repair.machine.ts'
 import type { RingPeer } from '../../../../src/dht/slots/ring.ts'
 import { member, members, RepairMesh, settledMesh } from '../../../support/dht/repair-mesh.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 type Machine = typeof Repair
 

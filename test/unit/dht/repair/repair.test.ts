@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { asPeerId, below, seededRandom, type PeerId } from '../../../../src/base/index.ts'
 import { member, members, RepairMesh, settledMesh, SLOTS } from '../../../support/dht/repair-mesh.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 describe('repair', () => {
   it('assigns an empty mesh in one entry', () => {

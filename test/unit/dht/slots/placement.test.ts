@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { asFileId, asPeerId, type PeerId } from '../../../../src/base/index.ts'
 import { planSteps, type Plan, type SlotMove } from '../../../../src/dht/slots/placement.ts'
 import { Rendezvous, replicaOwners, slotOf, type RingPeer } from '../../../../src/dht/slots/ring.ts'
-import { isFull, runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const SLOTS = 4096
 const RF = 3
@@ -249,7 +249,7 @@ describe('placement', () => {
     [5, SLOTS, runs(3, 40)],
     [20, SLOTS, runs(3, 40)],
     [100, SLOTS, runs(1, 20)],
-    ...(isFull ? [[1_000, 4 * SLOTS, 2]] : []),
+    [1_000, 4 * SLOTS, 2],
   ])(
     'adds at most 1.3 times what it must when any peer of %i joins, leaves, or changes its weight, on any hosts',
     (count, slotCount, numRuns) => {

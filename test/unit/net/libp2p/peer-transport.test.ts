@@ -22,7 +22,6 @@ import { createHost } from '../../../../src/net/libp2p/libp2p-host.ts'
 import { PeerTransport } from '../../../../src/net/libp2p/peer-transport.ts'
 import type { PeerTransportOptions } from '../../../../src/net/libp2p/peer-transport.ts'
 import { transportContract } from '../../../support/net/transport-contract.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const secret = randomBytes(32)
 const meshId = asMeshId('0123456789abcdef0123456789abcdef')
@@ -320,7 +319,7 @@ describe('peer transport', () => {
     expect(await client.dialAddress(`localhost:${port}`)).toBe(a.self)
   })
 
-  test.runIf(isFull)('however many programs are attached, other peers get in', async () => {
+  test('however many programs are attached, other peers get in', async () => {
     const a = await start()
     // libp2p itself takes 300 connections, whosever they are.
     for (let wave = 0; wave < 64; wave++) await Promise.all(Array.from({ length: 5 }, () => attach(a)))

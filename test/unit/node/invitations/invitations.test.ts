@@ -13,7 +13,6 @@ import { decodeInvitation, redeemInvitation, type Invitation } from '../../../..
 import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { ANSWER_BYTES, INVITATION_PROTOCOL } from '../../../../src/net/security/invitation.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 let folder: Awaited<ReturnType<typeof tempFolder>>
@@ -111,7 +110,7 @@ test('one of many simultaneous joiners gets the key, and only it can repeat that
     expect([written.includes(Buffer.from(secret)), written.includes(hex(secret))]).toEqual([false, false])
 })
 
-test.runIf(isFull)('a use outlasts the leader, and without a quorum nobody gets the key', async () => {
+test('a use outlasts the leader, and without a quorum nobody gets the key', async () => {
   const first = await start('p1')
   await start('p2', first)
   await start('p3', first)

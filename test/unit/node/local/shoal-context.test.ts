@@ -9,7 +9,6 @@ import { createLocal, ShoalError, type ShoalContext } from '../../../../src/inde
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { gather } from '../../../support/gather.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 /** One suite for `createLocal()` and, in full mode, a mesh. */
 
@@ -32,7 +31,7 @@ beforeAll(async () => {
     await writeFile(join(folder, name), content)
   }
   contexts.set('createLocal()', cleanup.use(createLocal()))
-  if (isFull) contexts.set('a mesh', cleanup.use(await InProcessMesh.start(1)).peers[0]!.mesh)
+  contexts.set('a mesh', cleanup.use(await InProcessMesh.start(1)).peers[0]!.mesh)
 })
 
 afterAll(() => cleanup.disposeAsync())
@@ -42,7 +41,7 @@ function codeOf(error: unknown): string {
   throw error
 }
 
-describe.each(isFull ? ['createLocal()', 'a mesh'] : ['createLocal()'])('%s', name => {
+describe.each(['createLocal()', 'a mesh'])('%s', name => {
   let mesh: ShoalContext
   let fs: ShoalContext['fs']
   const names = async (path: string): Promise<string[]> => (await fs.ls(path)).map(entry => entry.name)
@@ -86,7 +85,7 @@ describe.each(isFull ? ['createLocal()', 'a mesh'] : ['createLocal()'])('%s', na
     await expect(mesh.range(1).saveAsTextFile(`file:${folder}/out`)).rejects.toThrow('fs.downloadTree')
   })
 
-  test.runIf(isFull)('SQL and the other readers read downloaded files and tables', async () => {
+  test('SQL and the other readers read downloaded files and tables', async () => {
     const local = join(folder, name === 'a mesh' ? 'of-mesh' : 'of-local')
     const sales = mesh.sql(
       `select day::int as day, sum(units)::int as n from 'file:${folder}/sales' group by 1`,
@@ -168,42 +167,39 @@ describe.each(isFull ? ['createLocal()', 'a mesh'] : ['createLocal()'])('%s', na
   })
 })
 
-test.runIf(isFull)(
-  'random file operations have the same results on a mesh and in createLocal()',
-  async () => {
-    const random = seededRandom(1)
-    const paths = ['a', 'b', 'a/a', 'a/b', 'b/a/', 'a/a/a', 'a/b/a'].map(path => `/random/${path}`)
-    const operations: ((
-      fs: ShoalContext['fs'],
-      path: string,
-      other: string,
-      flag: boolean,
-    ) => Promise<unknown>)[] = [
-      (fs, path, other, overwrite) => fs.put(path, other, { overwrite }),
-      (fs, path, other, overwrite) => fs.put(path, other, { overwrite, parents: true }),
-      (fs, path, other) => fs.append(path, other).then(({ bytes }) => bytes),
-      (fs, path) => text(fs.get(path)),
-      (fs, path) => fs.ls(path),
-      (fs, path) => fs.stat(path),
-      (fs, path, _, parents) => fs.mkdir(path, { parents }),
-      (fs, path, _, recursive) => fs.rm(path, { recursive }),
-      (fs, path, other) => fs.mv(path, other),
-      (fs, path, other, overwrite) => fs.rename(path, other, { overwrite }),
-    ]
-    const ofStorage =
-      /^(?:fileId|modifiedMs|index|trash|replication|format|partitions|partitionBytes|degraded)$/
-    for (let step = 0; step < 500; step++) {
-      const operation = pick(random, operations)!
-      const given = [pick(random, paths)!, pick(random, paths)!, random.next() < 0.5] as const
-      const results: unknown[] = []
-      for (const { fs } of contexts.values()) {
-        const result = JSON.stringify(await operation(fs, ...given).catch(codeOf))
-        results.push(JSON.parse(result, (key, value: unknown) => (ofStorage.test(key) ? undefined : value)))
-      }
-      expect(results[0], `step ${step}: ${String(operation)} with ${given.join(', ')}`).toEqual(results[1])
+test('random file operations have the same results on a mesh and in createLocal()', async () => {
+  const random = seededRandom(1)
+  const paths = ['a', 'b', 'a/a', 'a/b', 'b/a/', 'a/a/a', 'a/b/a'].map(path => `/random/${path}`)
+  const operations: ((
+    fs: ShoalContext['fs'],
+    path: string,
+    other: string,
+    flag: boolean,
+  ) => Promise<unknown>)[] = [
+    (fs, path, other, overwrite) => fs.put(path, other, { overwrite }),
+    (fs, path, other, overwrite) => fs.put(path, other, { overwrite, parents: true }),
+    (fs, path, other) => fs.append(path, other).then(({ bytes }) => bytes),
+    (fs, path) => text(fs.get(path)),
+    (fs, path) => fs.ls(path),
+    (fs, path) => fs.stat(path),
+    (fs, path, _, parents) => fs.mkdir(path, { parents }),
+    (fs, path, _, recursive) => fs.rm(path, { recursive }),
+    (fs, path, other) => fs.mv(path, other),
+    (fs, path, other, overwrite) => fs.rename(path, other, { overwrite }),
+  ]
+  const ofStorage =
+    /^(?:fileId|modifiedMs|index|trash|replication|format|partitions|partitionBytes|degraded)$/
+  for (let step = 0; step < 500; step++) {
+    const operation = pick(random, operations)!
+    const given = [pick(random, paths)!, pick(random, paths)!, random.next() < 0.5] as const
+    const results: unknown[] = []
+    for (const { fs } of contexts.values()) {
+      const result = JSON.stringify(await operation(fs, ...given).catch(codeOf))
+      results.push(JSON.parse(result, (key, value: unknown) => (ofStorage.test(key) ? undefined : value)))
     }
-  },
-)
+    expect(results[0], `step ${step}: ${String(operation)} with ${given.join(', ')}`).toEqual(results[1])
+  }
+})
 
 test('createLocal() warns of unknown options of fs, and refuses what needs a mesh', async () => {
   const warnings: string[] = []

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { gather } from '../../../support/gather.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 6 })

@@ -8,7 +8,7 @@ import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-
 import { hashKey } from '../../../../src/rows/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rows/values/keyed-map.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Each fast way of the engine against a plain one, order included. */

@@ -5,7 +5,7 @@ import { decodeRows, encodeRows } from '../../../../src/rows/index.ts'
 import { bucketOf, hashKey } from '../../../../src/rows/values/hashing.ts'
 import { keyEquals } from '../../../../src/rows/values/key-equality.ts'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const leaf = fc.oneof(
   fc.constantFrom(0, -0, 1, 2, -1, Number.NaN, Infinity, -Infinity, 0.5, 2 ** 31, 2 ** 40, '', '1', 'a', 'b'),

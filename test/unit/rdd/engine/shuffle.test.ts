@@ -7,7 +7,7 @@ import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { keyEquals } from '../../../../src/rows/values/key-equality.ts'
 import type { CombineSpec, PartitionerSpec } from '../../../../src/rdd/plan/plan.ts'
 import { collect, MemoryPorts, PlanMaker, rowsOf, runPlan } from './plan-support.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 type Pair = [unknown, unknown]
 

@@ -6,7 +6,7 @@ import { decodeRows } from '../../../../src/rows/index.ts'
 import type { CombineSpec } from '../../../../src/rdd/plan/plan.ts'
 import type { TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 import { MemoryPorts, PlanMaker, rowsOf, runPlan, taskInput } from './plan-support.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 type Pair = [unknown, unknown]
 type Make = (maker: PlanMaker) => void

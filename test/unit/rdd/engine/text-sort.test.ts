@@ -7,7 +7,7 @@ import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { TextSort } from '../../../../src/rdd/engine/text/text-sort.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 type TextPair = [key: string, value: string]
 

@@ -11,7 +11,7 @@ import {
   rowsOf,
   TEXT,
 } from '../../../support/rdd/saved-values.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Rows that are generated, saved and read are equal, for each format; and what a format cannot say is refused by name. */

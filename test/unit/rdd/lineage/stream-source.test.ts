@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { streamed } from '../../../../src/rdd/lineage/stream-source.ts'
 import type { FoundFile } from '../../../../src/rdd/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /** Holds back what is stored until told. */
 class SlowStore {

@@ -10,7 +10,7 @@ import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rows/v
 import { wideHash } from '../../../../src/rows/values/wide-hash.ts'
 import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'
 import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 40 })

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { waitFor } from '../../../support/wait-for.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const mesh = createLocal()
 

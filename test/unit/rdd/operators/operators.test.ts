@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /** Every operator against a naive oracle, over random data and partition counts (also more partitions than elements). */
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
 import { drawPositions, poissonDraw } from '../../../../src/rows/values/random-draws.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const mesh = createLocal()
 const seeds = fc.integer()

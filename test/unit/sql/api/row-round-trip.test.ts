@@ -4,7 +4,7 @@ import { createLocal } from '../../../../src/sql/index.ts'
 import { LONG, TEXT } from '../../../support/rdd/saved-values.ts'
 import { hasDeltalake, python } from '../../../support/sql/deltalake.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const DAY_MS = 86_400_000
 const nullable = <T>(values: fc.Arbitrary<T>) => fc.option(values, { freq: 5 })

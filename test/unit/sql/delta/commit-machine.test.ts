@@ -6,7 +6,7 @@ import {
   type CommitEvent,
   type CommitRequest,
 } from '../../../../src/sql/delta/write/commit.machine.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /** Writers against a model of the namespace, with lost and delayed messages, crashes, VACUUM and DROP. */
 

@@ -4,7 +4,6 @@ import { checkpointName, commitName } from '../../../../src/sql/delta/log/log-fi
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { commitOf, metaData, PROTOCOL } from '../../../support/sql/delta-logs.ts'
 import { T, useLocalTable } from '../../../support/sql/local-table.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const DAY_MS = 86_400_000
 const LOG = `${T}/_delta_log`
@@ -90,20 +89,18 @@ describe('log cleanup', () => {
     expect(await rows('select count(*) from t')).toEqual([[2]])
   })
 
-  test
-    .runIf(isFull)
-    .each([
-      [{ 'delta.logRetentionDuration': 'interval 60 days' }],
-      [{ 'delta.logRetentionDuration': 'soon' }],
-      [{ 'delta.enableExpiredLogCleanup': 'false' }],
-    ])('keeps the log with %o', async configuration => {
+  test.each([
+    [{ 'delta.logRetentionDuration': 'interval 60 days' }],
+    [{ 'delta.logRetentionDuration': 'soon' }],
+    [{ 'delta.enableExpiredLogCleanup': 'false' }],
+  ])('keeps the log with %o', async configuration => {
     await create(configuration)
     await toCheckpoint()
     inDays(31)
     expect(await removed()).toBe(0)
   })
 
-  test.runIf(isFull)('keeps the commits before a damaged checkpoint', async () => {
+  test('keeps the commits before a damaged checkpoint', async () => {
     await create()
     await toCheckpoint()
     await latest()
@@ -124,7 +121,7 @@ describe('log cleanup', () => {
     expect(await rows('from t order by id')).toEqual([[1], [2]])
   })
 
-  test.runIf(isFull)('leaves the outcome open if the commit of an unanswered write has expired', async () => {
+  test('leaves the outcome open if the commit of an unanswered write has expired', async () => {
     await create({ 'delta.logRetentionDuration': '0 seconds' })
     atPublish(async publish => {
       await publish()

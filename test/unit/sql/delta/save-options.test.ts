@@ -1,5 +1,4 @@
 import { afterEach, expect, test } from 'vitest'
-import { isFull } from '../../../support/test-mode.ts'
 import type { SavedTable, TableSaveOptions } from '../../../../src/rdd/dataset/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -29,7 +28,7 @@ test('replaceWhere replaces only the rows that satisfy it', async () => {
   expect(mesh.files.list('/.sessions')).toEqual([])
 })
 
-test.runIf(isFull)('replaceWhere creates a table, and clears its range without rows', async () => {
+test('replaceWhere creates a table, and clears its range without rows', async () => {
   const options = { mode: 'overwrite', replaceWhere: 'id < 3', partitionBy: 'p' } as const
   await expect(save(`(3, 'a')`, options)).rejects.toThrow('does not satisfy replaceWhere')
   await save(`(1, 'a'), (2, 'b')`, options)
@@ -54,7 +53,7 @@ test('a dynamic overwrite keeps the other partitions', async () => {
   expect(await ids()).toEqual([2, 3])
 })
 
-test.runIf(isFull)('mergeSchema adds columns, also in concurrent saves', async () => {
+test('mergeSchema adds columns, also in concurrent saves', async () => {
   await mesh.execute('create table t (id int not null, p text)')
   const add = (row: object, options: TableSaveOptions = {}): Promise<SavedTable> =>
     mesh.parallelize([row]).saveAsTable('t', { mode: 'append', mergeSchema: true, ...options })

@@ -2,7 +2,7 @@ import { afterAll, expect, test, vi } from 'vitest'
 import { metaData, PROTOCOL, WrittenLog } from '../../../support/sql/delta-logs.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { Dice } from '../../../support/sql/dice.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const duck = await Duck.open()

@@ -5,7 +5,6 @@ import { checkpointIfDue } from '../../../../src/sql/delta/write/checkpoint.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { comparable, expectedRows, sparkFiles } from '../../../support/sql/spark-tables.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const FILES = sparkFiles()
 const NAMES = Object.keys(FILES).flatMap(path => /^\/expected\/([^.]+)\.json$/.exec(path)?.[1] ?? [])
@@ -19,28 +18,25 @@ function start() {
 
 test('there are 13 tables', () => expect(NAMES).toHaveLength(13))
 
-test.for(NAMES.filter(name => isFull || /^(?:vectors$|mapping|v2|widening|first)/.test(name)))(
-  '%s has the rows that Spark reads',
-  async name => {
-    const mesh = start()
-    const path = `/tables/${name}`
-    const cases: { where: string; version: number | null; rows: string }[] = JSON.parse(
-      String(FILES[`/expected/${name}.json`]),
+test.for(NAMES)('%s has the rows that Spark reads', async name => {
+  const mesh = start()
+  const path = `/tables/${name}`
+  const cases: { where: string; version: number | null; rows: string }[] = JSON.parse(
+    String(FILES[`/expected/${name}.json`]),
+  )
+  for (const { where, version, rows } of cases) {
+    const expected = expectedRows(FILES, rows)
+    // Spark prints the shortest digits of a FLOAT.
+    if (name === 'widening' && version === 1) Object.assign(expected[0]!, { f: Math.fround(0.1) })
+    const from = `from '${path}' ${version === null ? '' : `at (version => ${version})`} where ${where}`
+    expect(comparable(await mesh.sql(from).collect()), from).toEqual(expected)
+    if (where !== 'true') continue
+    expect(await mesh.sql(from).count()).toBe(expected.length)
+    expect(comparable(await mesh.parquet(path, version === null ? {} : { version }).collect())).toEqual(
+      expected,
     )
-    for (const { where, version, rows } of cases) {
-      const expected = expectedRows(FILES, rows)
-      // Spark prints the shortest digits of a FLOAT.
-      if (name === 'widening' && version === 1) Object.assign(expected[0]!, { f: Math.fround(0.1) })
-      const from = `from '${path}' ${version === null ? '' : `at (version => ${version})`} where ${where}`
-      expect(comparable(await mesh.sql(from).collect()), from).toEqual(expected)
-      if (where !== 'true') continue
-      expect(await mesh.sql(from).count()).toBe(expected.length)
-      expect(comparable(await mesh.parquet(path, version === null ? {} : { version }).collect())).toEqual(
-        expected,
-      )
-    }
-  },
-)
+  }
+})
 
 test('a vector applies to a file that is split among tasks', async () => {
   const mesh = start()

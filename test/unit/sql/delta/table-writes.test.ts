@@ -8,7 +8,6 @@ import type { Change } from '../../../../src/sql/delta/write/commit-actions.ts'
 import { Transaction } from '../../../../src/sql/delta/write/transaction.ts'
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import type { TableMode } from '../../../../src/rdd/dataset/table-sink.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -87,7 +86,7 @@ describe('modes', () => {
     expect(files.list('/.sessions')).toEqual([])
   })
 
-  test.runIf(isFull)('overwritePartitions replaces only the partitions that get rows', async () => {
+  test('overwritePartitions replaces only the partitions that get rows', async () => {
     await save(`(1, 'a'), (2, 'b'), (3, null)`, 'overwritePartitions', ['p'])
     await save(`(4, 'a'), (5, ''), (6, 'c')`, 'overwritePartitions')
     await mesh.sql('select 1 id where false').saveAsTable('t', { mode: 'overwritePartitions' })
@@ -97,7 +96,7 @@ describe('modes', () => {
     await expect(save(`(8, 'a')`, 'overwritePartitions')).rejects.toThrow('needs partition columns')
   })
 
-  test.runIf(isFull)('names and partition values stay text', async () => {
+  test('names and partition values stay text', async () => {
     const values = [
       'a/b',
       '..',
@@ -115,28 +114,25 @@ describe('modes', () => {
     expect(await mesh.sql(`from '/odd %20 ''é' order by id`).collect()).toEqual(rows)
   })
 
-  test.runIf(isFull)('many tasks keep the order of a query', async () => {
+  test('many tasks keep the order of a query', async () => {
     await mesh.sql('select i id from range(3000) r(i)').saveAsParquet('/in', { rowGroupRows: 1_000 })
     await mesh.sql(`from '/in' order by id desc`, { tuning: WAYS['by key'] }).saveAsTable('t')
     const rows = await mesh.table('t', { integers: 'number' }).collect()
     expect(rows.map(({ id }) => id)).toEqual(Array.from({ length: 3_000 }, (_, at) => 2_999 - at))
   })
 
-  test.runIf(isFull)(
-    'the functions of a dataset run once, and its values take the types of the table',
-    async () => {
-      await mesh.sql(`select 0 id, {'tags': ['x'], 'at': now()} s where false`).saveAsTable('t')
-      const calls = mesh.accumulator(0)
-      const rows = mesh
-        .parallelize([1, 2], 3)
-        .map(id => (calls.add(1), { id, s: { tags: ['a'], at: new Date(id) } }))
-      await rows.saveAsTable('t', { mode: 'append' })
-      expect(calls.value).toBe(2)
-      expect(await mesh.sql('from t order by id').collect()).toEqual(await rows.collect())
-    },
-  )
+  test('the functions of a dataset run once, and its values take the types of the table', async () => {
+    await mesh.sql(`select 0 id, {'tags': ['x'], 'at': now()} s where false`).saveAsTable('t')
+    const calls = mesh.accumulator(0)
+    const rows = mesh
+      .parallelize([1, 2], 3)
+      .map(id => (calls.add(1), { id, s: { tags: ['a'], at: new Date(id) } }))
+    await rows.saveAsTable('t', { mode: 'append' })
+    expect(calls.value).toBe(2)
+    expect(await mesh.sql('from t order by id').collect()).toEqual(await rows.collect())
+  })
 
-  test.runIf(isFull)('whole numbers of a dataset become text as in JavaScript', async () => {
+  test('whole numbers of a dataset become text as in JavaScript', async () => {
     await save(`(1, 'a')`)
     await mesh
       .parallelize(
@@ -151,7 +147,7 @@ describe('modes', () => {
     expect(warnings.splice(0)).toEqual([expect.stringContaining('values are stored as text')])
   })
 
-  test.runIf(isFull)('errors about the rows of a dataset name what the program has called', async () => {
+  test('errors about the rows of a dataset name what the program has called', async () => {
     const mixed = mesh.parallelize([{ a: 1 }, { a: 'x' }], 1)
     await expect(mixed.saveAsTable('t')).rejects.toThrow(/saveAsTable\(\): column "a".*saveAsTable\(name, /)
     await expect(mixed.saveAsTable('t', { columns: { b: 'INT32' } })).rejects.toThrow(
@@ -165,24 +161,21 @@ describe('modes', () => {
     )
   })
 
-  test.runIf(isFull)(
-    'a dataset without rows adds nothing, empties a table, and needs columns to create one',
-    async () => {
-      const none = mesh.parallelize<object>([])
-      await expect(none.saveAsTable('t')).rejects.toThrow('would have no columns')
-      await none.saveAsTable('t', { columns: { id: 'INT32', p: 'STRING' } })
-      await save(`(1, 'a')`)
-      await none.saveAsTable('t', { mode: 'append' })
-      await expect(mesh.parallelize([1]).saveAsTable('t', { mode: 'overwrite' })).rejects.toThrow(
-        'must be objects',
-      )
-      expect((await latest()).version).toBe(1)
-      await none.saveAsTable('t', { mode: 'overwrite' })
-      expect(await ids()).toEqual([])
-    },
-  )
+  test('a dataset without rows adds nothing, empties a table, and needs columns to create one', async () => {
+    const none = mesh.parallelize<object>([])
+    await expect(none.saveAsTable('t')).rejects.toThrow('would have no columns')
+    await none.saveAsTable('t', { columns: { id: 'INT32', p: 'STRING' } })
+    await save(`(1, 'a')`)
+    await none.saveAsTable('t', { mode: 'append' })
+    await expect(mesh.parallelize([1]).saveAsTable('t', { mode: 'overwrite' })).rejects.toThrow(
+      'must be objects',
+    )
+    expect((await latest()).version).toBe(1)
+    await none.saveAsTable('t', { mode: 'overwrite' })
+    expect(await ids()).toEqual([])
+  })
 
-  test.runIf(isFull)('columns that do not match are refused', async () => {
+  test('columns that do not match are refused', async () => {
     await writeTable(mesh.sql('select 1 id, 2 p'), T, { mode: 'append', notNull: ['id'] })
     const write = (sql: string, match: 'name' | 'position' | string[]): Promise<unknown> =>
       writeTable(mesh.sql(sql), T, { mode: 'append', match })
@@ -216,7 +209,7 @@ describe('concurrent writes', () => {
     expect(await ids()).toEqual([1, 2, 3, 4])
   })
 
-  test.runIf(isFull)('an append survives an overwrite with the same columns, and no other', async () => {
+  test('an append survives an overwrite with the same columns, and no other', async () => {
     await save(`(1, 'a')`)
     beforeCommit(() => save(`(2, 'a')`, 'overwrite'))
     await save(`(3, 'a')`)
@@ -240,7 +233,7 @@ describe('concurrent writes', () => {
     expect(await ids()).toEqual([2, 3, 4, 5, 6])
   })
 
-  test.runIf(isFull).each(['from t where id > 0', 'from t where id > 100'])(
+  test.each(['from t where id > 0', 'from t where id > 100'])(
     '%s, bound before an append, cannot overwrite it',
     async sql => {
       await save(`(1, 'a')`)
@@ -253,7 +246,7 @@ describe('concurrent writes', () => {
     },
   )
 
-  test.runIf(isFull)('a query on a dropped table cannot overwrite its successor', async () => {
+  test('a query on a dropped table cannot overwrite its successor', async () => {
     await save(`(1, 'a')`)
     const query = mesh.sql('from t')
     await query.count()
@@ -263,7 +256,7 @@ describe('concurrent writes', () => {
     expect(await ids()).toEqual([2])
   })
 
-  test.runIf(isFull)('a stored result cannot overwrite rows that were added after it', async () => {
+  test('a stored result cannot overwrite rows that were added after it', async () => {
     await save(`(1, 'a')`)
     const query = mesh.sql('select id, uuid() p from t')
     await mesh.sql('from query', { tables: { query } }).count()
@@ -341,7 +334,7 @@ describe('faults', () => {
     expect(await ids()).toEqual([1, 2])
   })
 
-  test.runIf(isFull)('a write that cannot be settled says so', async () => {
+  test('a write that cannot be settled says so', async () => {
     await save(`(1, 'a')`)
     const noQuorum = new ShoalError('NO_QUORUM', { term: 1, voters: [] })
     atRename(PUBLISH, () => Promise.reject(noQuorum))
@@ -395,7 +388,7 @@ describe('tables of other writers', () => {
   )
 })
 
-test.runIf(isFull)('a checkpoint stands for all earlier commits', async () => {
+test('a checkpoint stands for all earlier commits', async () => {
   await save(`(1, 'a')`, 'append', ['p'])
   await save(`(2, null::text)`, 'overwrite')
   for (let version = 2; version < 100; version++) await commitByHand({ txn: { appId: 'stream', version } })
@@ -419,48 +412,42 @@ describe('vacuum', () => {
     void vi.spyOn(Date, 'now').mockReturnValue(new Date().getTime() + days * DAY_MS)
   const removed = async (retainMs?: number): Promise<number> => (await vacuum(files, T, { retainMs })).files
 
-  test.runIf(isFull)(
-    'removes what the retention has passed, and spares hidden files and other tables',
-    async () => {
-      await save(`(1, 'a'), (2, 'b')`, 'append', ['p'])
-      await save(`(3, 'a')`, 'overwritePartitions')
-      const spared = ['_notes/a', '.hidden', 'inner/_delta_log/0.json', 'inner/a.parquet']
-      for (const name of [...spared, 'p=a/stray.parquet']) files.write(`${T}/${name}`, 'x')
-      expect(await removed()).toBe(0)
-      const before = files.list(T)
-      inDays(8)
-      expect(await vacuum(files, T, { dryRun: true })).toMatchObject({ files: 2 })
-      expect(files.list(T)).toEqual(before)
-      const { metadata } = await latest()
-      await commitByHand({
-        metaData: {
-          ...metadata,
-          configuration: { 'delta.deletedFileRetentionDuration': 'interval 1 week 2 days' },
-        },
-      })
-      expect(await removed()).toBe(0)
-      expect(await removed(DAY_MS)).toBe(2)
-      expect(files.list(T)).toEqual(expect.arrayContaining(spared.map(name => `${T}/${name}`)))
-      expect(await ids()).toEqual([2, 3])
-    },
-  )
+  test('removes what the retention has passed, and spares hidden files and other tables', async () => {
+    await save(`(1, 'a'), (2, 'b')`, 'append', ['p'])
+    await save(`(3, 'a')`, 'overwritePartitions')
+    const spared = ['_notes/a', '.hidden', 'inner/_delta_log/0.json', 'inner/a.parquet']
+    for (const name of [...spared, 'p=a/stray.parquet']) files.write(`${T}/${name}`, 'x')
+    expect(await removed()).toBe(0)
+    const before = files.list(T)
+    inDays(8)
+    expect(await vacuum(files, T, { dryRun: true })).toMatchObject({ files: 2 })
+    expect(files.list(T)).toEqual(before)
+    const { metadata } = await latest()
+    await commitByHand({
+      metaData: {
+        ...metadata,
+        configuration: { 'delta.deletedFileRetentionDuration': 'interval 1 week 2 days' },
+      },
+    })
+    expect(await removed()).toBe(0)
+    expect(await removed(DAY_MS)).toBe(2)
+    expect(files.list(T)).toEqual(expect.arrayContaining(spared.map(name => `${T}/${name}`)))
+    expect(await ids()).toEqual([2, 3])
+  })
 
-  test.runIf(isFull)(
-    'a longer retention than that of the table spares files that a checkpoint has forgotten',
-    async () => {
-      await save(`(1, 'a')`)
-      inDays(40)
-      await save(`(2, 'a')`, 'overwrite')
-      inDays(50)
-      for (let version = 2; version < 100; version++) await commitByHand({ commitInfo: {} })
-      await save(`(3, 'a')`)
-      // No snapshot is cached under the new name.
-      await store.rename(T, '/tables/u')
-      expect(await vacuum(files, '/tables/u', { retainMs: 30 * DAY_MS })).toMatchObject({ files: 0 })
-      expect(await ids('u at (version => 0)')).toEqual([1])
-      expect(await vacuum(files, '/tables/u', { retainMs: 9 * DAY_MS })).toMatchObject({ files: 1 })
-    },
-  )
+  test('a longer retention than that of the table spares files that a checkpoint has forgotten', async () => {
+    await save(`(1, 'a')`)
+    inDays(40)
+    await save(`(2, 'a')`, 'overwrite')
+    inDays(50)
+    for (let version = 2; version < 100; version++) await commitByHand({ commitInfo: {} })
+    await save(`(3, 'a')`)
+    // No snapshot is cached under the new name.
+    await store.rename(T, '/tables/u')
+    expect(await vacuum(files, '/tables/u', { retainMs: 30 * DAY_MS })).toMatchObject({ files: 0 })
+    expect(await ids('u at (version => 0)')).toEqual([1])
+    expect(await vacuum(files, '/tables/u', { retainMs: 9 * DAY_MS })).toMatchObject({ files: 1 })
+  })
 
   test('spares a running query and an unfinished write', async () => {
     await save(`(1, 'a')`)
@@ -476,7 +463,7 @@ describe('vacuum', () => {
     expect(await running.collect()).toEqual([{ id: 1 }])
   })
 
-  test.runIf(isFull)('ends a write that has waited for a day before it removes its files', async () => {
+  test('ends a write that has waited for a day before it removes its files', async () => {
     await save(`(1, 'a')`)
     atRename(PUBLISH, async rename => {
       inDays(2)

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { writeTable } from '../../../../src/sql/api/table.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { partitionKey } from '../../../../src/sql/delta/write/partition-values.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
@@ -17,11 +16,6 @@ async function tableOf(type: string, notNull: string[] = []): Promise<string> {
 
 function insert(path: string, value: string): ReturnType<typeof writeTable> {
   return writeTable(mesh.sql(`select ${value} as v`), path, { mode: 'append' })
-}
-
-/** Each case writes tables, so `npm test` runs one in ten. */
-function some<T>(cases: T[]): T[] {
-  return cases.filter((_, at) => isFull || at % 10 === 0)
 }
 
 function texts(sql: string): Promise<Record<string, unknown>[]> {
@@ -124,7 +118,7 @@ test.each(
   expect(mesh.files.list('/')).toEqual(before)
 })
 
-test.runIf(isFull)('a misfit in a CSV file names the column and the value', async () => {
+test('a misfit in a CSV file names the column and the value', async () => {
   mesh.files.write('/late.csv', 'v\n1\n2.5\n')
   const written = writeTable(mesh.sql(`from '/late.csv'`), await tableOf('int'), { mode: 'append' })
   await expect(written).rejects.toThrow('column "v" is INTEGER, and the value 2.5 does not fit it')
@@ -147,7 +141,7 @@ test.each([`time '10:00'`, 'interval 1 day', `[bit '01']`, '(1, 2)', 'union_valu
   },
 )
 
-test.runIf(isFull)('a cast to a list of ENUM says what to write instead', async () => {
+test('a cast to a list of ENUM says what to write instead', async () => {
   await expect(insert('/refused', `['a']::enum('a')[]`)).rejects.toThrow('cast the items')
   await insert('/enums', `list_transform(['a'], lambda v: v::ENUM('a', 'b'))`)
   expect(await texts(`from '/enums'`)).toEqual([{ v: '[a]' }])
@@ -183,35 +177,32 @@ test.each([
   expect(keys([...same, ...others]).size).toBe(1 + others.length)
 })
 
-test.runIf(isFull)(
-  'saved Parquet keeps negative zeros, and its dictionaries where there are none',
-  async () => {
-    const zero = `if(i % 2 = 0, '0', '-0')`
-    const shapes = {
-      [`${zero}::double`]: 'v',
-      [`{'a': [${zero}::float]}`]: 'v.a[1]',
-      [`map {1: array_value(${zero}::double)}`]: 'v[1][1]',
-    }
-    for (const [value, leaf] of Object.entries(shapes)) {
-      const table = mesh.sql(`select ${value} v, 1 p from range(100) r(i)`)
-      await table.saveAsParquet('/zeros/plain', { mode: 'overwrite' })
-      await table.saveAsParquet('/zeros/folders', { mode: 'overwrite', partitionBy: 'p' })
-      const path = `/t${tables++}`
-      await writeTable(table, path, { mode: 'errorIfExists' })
-      for (const saved of ['/zeros/plain', '/zeros/folders', path])
-        expect(
-          await texts(`select count_if(signbit(${leaf})) n from '${saved}'`),
-          `${value} in ${saved}`,
-        ).toEqual([{ n: '50' }])
-    }
-    await mesh
-      .sql(`select 0::double v, md5((i % 3)::varchar) s from range(10000) r(i)`)
-      .saveAsParquet('/zeros/none', { codec: 'UNCOMPRESSED' })
-    expect(mesh.files.read('/zeros/none/part-00000.parquet').length).toBeLessThan(10_000)
-  },
-)
+test('saved Parquet keeps negative zeros, and its dictionaries where there are none', async () => {
+  const zero = `if(i % 2 = 0, '0', '-0')`
+  const shapes = {
+    [`${zero}::double`]: 'v',
+    [`{'a': [${zero}::float]}`]: 'v.a[1]',
+    [`map {1: array_value(${zero}::double)}`]: 'v[1][1]',
+  }
+  for (const [value, leaf] of Object.entries(shapes)) {
+    const table = mesh.sql(`select ${value} v, 1 p from range(100) r(i)`)
+    await table.saveAsParquet('/zeros/plain', { mode: 'overwrite' })
+    await table.saveAsParquet('/zeros/folders', { mode: 'overwrite', partitionBy: 'p' })
+    const path = `/t${tables++}`
+    await writeTable(table, path, { mode: 'errorIfExists' })
+    for (const saved of ['/zeros/plain', '/zeros/folders', path])
+      expect(
+        await texts(`select count_if(signbit(${leaf})) n from '${saved}'`),
+        `${value} in ${saved}`,
+      ).toEqual([{ n: '50' }])
+  }
+  await mesh
+    .sql(`select 0::double v, md5((i % 3)::varchar) s from range(10000) r(i)`)
+    .saveAsParquet('/zeros/none', { codec: 'UNCOMPRESSED' })
+  expect(mesh.files.read('/zeros/none/part-00000.parquet').length).toBeLessThan(10_000)
+})
 
-test.runIf(isFull)('a dataset keeps negative zeros too', async () => {
+test('a dataset keeps negative zeros too', async () => {
   const rows = Array.from({ length: 100 }, (_, at) => (at % 2 === 0 ? 0 : -0)).map(v => ({
     v,
     s: { a: [v], b: 'x', c: true },

@@ -12,7 +12,7 @@ import {
   TEXT,
   type Row,
 } from '../../../support/rdd/saved-values.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Another program as the judge of our files: what Shoal saves DuckDB reads, and what DuckDB writes Shoal reads, with the same values. */

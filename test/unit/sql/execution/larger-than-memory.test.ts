@@ -6,7 +6,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { duckdbVersion, loadLibrary } from '../../../../src/sql/duckdb/library.ts'
 import { writeExchange, type WriteBuffers } from '../../../../src/sql/execution/written-files.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull, runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Queries over more rows than a task holds. One DuckDB says what is right. */
@@ -55,23 +55,21 @@ test.for([
   expect(await explained(sql, true)).toMatch(plan)
 })
 
-test
-  .runIf(isFull)
-  .for([
-    'id % 2 = 0',
-    '(id % 200 - 100)::tinyint',
-    'x::float',
-    `date '1969-12-01' + n::integer`,
-    `timestamptz '1970-01-01' - to_hours(n)`,
-    `time '00:00' + to_minutes(n)`,
-    '(n - 20)::decimal(4, 1)',
-    '(n - 20)::hugeint',
-    'id::uhugeint',
-    's::uuid',
-    'encode(w)',
-    `['b', 'a', 'c'][id % 3 + 1]::enum('b', 'a', 'c')`,
-    '{a: n, b: w}',
-  ])('a sort by ranges of %s', async key => {
+test.for([
+  'id % 2 = 0',
+  '(id % 200 - 100)::tinyint',
+  'x::float',
+  `date '1969-12-01' + n::integer`,
+  `timestamptz '1970-01-01' - to_hours(n)`,
+  `time '00:00' + to_minutes(n)`,
+  '(n - 20)::decimal(4, 1)',
+  '(n - 20)::hugeint',
+  'id::uhugeint',
+  's::uuid',
+  'encode(w)',
+  `['b', 'a', 'c'][id % 3 + 1]::enum('b', 'a', 'c')`,
+  '{a: n, b: w}',
+])('a sort by ranges of %s', async key => {
   expect(
     await explained(`select id, s, l, ${key} as key from t order by key desc, id::smallint`, true),
   ).toMatch(/by range/)
@@ -162,7 +160,7 @@ describe('tasks that run out of memory', () => {
     expect(fitsTable(type)).toBe(isHeld)
   })
 
-  test.runIf(isFull)('may give structs without names', async () => {
+  test('may give structs without names', async () => {
     await tight.sql('select range as id from range(8000000)').saveAsParquet('/long')
     const sql = `select (id, count(*)) as pair from '/long' group by id having max(id) < 3`
     expect(await tight.sql(sql, { tuning: { ...tuning, mergeRows: 0 } }).collect()).toHaveLength(3)
@@ -203,7 +201,7 @@ describe('tasks that run out of memory', () => {
     expect(String(failed)).not.toMatch(/median|window|join/)
   })
 
-  test.runIf(isFull)('write smaller row groups, unless the user has named their size', async () => {
+  test('write smaller row groups, unless the user has named their size', async () => {
     const table = tight.sql('select repeat(md5(range::varchar), 60) as s from range(130000)')
     await table.saveAsParquet('/wide')
     expect(await tight.sql(`select count(distinct s) as n from '/wide'`).collect()).toEqual([{ n: 130_000n }])
@@ -213,7 +211,7 @@ describe('tasks that run out of memory', () => {
   })
 })
 
-test.runIf(isFull)('a function over the rows of a large step has the memory of its task', async () => {
+test('a function over the rows of a large step has the memory of its task', async () => {
   await using tight = createLocal({ memoryLimitBytes: 96 * MIB })
   await tight
     .sql('select range as id, md5((id % 9)::varchar) as s from range(12000000)')

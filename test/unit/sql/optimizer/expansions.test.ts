@@ -3,7 +3,7 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import * as random from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull, runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 const { mesh, checked, rows } = measurements()
 
@@ -21,7 +21,7 @@ test.for([
   },
 )
 
-test.runIf(isFull).for([
+test.for([
   [
     /expand-stars/,
     `select kind, max(greatest(*columns('^(id|n)$'))) as most, count(distinct columns('^s')) from m group by 1`,
@@ -53,24 +53,21 @@ test.runIf(isFull).for([
   expect(await checked(sql)).toMatch(steps)
 })
 
-test.runIf(isFull)(
-  'the quartiles of SUMMARIZE are near the true ones, and its other figures are those of one DuckDB',
-  async () => {
-    const source = `select id, n, exp(n / 50) as skewed, ts from m`
-    await checked(`select * exclude ("avg", std, q25, q50, q75), std::double from (summarize ${source})`)
-    const summary = mesh.sql(`summarize ${source}`, { tuning: WAYS['in place'] })
-    for (const { column_name: name, q25, q50, q75 } of await summary.collect()) {
-      const shares = [q25, q50, q75].map(
-        value => `count_if(${String(name)} <= '${String(value)}') / count(${String(name)})`,
-      )
-      const [found] = await rows(`select ${shares.join(', ')} from (${source})`)
-      expect(found!.map(Number)).toEqual([0.25, 0.5, 0.75].map(share => expect.closeTo(share, 2)))
-    }
-    expect(await summary.take(1)).toMatchObject([{ column_name: 'id' }])
-  },
-)
+test('the quartiles of SUMMARIZE are near the true ones, and its other figures are those of one DuckDB', async () => {
+  const source = `select id, n, exp(n / 50) as skewed, ts from m`
+  await checked(`select * exclude ("avg", std, q25, q50, q75), std::double from (summarize ${source})`)
+  const summary = mesh.sql(`summarize ${source}`, { tuning: WAYS['in place'] })
+  for (const { column_name: name, q25, q50, q75 } of await summary.collect()) {
+    const shares = [q25, q50, q75].map(
+      value => `count_if(${String(name)} <= '${String(value)}') / count(${String(name)})`,
+    )
+    const [found] = await rows(`select ${shares.join(', ')} from (${source})`)
+    expect(found!.map(Number)).toEqual([0.25, 0.5, 0.75].map(share => expect.closeTo(share, 2)))
+  }
+  expect(await summary.take(1)).toMatchObject([{ column_name: 'id' }])
+})
 
-test.runIf(isFull)('a PIVOT without values, or with a mistake, runs as it was written', async () => {
+test('a PIVOT without values, or with a mistake, runs as it was written', async () => {
   const tuning = WAYS['by key']
   const none = mesh.sql(
     `pivot (select site, null::varchar as kind from m where id < 1) on kind group by site`,

@@ -8,7 +8,6 @@ import {
   randomUsingChain,
 } from '../../../support/sql/random-joins.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 /** In one process, each step runs all steps before it again. */
 const tuning = { parts: 2, mergeRows: 1000 }
@@ -30,7 +29,7 @@ test.for([
   await checkRule({ rule, select: () => sql, seeds: 1, tuning })
 })
 
-test.runIf(isFull).for([
+test.for([
   ['keys', 'by key', randomKeys],
   ['joins on different keys', 'split-joins', randomChain],
   ['joins with USING', 'split-joins', randomUsingChain],

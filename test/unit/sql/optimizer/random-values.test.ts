@@ -6,7 +6,7 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import { randomValues } from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull, runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 /** The seeds of these queries differ in each run. Each bound is at least seven standard deviations wide. */
 
@@ -38,19 +38,16 @@ test('a sample has its share of the rows, and is aggregated where it is drawn', 
   expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. in place \(3 tasks\): partial groups of m/)
 })
 
-test.runIf(isFull)(
-  'calls of random() are uniform, and independent of each other and of the run',
-  async () => {
-    const sql = `select avg(a) as mean, var_pop(a) as spread, corr(a, b) as ab, corr(a, id) as aid
+test('calls of random() are uniform, and independent of each other and of the run', async () => {
+  const sql = `select avg(a) as mean, var_pop(a) as spread, corr(a, b) as ab, corr(a, id) as aid
     from (select id, random() as a, random() as b from m)`
-    const first = await drawn(sql)
-    const near = between(-0.13, 0.13)
-    expect(first).toEqual([{ mean: between(0.46, 0.54), spread: between(0.073, 0.094), ab: near, aid: near }])
-    expect(await drawn(sql)).not.toEqual(first)
-  },
-)
+  const first = await drawn(sql)
+  const near = between(-0.13, 0.13)
+  expect(first).toEqual([{ mean: between(0.46, 0.54), spread: between(0.073, 0.094), ab: near, aid: near }])
+  expect(await drawn(sql)).not.toEqual(first)
+})
 
-test.runIf(isFull)('a number of rows is drawn from all files, before WHERE', async () => {
+test('a number of rows is drawn from all files, before WHERE', async () => {
   const ids = (await drawn(`select id from m using sample 300 rows`)).map(({ id }) => Number(id))
   expect(new Set(ids).size).toBe(300)
   expect(ids.filter(id => id < 1500).length).toEqual(between(90, 210))
@@ -58,16 +55,14 @@ test.runIf(isFull)('a number of rows is drawn from all files, before WHERE', asy
   expect(left).toEqual([{ n: between(90, 210) }])
 })
 
-test
-  .runIf(isFull)
-  .for([
-    `select count(*) from m using sample 10% (bernoulli, 42)`,
-    `select count(*) from m using sample reservoir(10%)`,
-    `select site from m group by site having random() < 0.5`,
-    `select id + 1 as next, count(*) from m where next * random() < 9 group by 1`,
-    `select list_transform([1, 2], lambda x: random()) from m`,
-    `select uuid(), uuidv7() from m`,
-  ])('%s runs in one task', async sql => {
+test.for([
+  `select count(*) from m using sample 10% (bernoulli, 42)`,
+  `select count(*) from m using sample reservoir(10%)`,
+  `select site from m group by site having random() < 0.5`,
+  `select id + 1 as next, count(*) from m where next * random() < 9 group by 1`,
+  `select list_transform([1, 2], lambda x: random()) from m`,
+  `select uuid(), uuidv7() from m`,
+])('%s runs in one task', async sql => {
   expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. whole [^\n]*$/)
 })
 
@@ -85,7 +80,7 @@ test('a row keeps its number when its task gets the rows in another order', asyn
   expect(await numbers('id desc', 1e-9)).toEqual(await numbers('hash(id)', 0))
 })
 
-test.runIf(isFull).for([
+test.for([
   [false, `select id, random() from m where n > 3`],
   [true, `select site, uuid() from m group by site`],
   [true, `select a.id, random() from m a join m b using (id)`],
@@ -96,7 +91,7 @@ test.runIf(isFull).for([
   expect(run.mock.calls.some(([text]) => text.includes('ORDER BY hash('))).toBe(isByValues)
 })
 
-test.runIf(isFull)('the order of a derived table survives', async () => {
+test('the order of a derived table survives', async () => {
   const sql = `select id + floor(random()) as id from (select id from m group by id order by id desc limit 2000)`
   const found = await mesh.sql(sql, { tuning, integers: 'number' }).collect()
   expect(found.map(({ id }) => id)).toEqual(Array.from({ length: 2000 }, (_, at) => 2999 - at))

@@ -3,7 +3,6 @@ import { measurements } from '../../../support/sql/measurements.ts'
 import { distinctAggregates, groupingSets, statistics } from '../../../support/sql/random-groups.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const { mesh, checked } = measurements()
 const IN_PLACE = WAYS['in place']
@@ -13,17 +12,14 @@ test('a constant has no variance, and correlates with nothing', async () => {
   expect(await mesh.sql(sql, { tuning: IN_PLACE }).collect()).toEqual([{ s: 0, v: 0, c: NaN }])
 })
 
-test.runIf(isFull)(
-  'statistics of pairs are merged from partial results, also over one row, none, or a constant',
-  async () => {
-    const names = 'avgx avgy count intercept r2 slope sxx sxy syy'.split(' ').map(name => `regr_${name}`)
-    const calls = [...names, 'corr', 'covar_pop', 'covar_samp'].map(name => `${name}(y, x)`)
-    const rows = `select least(id, 2) + (id > 2500)::integer + (id > 2800)::integer as g,
+test('statistics of pairs are merged from partial results, also over one row, none, or a constant', async () => {
+  const names = 'avgx avgy count intercept r2 slope sxx sxy syy'.split(' ').map(name => `regr_${name}`)
+  const calls = [...names, 'corr', 'covar_pop', 'covar_samp'].map(name => `${name}(y, x)`)
+  const rows = `select least(id, 2) + (id > 2500)::integer + (id > 2800)::integer as g,
     case when g = 3 then same when id > 0 then n end as x, if(g = 4, same, site) as y from m`
-    const steps = await checked(`select g, ${calls.join(', ')} from (${rows}) group by g`, IN_PLACE)
-    expect(steps).toMatch(/^1. in place \(3 tasks\): partial groups/)
-  },
-)
+  const steps = await checked(`select g, ${calls.join(', ')} from (${rows}) group by g`, IN_PLACE)
+  expect(steps).toMatch(/^1. in place \(3 tasks\): partial groups/)
+})
 
 test('a correlation does not cancel far from zero', async () => {
   await checked(`select round(corr(far, id % 5 + site), 6), round(covar_samp(far, far), 6) from m`, IN_PLACE)
@@ -52,11 +48,11 @@ const SHAPES = [
   [/values to aggregate/, `select site, median(n), count(distinct n) from m group by rollup (site)`],
 ] as const
 
-test.for(isFull ? SHAPES : SHAPES.slice(0, 2))('%s: %s', async ([steps, sql]) => {
+test.for(SHAPES)('%s: %s', async ([steps, sql]) => {
   expect(await checked(sql)).toMatch(steps)
 })
 
-test.runIf(isFull).for([
+test.for([
   ['grouping sets', groupingSets],
   ['distinct values', distinctAggregates],
   ['partial groups', statistics],

@@ -8,7 +8,6 @@ import { comparedType } from '../../../../src/sql/planner/keys/key-types.ts'
 import { Binder } from '../../../../src/sql/parser/binder.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
@@ -91,7 +90,7 @@ const SLOW = [
   ],
 ]
 
-test.for(isFull ? [...QUICK, ...SLOW] : QUICK)('tasks get even loads with %s', async ([, from]) => {
+test.for([...QUICK, ...SLOW])('tasks get even loads with %s', async ([, from]) => {
   const sql = `select count(*) as n from ${from}`
   const parts = from!.startsWith('days') ? 8 : tuning.parts
   const table = local.sql(sql, { tables, tuning: { ...tuning, parts }, asText: true })
@@ -105,21 +104,18 @@ test.for(isFull ? [...QUICK, ...SLOW] : QUICK)('tasks get even loads with %s', a
   }
 })
 
-test.runIf(isFull)(
-  'a key that fails to cast raises the error of one DuckDB, and only if that does',
-  async () => {
-    const sql = (users: string): string =>
-      `select count(*) from events e join ${users} u on e.user_id = (u.code || 'x')::int`
-    await expect(local.sql(sql('users'), { tables, tuning }).collect()).rejects.toThrow(
-      /Could not convert string/,
-    )
-    await expect(
-      local.sql(sql(`(from users where code = 'none')`), { tables, tuning }).count(),
-    ).resolves.toBe(1)
-  },
-)
+test('a key that fails to cast raises the error of one DuckDB, and only if that does', async () => {
+  const sql = (users: string): string =>
+    `select count(*) from events e join ${users} u on e.user_id = (u.code || 'x')::int`
+  await expect(local.sql(sql('users'), { tables, tuning }).collect()).rejects.toThrow(
+    /Could not convert string/,
+  )
+  await expect(local.sql(sql(`(from users where code = 'none')`), { tables, tuning }).count()).resolves.toBe(
+    1,
+  )
+})
 
-test.runIf(isFull).for([
+test.for([
   [
     'WHERE',
     `events e join teams t on e.page_id = t.team_id, users u join users v using (team_id) where e.user_id = u.user_id and team_id < 99`,
@@ -134,19 +130,17 @@ test.runIf(isFull).for([
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
 })
 
-test
-  .runIf(isFull)
-  .for([
-    `events e, users u, teams t where e.tenant = u.tenant and e.page_id = t.team_id and u.user_id = t.team_id + 1`,
-    `users u join events e on u.tenant = e.tenant join teams t on u.user_id = t.team_id + 1 and e.page_id = t.team_id`,
-  ])('a key with few values is not joined first in %s', async from => {
+test.for([
+  `events e, users u, teams t where e.tenant = u.tenant and e.page_id = t.team_id and u.user_id = t.team_id + 1`,
+  `users u join events e on u.tenant = e.tenant join teams t on u.user_id = t.team_id + 1 and e.page_id = t.team_id`,
+])('a key with few values is not joined first in %s', async from => {
   const sql = `select count(*) as n, max(code) as code from ${from}`
   const table = local.sql(sql, { tables, tuning, asText: true })
   expect(await table.explain()).not.toMatch(/(?:e, u|u, e) by tenant/)
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
 })
 
-test.runIf(isFull)('a correlated aggregate fails only for a group that a row asks for', async () => {
+test('a correlated aggregate fails only for a group that a row asks for', async () => {
   const sql = (where: string): string =>
     `select count(*) as n from events e where ${where}
        and page_id < (select max(day * 2000000000000000) from days where day = e.user_id)`
@@ -159,7 +153,7 @@ test.runIf(isFull)('a correlated aggregate fails only for a group that a row ask
   await expect(mesh.sql(sql('user_id > 8000'), options).collect()).rejects.toThrow(/Overflow/)
 })
 
-test.runIf(isFull)('values of two types that are equal have one hash in their compared type', async () => {
+test('values of two types that are equal have one hash in their compared type', async () => {
   const numbers = [
     '0',
     '-0.0',

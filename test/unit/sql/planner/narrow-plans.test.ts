@@ -3,7 +3,6 @@ import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judg
 import { PART_BYTES } from '../../../../src/sql/planner/steps/tuning.ts'
 import { nastyTables } from '../../../support/sql/nasty-tables.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
 /** With `tuning.parts` a join never gives up workers. Here tasks may be tiny instead, so that small tables get such plans. */
@@ -32,7 +31,7 @@ const QUERIES = [
   'select t.k, count(*) as n, count(v.id) as m from t join u on t.s = u.s left join v on v.k = u.k group by 1',
 ]
 
-test.for(QUERIES.slice(0, isFull ? undefined : 2))('a join on fewer workers is right: %s', async sql => {
+test.for(QUERIES)('a join on fewer workers is right: %s', async sql => {
   const wanted = await judge.answer(sql)
   for (const broadcastBytes of [0, 1e6])
     for (const joinBudget of [0, 0.03]) {

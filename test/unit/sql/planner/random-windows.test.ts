@@ -1,9 +1,8 @@
 import { test } from 'vitest'
 import { RANDOM_WINDOWS } from '../../../support/sql/random-windows.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
-test.runIf(isFull).for(Object.entries(RANDOM_WINDOWS))(
+test.for(Object.entries(RANDOM_WINDOWS))(
   'random SELECTs have the answer of one DuckDB: %s',
   { timeout: 180_000 },
   ([rule, select]) => checkRule({ rule, select, seeds: 12 }),

@@ -2,7 +2,6 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judge.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Windows, sorts and quantiles over more rows than one task is to get. One DuckDB says what is right. */
@@ -55,32 +54,27 @@ async function expectSpread(sql: string, plan: RegExp, isOrdered = false): Promi
   expect(rowsMax, text).toBeLessThan(0.65 * ROWS)
 }
 
-/** Outside the full run, the first of them. */
-const some = <Case>(cases: readonly Case[]): Case[] => cases.slice(0, isFull ? undefined : 1)
-
-test.for(
-  some([
-    ['select id, ts from events order by ts desc', /by range: ORDER BY$/],
-    ['select distinct on (user_id) * from events order by user_id, ts desc', /by key: DISTINCT ON/],
-    [
-      'select distinct on (page % 1000) id from events order by ts limit 5 offset 2',
-      /merge: DISTINCT ON, ORDER BY, LIMIT$/,
-    ],
-    ['select *, sum(amount) over (order by ts) from events order by ts', /totals of.*\nby range.*windows$/],
-    [
-      'select id, lag(id) over (order by ts desc) from events order by ts desc',
-      /last rows of.*\nby range.*windows$/,
-    ],
-    ['select id, ts from events order by ts offset 1500', /by range: ORDER BY$/],
-    ['select id, kind from events order by ts desc limit 2500 offset 1400', /by range: ORDER BY$/],
-    ['select id, rank() over (order by rare) from events order by rare, id', /by range: ORDER BY$/],
-    ['select id, rank() over (order by ts) from events order by ts desc', /by range: ORDER BY$/],
-    [
-      'select id, row_number() over () from events where kind = $$a$$',
-      /^in place: totals of events\nin place: events$/,
-    ],
-  ] as const),
-)('in order: %s', ([sql, plan]) => expectSpread(sql, plan, true))
+test.for([
+  ['select id, ts from events order by ts desc', /by range: ORDER BY$/],
+  ['select distinct on (user_id) * from events order by user_id, ts desc', /by key: DISTINCT ON/],
+  [
+    'select distinct on (page % 1000) id from events order by ts limit 5 offset 2',
+    /merge: DISTINCT ON, ORDER BY, LIMIT$/,
+  ],
+  ['select *, sum(amount) over (order by ts) from events order by ts', /totals of.*\nby range.*windows$/],
+  [
+    'select id, lag(id) over (order by ts desc) from events order by ts desc',
+    /last rows of.*\nby range.*windows$/,
+  ],
+  ['select id, ts from events order by ts offset 1500', /by range: ORDER BY$/],
+  ['select id, kind from events order by ts desc limit 2500 offset 1400', /by range: ORDER BY$/],
+  ['select id, rank() over (order by rare) from events order by rare, id', /by range: ORDER BY$/],
+  ['select id, rank() over (order by ts) from events order by ts desc', /by range: ORDER BY$/],
+  [
+    'select id, row_number() over () from events where kind = $$a$$',
+    /^in place: totals of events\nin place: events$/,
+  ],
+] as const)('in order: %s', ([sql, plan]) => expectSpread(sql, plan, true))
 
 describe.for([
   [
@@ -177,36 +171,32 @@ describe.for([
   test.for(some<string>(queries))('%s', sql => expectSpread(sql, new RegExp(rule)))
 })
 
-test.for(
-  some([
-    'select id, rank() over (partition by user_id order by ts), count(*) over (partition by user_id, kind) from events',
-    'select id, sum(amount) over (order by ts range 5 preceding) from events',
-    'select id, lag(rare, 2 ignore nulls) over (order by ts) from events',
-    'select list_transform([1], lambda e: e + count(*)) as l, rank() over () from events group by kind',
-    'select id, lag(id) over () from events',
-    'select user_id, median(amount) from events group by 1',
-    'select median(distinct amount) from events',
-    'select quantile_disc(amount, -0.3), percentile_disc(0.3) within group (order by ts desc) from events',
-  ]),
-)('no rule applies to %s', async sql => {
+test.for([
+  'select id, rank() over (partition by user_id order by ts), count(*) over (partition by user_id, kind) from events',
+  'select id, sum(amount) over (order by ts range 5 preceding) from events',
+  'select id, lag(rare, 2 ignore nulls) over (order by ts) from events',
+  'select list_transform([1], lambda e: e + count(*)) as l, rank() over () from events group by kind',
+  'select id, lag(id) over () from events',
+  'select user_id, median(amount) from events group by 1',
+  'select median(distinct amount) from events',
+  'select quantile_disc(amount, -0.3), percentile_disc(0.3) within group (order by ts desc) from events',
+])('no rule applies to %s', async sql => {
   expect((await planOf(sql)).text).not.toMatch(/rewritten|by range/)
 })
 
-test
-  .runIf(isFull)
-  .for([
-    'amount',
-    'amount::hugeint << 70',
-    'amount / 7',
-    '(amount / 7)::float',
-    '(amount / 7 - 7000)::decimal(9, 3)',
-    '(amount / 700000)::decimal(4, 4)',
-    '(amount * 1e9 / 7)::decimal(30, 8)',
-    `date '1900-01-01' + amount`,
-    `timestamp '1969-12-31' + to_microseconds(amount::bigint * 1234567)`,
-    `timestamptz '2024-01-01' + to_microseconds(amount::bigint * 1234567)`,
-    `if(id % 5 = 0, 'nan'::double, amount)`,
-  ])('quantiles of %s have every digit of those of DuckDB', async value => {
+test.for([
+  'amount',
+  'amount::hugeint << 70',
+  'amount / 7',
+  '(amount / 7)::float',
+  '(amount / 7 - 7000)::decimal(9, 3)',
+  '(amount / 700000)::decimal(4, 4)',
+  '(amount * 1e9 / 7)::decimal(30, 8)',
+  `date '1900-01-01' + amount`,
+  `timestamp '1969-12-31' + to_microseconds(amount::bigint * 1234567)`,
+  `timestamptz '2024-01-01' + to_microseconds(amount::bigint * 1234567)`,
+  `if(id % 5 = 0, 'nan'::double, amount)`,
+])('quantiles of %s have every digit of those of DuckDB', async value => {
   const calls = [
     'median(v)',
     'quantile_cont(v, [0, 0.123, 0.55, 0.9, 1])',
@@ -222,7 +212,7 @@ test
   expect(rows).toEqual(await judge.rows(sql))
 })
 
-test.runIf(isFull)('a few parts of a table show that no partition is large', async () => {
+test('a few parts of a table show that no partition is large', async () => {
   await using folder = await tempFolder('windows')
   await judge.run(
     `create table long as select id, id % 999 as even, least(id, 40_000) as late from range(100_000) r(id)`,
@@ -238,29 +228,25 @@ test.runIf(isFull)('a few parts of a table show that no partition is large', asy
   expect((await by('late')).rowsMax).toBeLessThan(50_000)
 })
 
-test
-  .runIf(isFull)
-  .for([
-    'select if(id % 5 = 0, page, null) as k, median(amount) as m, count(*) from events group by 1 order by m, k',
-    'select tenant, code like $$%5$$ or null, if(id % 5 = 0, code, $$$$), quantile_cont(ts, 0.9) from events where ts > 9 group by all having count(*) > 0 order by all',
-  ])('one huge group among many: %s', sql => expectSpread(sql, /frequent-groups/, true))
+test.for([
+  'select if(id % 5 = 0, page, null) as k, median(amount) as m, count(*) from events group by 1 order by m, k',
+  'select tenant, code like $$%5$$ or null, if(id % 5 = 0, code, $$$$), quantile_cont(ts, 0.9) from events where ts > 9 group by all having count(*) > 0 order by all',
+])('one huge group among many: %s', sql => expectSpread(sql, /frequent-groups/, true))
 
-test
-  .runIf(isFull)
-  .for([
-    'select id, rank() over (order by code::integer) from #',
-    'select id, rank() over (partition by code::integer % 500 order by ts) from #',
-    'select code::integer % 2, median(amount) from # group by 1',
-    'select if(id % 10 = 0, code::integer, code::integer * 0), median(amount) from # group by 1',
-  ])('a key may fail for rows that a join drops: %s', async sql => {
+test.for([
+  'select id, rank() over (order by code::integer) from #',
+  'select id, rank() over (partition by code::integer % 500 order by ts) from #',
+  'select code::integer % 2, median(amount) from # group by 1',
+  'select if(id % 10 = 0, code::integer, code::integer * 0), median(amount) from # group by 1',
+])('a key may fail for rows that a join drops: %s', async sql => {
   await planOf(sql.replace('#', 'events join (values (0), (2)) v(rest) on id % 4 = rest'))
 })
 
-test.runIf(isFull)('a fill gives all rows that tie the same value', async () => {
+test('a fill gives all rows that tie the same value', async () => {
   await planOf('select id, last_value(if(id = 7, id, null) ignore nulls) over (order by rare) from events')
 })
 
-test.runIf(isFull)('all steps of a window see the same random values', async () => {
+test('all steps of a window see the same random values', async () => {
   const drawn = `select id, (1000 * random())::integer as r from events`
   const totals = `select id, r, sum(r) over w as s, lag(r) over w as before from (${drawn}) window w as (order by id)`
   const rows = await mesh.sql(`${totals} order by id`, { tuning, integers: 'number' }).collect()
@@ -275,19 +261,19 @@ test.runIf(isFull)('all steps of a window see the same random values', async () 
   expect(rows).toEqual(wanted)
 })
 
-test.runIf(isFull)('columns without an alias have the names that DuckDB gives', async () => {
+test('columns without an alias have the names that DuckDB gives', async () => {
   const sql = `select list_transform([id], lambda e: e + 1), date '2025-01-01' + interval 7 days, [id].apply(e -> e), $1 from events`
   const columns = await mesh.sql(sql, { values: [1] }).columns()
   const wanted = await judge.rows(`select column_name from (describe ${sql.replace('$1', '1 as "$1"')})`)
   expect(columns.map(({ name }) => [name])).toEqual(wanted)
 })
 
-test.runIf(isFull)('medians of times and intervals', async () => {
+test('medians of times and intervals', async () => {
   const sql = `select median(time '00:00' + to_seconds(amount)), median(to_seconds(amount)) from events`
   await expectSpread(sql, /exact-quantiles/)
 })
 
-test.runIf(isFull)('a sort by ranges is saved and streamed in order', async () => {
+test('a sort by ranges is saved and streamed in order', async () => {
   const table = mesh.sql('select id::integer as id, code from events order by id desc', { tuning })
   const wanted = Array.from({ length: ROWS }, (_, at) => ROWS - 1 - at)
   const streamed = []

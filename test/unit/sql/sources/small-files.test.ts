@@ -5,7 +5,7 @@ import { Database } from '../../../../src/sql/duckdb/database.ts'
 import { JOINED } from '../../../../src/sql/sources/files/joined-files.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { Dice } from '../../../support/sql/dice.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 type Content = string | Uint8Array

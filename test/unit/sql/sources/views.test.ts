@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test, vi } from 'vitest'
-import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const files = { '/pets.csv': 'name,age\nRex,3\nTom,5\n', '/more.csv': 'name,age\nKit,1\n' }
@@ -16,7 +15,7 @@ test('a view of catalog format 1 is read, and is still written so', async () => 
   )
 })
 
-describe.runIf(isFull)('views', () => {
+describe('views', () => {
   test.each([
     ['table', 'view', 'rename', /holds other files/],
     ['view', 'table', 'put', /x is a table/],

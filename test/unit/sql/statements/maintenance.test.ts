@@ -4,7 +4,6 @@ import { compactionBatches } from '../../../../src/sql/delta/read/small-files.ts
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
 import { commitOf, metaData, PROTOCOL, removeOf } from '../../../support/sql/delta-logs.ts'
 import { T, useLocalTable } from '../../../support/sql/local-table.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const { mesh, rows, latest, commit, atPublish, warnings } = useLocalTable()
 const { files } = mesh
@@ -38,7 +37,7 @@ describe('ALTER TABLE', () => {
     await expect(mesh.execute('alter table t add ID text')).rejects.toThrow(/"ID" exists already/)
   })
 
-  test.runIf(isFull)('keeps a column that was added meanwhile', async () => {
+  test('keeps a column that was added meanwhile', async () => {
     await mesh.execute('create table t (a int)')
     atPublish(async publish => {
       await mesh.execute('alter table t add b int')
@@ -105,7 +104,7 @@ describe('OPTIMIZE', () => {
     })
   })
 
-  test.runIf(isFull)('does not bring back rows that were replaced meanwhile', async () => {
+  test('does not bring back rows that were replaced meanwhile', async () => {
     await mesh.execute('create table t as select 1 id; insert into t values (2)')
     atPublish(async publish => {
       await mesh.execute('create or replace table t as select 3 id; insert into t values (4)')
@@ -116,26 +115,23 @@ describe('OPTIMIZE', () => {
     expect((await latest()).files.size).toBe(1)
   })
 
-  test.runIf(isFull)(
-    'copies instants in any time zone, and texts that exceed their declared length',
-    async () => {
-      const row = { ts: new Date('2025-10-26T00:30Z'), code: 'too long' }
-      for (const _ of [1, 2]) await mesh.parallelize([row], 1).saveAsTable('t', { mode: 'append' })
-      const { metadata, fields } = await latest()
-      const code = { ...fields[1], metadata: { __CHAR_VARCHAR_TYPE_STRING: 'char(3)' } }
-      await commit({
-        metaData: {
-          ...metadata,
-          schemaString: JSON.stringify({ type: 'struct', fields: [fields[0], code] }),
-        },
-      })
-      await mesh.execute('optimize t', { timeZone: 'Europe/Berlin' })
-      expect((await latest()).files.size).toBe(1)
-      expect(await mesh.table('t').collect()).toEqual([row, row])
-    },
-  )
+  test('copies instants in any time zone, and texts that exceed their declared length', async () => {
+    const row = { ts: new Date('2025-10-26T00:30Z'), code: 'too long' }
+    for (const _ of [1, 2]) await mesh.parallelize([row], 1).saveAsTable('t', { mode: 'append' })
+    const { metadata, fields } = await latest()
+    const code = { ...fields[1], metadata: { __CHAR_VARCHAR_TYPE_STRING: 'char(3)' } }
+    await commit({
+      metaData: {
+        ...metadata,
+        schemaString: JSON.stringify({ type: 'struct', fields: [fields[0], code] }),
+      },
+    })
+    await mesh.execute('optimize t', { timeZone: 'Europe/Berlin' })
+    expect((await latest()).files.size).toBe(1)
+    expect(await mesh.table('t').collect()).toEqual([row, row])
+  })
 
-  test.runIf(isFull)('commits each batch on its own', async () => {
+  test('commits each batch on its own', async () => {
     await mesh.execute('create table t as select 0 id')
     const [file] = (await latest()).files.values()
     const content = (await files.store.read(`${T}/${file!.path}`))!

@@ -1,7 +1,7 @@
 import { test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { compareRandomChanges } from '../../../support/sql/random-changes.ts'
-import { runs } from '../../../support/test-mode.ts'
+import { runs } from '../../../support/seeds.ts'
 
 test.each(Array.from({ length: runs(1, 6) }, (_, seed) => seed + 1))(
   'random statements of seed %i leave the same table as in one DuckDB',

@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
@@ -42,11 +41,11 @@ const STATEMENTS = [
      when not matched and latest.k is null then insert values (latest.id, 0, 0, null) when not matched then insert *`,
 ]
 
-test.each(isFull ? STATEMENTS : STATEMENTS.slice(0, 1))('%s', async statement => {
+test.each(STATEMENTS)('%s', async statement => {
   await using duck = await Duck.open()
   const [{ Count: count } = {}] = await duck.query(`${tablesWith('')}; ${statement}`)
   const all = 'select id, k, price::text as price, day from t order by all'
-  for (const tuning of isFull ? [{}, ...Object.values(WAYS)] : [{}]) {
+  for (const tuning of [{}, ...Object.values(WAYS)]) {
     files.clear()
     await mesh.execute(tablesWith('partitioned by (day)'))
     const { rowCount } = await mesh.execute(statement, { tuning })
@@ -103,7 +102,7 @@ test('names that could mean the wrong column are errors', async () => {
     await expect(mesh.execute(statement), statement).rejects.toThrow(message)
 })
 
-describe.runIf(isFull)('row changes', () => {
+describe('row changes', () => {
   const UPSERT =
     'merge into t using s using (id) when matched then update set * when not matched then insert *'
 

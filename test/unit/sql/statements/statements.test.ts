@@ -1,7 +1,6 @@
 import { inspect } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { isFull } from '../../../support/test-mode.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 const PETS = 'name,age\nRex,3\nTom,5\nKit,\n'
@@ -100,7 +99,7 @@ test('meshOnly refuses local and remote files, by every way in', async () => {
     })
 })
 
-describe.runIf(isFull)('in detail', () => {
+describe('in detail', () => {
   test('columns, NOT NULL and partitions are declared, described and enforced', async () => {
     const { mesh, rows } = open()
     const described = await rows(`

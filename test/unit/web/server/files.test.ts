@@ -15,7 +15,6 @@ import { accessToken } from '../../../../src/web/access-token.ts'
 import { startHttpServer, type HttpServer } from '../../../../src/web/http-server.ts'
 import { codeOf, queryOf } from '../../../../src/web/page/model/file-code.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 
 const CSV = 'shop,amount\nnorth,3\n"south, east",4\n'
@@ -115,12 +114,12 @@ describe('a preview and the offered code', () => {
     ['marked.csv', `\ufeff${CSV}`],
     ['utf-16.tsv', Buffer.from('\ufeffshop\tamount\r\nnorth\t3\r\nsouth, east\t4\r\n', 'utf16le')],
   ]
-  test.each(isFull ? files : files.slice(0, 3))('read %s', async (name, content) => {
+  test.each(files)('read %s', async (name, content) => {
     await mesh.fs.put(`/${name}`, content)
     await expectSales(`/${name}`)
   })
 
-  test.runIf(isFull)('read a Delta table without its replaced files, and the output of jobs', async () => {
+  test('read a Delta table without its replaced files, and the output of jobs', async () => {
     await mesh.fs.put('/sales.csv', CSV)
     await mesh.execute(
       "create table sales as from '/sales.csv' union all select 'west', 5; create or replace table sales as from sales where amount < 5",

@@ -12,7 +12,6 @@ import {
 } from '../../../../src/web/http-server.ts'
 import { QueryPool } from '../../../../src/web/sql/query-pool.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
@@ -199,8 +198,7 @@ test('each scope opens exactly its routes, as a token and as a cookie', async ()
   for (const [grant, expected] of cases) {
     const token = accessToken(KEY, grant)
     expect(await opened({ authorization: `Bearer ${token}` }), token).toEqual(expected.toSorted())
-    if (isFull)
-      expect(await opened({ cookie: `${name}=${token}`, 'x-shoal': '1' }), token).toEqual(expected.toSorted())
+    expect(await opened({ cookie: `${name}=${token}`, 'x-shoal': '1' }), token).toEqual(expected.toSorted())
   }
   expect(await opened({}, open)).toEqual(READ_ROUTES.filter(route => route.startsWith('GET')).sort())
 })

@@ -7,7 +7,6 @@ import { DETACHED_ROOT } from '../../../../src/rdd/index.ts'
 import { accessToken } from '../../../../src/web/access-token.ts'
 import { startHttpServer } from '../../../../src/web/http-server.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
-import { isFull } from '../../../support/test-mode.ts'
 
 const INTERNAL = [DETACHED_ROOT, BUNDLES.archives, SESSION_FILES.folder].map(root => `${root}/x/plan.csv`)
 const stack = new AsyncDisposableStack()
@@ -81,7 +80,7 @@ test('an internal file has no preview', async () => {
     expect(await ask('read', `api/v1/files/preview?path=${path}`, { method: 'POST' })).toMatch(/^403 /)
 })
 
-describe.runIf(isFull)('SQL with a read token', () => {
+describe('SQL with a read token', () => {
   beforeAll(async () => {
     await mesh.execute(`create table t as select 1 as n; create view plans as from '${INTERNAL[0]}'`)
   })

@@ -15,7 +15,6 @@ import { SQL_API } from '../../../../src/web/config.ts'
 import { accessToken } from '../../../../src/web/access-token.ts'
 import { startHttpServer, type HttpServer } from '../../../../src/web/http-server.ts'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
-import { isFull } from '../../../support/test-mode.ts'
 import { lower } from '../../../support/web/use-http-server.ts'
 import { PROGRAM_KEYS, serve, setAwsVariables } from '../../../support/rdd/use-s3.ts'
 import { waitFor } from '../../../support/wait-for.ts'
@@ -177,7 +176,7 @@ test('files of the peer and remote addresses are refused', async () => {
   expect(await failure(post(`from read_text('${path}')`))).toMatch(/^4\d\d (?!.*classified)/s)
 })
 
-describe.runIf(isFull)('results', () => {
+describe('results', () => {
   test('values are bound, by position or by name', async () => {
     const word = 'it\'s "; drop table x; --'
     expect(
@@ -247,7 +246,7 @@ describe.runIf(isFull)('results', () => {
   })
 })
 
-describe.runIf(isFull)('statements', () => {
+describe('statements', () => {
   test('one that is no query gives one row, in each format', async () => {
     expect(await (await post('create table notes (n int)')).json()).toMatchObject({
       command: 'CREATE TABLE',
@@ -335,7 +334,7 @@ describe.runIf(isFull)('statements', () => {
   })
 })
 
-describe.runIf(isFull)('errors', () => {
+describe('errors', () => {
   test('have a status, a code and a position', async () => {
     const sql = "select 'é', nope from '/sales.csv'"
     const response = await post(sql, { accept: 'text/csv' })
@@ -395,7 +394,7 @@ describe.runIf(isFull)('errors', () => {
   })
 })
 
-describe.runIf(isFull && process.platform === 'linux')('query processes', () => {
+describe.runIf(process.platform === 'linux')('query processes', () => {
   // A query of an earlier test may still hold a slot, or have a job, while it is cancelled.
   beforeEach(async () => {
     await server[Symbol.asyncDispose]()

@@ -2,7 +2,6 @@ import { describe, expect, it, vi } from 'vitest'
 import { FileService, SMALL_BLOCK_BYTES } from '../../../../../src/dht/index.ts'
 import { BlockReadAhead } from '../../../../../src/node/executor/worker/block-read-ahead.ts'
 import { InProcessMesh } from '../../../../support/cluster/in-process-mesh.ts'
-import { isFull } from '../../../../support/test-mode.ts'
 
 describe('read-ahead', () => {
   /** Batches have three blocks, and `d` is not small. */
@@ -43,17 +42,13 @@ describe('read-ahead', () => {
   })
 })
 
-it.runIf(isFull)(
-  'lets tasks read the small files of other peers in batches',
-  { timeout: 120_000 },
-  async () => {
-    await using cluster = await InProcessMesh.start(3)
-    const { mesh } = cluster.peers[0]!
-    const files = Array.from({ length: 60 }, (_, at) => [`/in/${100 + at}.txt`, `line ${at}\n`] as const)
-    await Promise.all(files.map(([path, text]) => mesh.fs.put(path, text, { parents: true, replication: 1 })))
-    const single = vi.spyOn(FileService.prototype, 'readBlock')
-    expect(await mesh.wholeTextFiles('/in').coalesce(1).collect()).toEqual(files)
-    expect(single.mock.calls.length).toBeLessThan(5)
-    expect(await mesh.textFile('/in').coalesce(1).collect()).toEqual(files.map(([, text]) => text.trim()))
-  },
-)
+it('lets tasks read the small files of other peers in batches', { timeout: 120_000 }, async () => {
+  await using cluster = await InProcessMesh.start(3)
+  const { mesh } = cluster.peers[0]!
+  const files = Array.from({ length: 60 }, (_, at) => [`/in/${100 + at}.txt`, `line ${at}\n`] as const)
+  await Promise.all(files.map(([path, text]) => mesh.fs.put(path, text, { parents: true, replication: 1 })))
+  const single = vi.spyOn(FileService.prototype, 'readBlock')
+  expect(await mesh.wholeTextFiles('/in').coalesce(1).collect()).toEqual(files)
+  expect(single.mock.calls.length).toBeLessThan(5)
+  expect(await mesh.textFile('/in').coalesce(1).collect()).toEqual(files.map(([, text]) => text.trim()))
+})
