@@ -6,7 +6,7 @@ const QUOTE = 0x22
 const COMMA = 0x2c
 const BACKSLASH = 0x5c
 
-/** Character by character, over the whole text. */
+/** Reference implementation: scans the text one character at a time. */
 function quotedByHand(text: string, escape: string): boolean[] {
   const quoted: boolean[] = []
   let inside = false
@@ -29,7 +29,7 @@ describe('CsvQuotes', () => {
   test.each([
     ['"', QUOTE],
     ['\\', BACKSLASH],
-  ])('finds the newlines outside quotes, however the text is cut (escape %s)', (escape, escapeByte) => {
+  ])('finds the newlines outside quotes, however the text is chunked (escape %s)', (escape, escapeByte) => {
     const character = fc.constantFrom('"', '"', ',', '\n', 'a', '\\')
     fc.assert(
       fc.property(
@@ -60,7 +60,7 @@ describe('CsvQuotes', () => {
     )
   })
 
-  test('a quote behind the byte-order mark opens a value', () => {
+  test('a quote after the byte-order mark opens a quoted value', () => {
     const quotes = new CsvQuotes()
     const chunk = Buffer.from('\ufeff"a')
     expect(quotes.runEnd(chunk, 0)).toBe(4)

@@ -2,26 +2,26 @@ import { describe, expect, it } from 'vitest'
 import { hasCode, raceAbort, sleep, untilAborted, withDeadline } from '../../../src/base/index.ts'
 
 describe('deadlines', () => {
-  it('reject with a coded reason that names what was waited for', async () => {
+  it('reject with a TIMEOUT error that names the operation', async () => {
     using deadline = withDeadline('the tide', 5)
     const error: unknown = await sleep(10_000, { signal: deadline }).catch((reason: unknown) => reason)
     expect(hasCode(error, 'TIMEOUT') && error.details.what).toBe('the tide')
   })
 
-  it('may be as far away as one likes', async () => {
+  it('accept an infinite timeout', async () => {
     using never = withDeadline('the last tide', Infinity)
     await sleep(20)
     expect(never.aborted).toBe(false)
   })
 
-  it('pass the reason of the caller’s own signal on', async () => {
+  it("propagate the abort reason of the caller's signal", async () => {
     const caller = new AbortController()
     using deadline = withDeadline('the tide', 60_000, caller.signal)
     caller.abort(new Error('changed my mind'))
     await expect(raceAbort(new Promise(() => {}), deadline)).rejects.toThrow('changed my mind')
   })
 
-  it('leave no unhandled rejection behind when the signal was aborted before', async () => {
+  it('cause no unhandled rejection when the signal is already aborted', async () => {
     const unhandled: unknown[] = []
     const onUnhandled = (reason: unknown): void => void unhandled.push(reason)
     process.on('unhandledRejection', onUnhandled)
@@ -41,7 +41,7 @@ describe('deadlines', () => {
     }
   })
 
-  it('end a source that is silent, and close it', async () => {
+  it('interrupt and close a stalled iterator on abort', async () => {
     const stop = new AbortController()
     let stopped = false
     const source: AsyncIterable<number> = {
@@ -60,7 +60,7 @@ describe('deadlines', () => {
     expect(stopped).toBe(true)
   })
 
-  it('do not close a source that has ended or failed by itself', async () => {
+  it('do not close an iterator that has thrown', async () => {
     let stopped = 0
     const failing: AsyncIterable<number> = {
       [Symbol.asyncIterator]: () => ({

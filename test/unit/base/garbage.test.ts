@@ -15,7 +15,7 @@ const THREAD = `
     parentPort.postMessage(reference.deref() === undefined)
   }))`
 
-test('threads may begin to collect at the same time', async () => {
+test('several threads can trigger garbage collection at the same time', async () => {
   const url = new URL('../../../src/base/process/garbage.ts', import.meta.url).href
   for (let round = 0; round < 20; round++) {
     const workerData = { arrived: new Int32Array(new SharedArrayBuffer(4)), url }

@@ -9,7 +9,7 @@ function threadOf(onPort: string): HelperThread {
   return new HelperThread(new URL(`data:text/javascript,${source}`))
 }
 
-test('slow traffic never adds up to a thread', () => {
+test('only traffic within one time window counts towards starting a helper thread', () => {
   const { afterBytes, windowMs } = HELPER_THREADS
   const window = new TrafficWindow()
   expect([0, 2, 4, 4.5].map(at => window.add(afterBytes / 2, at * windowMs))).toEqual([
@@ -20,7 +20,7 @@ test('slow traffic never adds up to a thread', () => {
   ])
 })
 
-test('a thread ends only when it has no channel, and starts again', async () => {
+test('a helper thread stops only when it has no open channel, and restarts on demand', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const thread = threadOf("port => port.on('message', () => {})")

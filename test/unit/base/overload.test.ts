@@ -27,7 +27,7 @@ describe('contention', () => {
     expect(tenSeconds(0.005, 0)).toBeLessThan(1.5)
   })
 
-  test('is not one late wake-up of an idle thread', () => {
+  test('stays low after a single late wake-up of an idle thread', () => {
     expect(new ContentionMeter().sample(1_000, { runMs: 0.1, waitMs: 8 })).toBeLessThan(3)
   })
 })
@@ -39,7 +39,7 @@ describe('timeouts', () => {
     pinSlowdown(1)
   })
 
-  test('stretch when overload begins during the wait, unless a user gave them', () => {
+  test('are extended when overload begins during the wait, unless the user set them', () => {
     using internal = withDeadline('a call', 100)
     using given = withExactDeadline('a call', 100)
     pinSlowdown(4)
@@ -60,7 +60,7 @@ describe('timeouts', () => {
     expect(deadline.aborted).toBe(true)
   })
 
-  test('restart in full with progress', () => {
+  test('restart from zero on progress', () => {
     pinSlowdown(1.5)
     using stall = withStallTimeout('a transfer', 100)
     vi.advanceTimersByTime(140)

@@ -2,7 +2,7 @@ import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { markSingleWrite, writeAndFree } from '../../../src/base/index.ts'
 
-/** A stream whose writes end when the test says so. */
+/** A stream whose writes complete only when `finish` is called. */
 function stalled(): { stream: Writable; finish: (error?: Error) => void } {
   const pending: ((error?: Error) => void)[] = []
   const stream = new Writable({ write: (_bytes, _encoding, done) => void pending.push(done) })

@@ -20,8 +20,8 @@ async function read(chunks: AsyncIterable<Uint8Array>) {
   return Buffer.concat(all)
 }
 
-describe('unpacked', () => {
-  test('reads all frames of a zstd file, however its bytes arrive', async () => {
+describe('decompressStream', () => {
+  test('reads all frames of a zstd file, however it is chunked', async () => {
     const part = fc.record({
       text: fc.string({ maxLength: 300 }),
       isSkippable: fc.boolean(),
@@ -53,9 +53,9 @@ describe('unpacked', () => {
   })
 
   test.each([
-    ['a frame that is cut off', zstdCompressSync('some text').subarray(0, -3)],
-    ['other bytes behind a frame', Buffer.concat([zstdCompressSync('some text'), Buffer.from('more')])],
-  ])('refuses %s', async (_, bytes) => {
+    ['a truncated frame', zstdCompressSync('some text').subarray(0, -3)],
+    ['trailing bytes after a frame', Buffer.concat([zstdCompressSync('some text'), Buffer.from('more')])],
+  ])('rejects %s', async (_, bytes) => {
     await expect(read(decompressStream('a.zst', inPieces(bytes)))).rejects.toMatchObject({
       code: 'BAD_CONTENT',
     })
@@ -66,7 +66,7 @@ describe('unpacked', () => {
     ['xz', [0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]],
     ['bzip2', [...Buffer.from('BZh9'), 0x31, 0x41, 0x59, 0x26, 0x53, 0x59]],
     ['zip', [0x50, 0x4b, 0x03, 0x04]],
-  ])('refuses %s by name, and closes its source', async (name, magic) => {
+  ])('rejects %s with an error that names the format, and closes the source', async (name, magic) => {
     let isClosed = false
     async function* source() {
       try {
@@ -87,16 +87,16 @@ describe('textBytes', () => {
 
   test.each([
     ['UTF-8', Buffer.from(TEXT)],
-    ['UTF-8 with its mark', Buffer.from(`\ufeff${TEXT}`)],
-    ['UTF-16 with its mark', utf16],
-    ['big-endian UTF-16 with its mark', Buffer.from(utf16).swap16()],
-    ['packed UTF-16', gzipSync(utf16)],
+    ['UTF-8 with a BOM', Buffer.from(`\ufeff${TEXT}`)],
+    ['UTF-16 with a BOM', utf16],
+    ['big-endian UTF-16 with a BOM', Buffer.from(utf16).swap16()],
+    ['gzipped UTF-16', gzipSync(utf16)],
   ])('reads %s', async (_, bytes) => {
     for (const sizes of [[1], [3, 1], [1000]])
       expect((await read(textBytes('t', inPieces(bytes, sizes)))).toString()).toBe(TEXT)
   })
 
-  test('reads text in a named encoding; a mark knows better', async () => {
+  test('decodes the given encoding, unless a BOM overrides it', async () => {
     expect(
       (
         await read(textBytes('t', inPieces(Buffer.from([0x5a, 0x6f, 0xeb])), { encoding: 'latin1' }))
@@ -105,7 +105,7 @@ describe('textBytes', () => {
     expect((await read(textBytes('t', inPieces(utf16), { encoding: 'latin1' }))).toString()).toBe(TEXT)
   })
 
-  test('refuses UTF-32 by name', async () => {
+  test('rejects UTF-32 with an error that names the encoding', async () => {
     const bytes = Buffer.from([0xff, 0xfe, 0, 0, 0x41, 0, 0, 0])
     await expect(read(textBytes('t', inPieces(bytes)))).rejects.toThrow('UTF-32')
   })

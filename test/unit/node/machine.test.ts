@@ -27,7 +27,7 @@ test('a peer with a small memory budget has fewer workers', () => {
   expect(counts).toEqual([1, 4, 8, 8])
 })
 
-test('this machine has at least one core and some memory, and no more than it can have', () => {
+test('thisMachine reports at least one core and a plausible amount of memory', () => {
   const { cores, memoryBytes } = thisMachine()
   expect(cores).toBeGreaterThanOrEqual(1)
   expect(memoryBytes).toBeGreaterThan(2 ** 26)

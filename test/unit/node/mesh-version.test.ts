@@ -8,10 +8,10 @@ import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.
 const context = { index: 1, term: 1, timeMs: 0 }
 
 test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
-  ['all know a newer one', [4, 3, 3], [3]],
-  ['one knows only the present one', [3, 2, 3], []],
+  ['all support a newer version', [4, 3, 3], [3]],
+  ['one supports only the current version', [3, 2, 3], []],
   ['one does not answer', [3, undefined, 3], []],
-])('the leader raises the version as far as all know it: %s', async (_claim, known, proposed) => {
+])('the leader raises the version to the highest all peers support: %s', async (_claim, known, proposed) => {
   const version = new MeshVersion()
   version.apply({ type: 'raise-version', version: 2, program: '0.2.0' })
   const heard: number[] = []
@@ -30,7 +30,7 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   expect(heard).toEqual(proposed)
 })
 
-test('a mesh that an old release stored uses version 2 at once, and logs it without asking its peers', async () => {
+test('a mesh stored by an old release uses version 2 at once, and logs it without asking its peers', async () => {
   const version = new MeshVersion()
   expect([version.number, version.logged]).toEqual([2, 1])
   const keeper = new VersionMonitor({
@@ -43,7 +43,7 @@ test('a mesh that an old release stored uses version 2 at once, and logs it with
   expect(await keeper.raise()).toEqual({ version: 2, outdated: [], silent: [] })
 })
 
-test('a peer that is down holds the version back for as long as a restart may take', async () => {
+test('a peer that is down delays a version upgrade only as long as a restart may take', async () => {
   using now = vi.spyOn(performance, 'now').mockReturnValue(0)
   const version = new MeshVersion()
   const monitor = new VersionMonitor({
@@ -92,7 +92,7 @@ test('a job is refused at once while a peer is outdated, and waits for a peer wh
   await gate.admit(2, {})
 })
 
-test('a request that the leader checks goes first, and the version is asked for only when it is refused', async () => {
+test('VersionGate sends a request optimistically, and asks for the version only after a rejection', async () => {
   const taken = gateTo([2, 2])
   expect(await taken.gate.send(2, {}, () => Promise.resolve('taken'))).toBe('taken')
   await taken.gate.admit(2, {})
@@ -107,7 +107,7 @@ test('a request that the leader checks goes first, and the version is asked for 
   expect(await gate.send(2, {}, refusedOnce)).toBe(2)
 })
 
-test('the version only rises, and a peer that does not know it says so, also after a snapshot', () => {
+test('the mesh version never decreases, and an outdated peer rejects it, even after a snapshot restore', () => {
   const state = new ReplicatedState()
   const before = state.snapshot()
   expect(before[0]).not.toHaveProperty('mesh')

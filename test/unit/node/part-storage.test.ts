@@ -15,7 +15,7 @@ async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
   return Buffer.concat(all).toString()
 }
 
-test('a part that is gathered waits with a lease; one that counts is a file at once, in a directory that is there', async () => {
+test('a part is written as an open file with a lease, unless it commits itself with a plain put', async () => {
   const seen: unknown[] = []
   const files = {
     writeStaged: () => Promise.reject(new Error('not asked')),
@@ -35,12 +35,12 @@ test('a part that is gathered waits with a lease; one that counts is a file at o
   expect(await storePart(files, { path: '/b', format: 'csv', commitsItself: true }, chunks())).toEqual(stored)
   expect(seen).toEqual([
     ['open', '/a', 'abc', { format: 'lines', near: true, parents: true, leaseMs: 600_000 }],
-    // Without `parents`: the directory of a job that is over does not come back.
+    // No `parents`, so the directory of a finished job is not recreated.
     ['put', '/b', 'abc', { format: 'csv', near: true }],
   ])
 })
 
-test('another attempt’s part counts, and this one may write on to its end; other refusals fail the task', async () => {
+test('a part that another attempt already stored counts as success, and other errors fail the task', async () => {
   const refusing = (code: 'ALREADY_EXISTS' | 'NOT_FOUND') => ({
     writeStaged: () => Promise.reject(new Error('not asked')),
     writeOpen: () => Promise.reject(new Error('not asked')),

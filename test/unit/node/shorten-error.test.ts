@@ -4,7 +4,7 @@ import { EXECUTOR } from '../../../src/node/config.ts'
 import { shortened } from '../../../src/node/shorten-error.ts'
 import { CHANNEL_LIMITS } from '../../../src/net/config.ts'
 
-test('whatever a task throws fits into the head of its report, and still says what it begins with', () => {
+test('a huge task error is truncated to fit the message head, and keeps the start of its message', () => {
   const megabytes = '€'.repeat(CHANNEL_LIMITS.headBytesMax)
   const peers = Array.from({ length: 1_000 }, () => megabytes)
   let error: ShoalError = new ShoalError('TASK_POISON', { stage: 1, partition: 2, peers }, 'poison')
@@ -19,7 +19,7 @@ test('whatever a task throws fits into the head of its report, and still says wh
   expect(short.message.length).toBeLessThan(EXECUTOR.errorCharsMax + 100)
 })
 
-test('an ordinary error is reported as it is', () => {
+test('an ordinary error is left unchanged', () => {
   const wire = toWire(
     new ShoalError('FETCH_FAILED', { shuffle: 's', map: 1, peer: 'p' }, 'text', {
       cause: new ShoalError('CONNECTION_LOST', { peer: 'p' }),

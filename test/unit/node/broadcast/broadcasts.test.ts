@@ -46,7 +46,7 @@ async function haveReceived(peers: readonly TestPeer[], bytes: number): Promise<
 }
 
 describe('a broadcast', () => {
-  test('passes each link once, and reaches every peer piece by piece while the requester still sends', async () => {
+  test('crosses each link once, and is pipelined to all peers while the client still uploads', async () => {
     const peers = mesh.peers(6)
     const { ref, bytes } = tenPieces()
     const resume = mesh.holdUploadAt(3 * PIECE)
@@ -61,7 +61,7 @@ describe('a broadcast', () => {
     ])
   })
 
-  test('is waited for as long as the upload moves, and lost when nothing moves', async () => {
+  test('does not time out while the upload progresses, and fails with BROADCAST_LOST on a stall', async () => {
     const [, second] = mesh.peers(2)
     const { ref } = tenPieces()
     let nowMs = 0
@@ -70,7 +70,7 @@ describe('a broadcast', () => {
     const reading = second!.read(ref)
     let hasFailed = false
     reading.catch(() => (hasFailed = true))
-    // Not one piece is whole in this time.
+    // No piece is completed during this time.
     for (const sentBytes of [100, 200, 300]) {
       await waitFor('the tracker to count the bytes', () => second!.movedBytes >= sentBytes - 100)
       nowMs += 0.6 * BROADCAST.stallTimeoutMs
@@ -84,7 +84,7 @@ describe('a broadcast', () => {
     await expect(reading).rejects.toMatchObject({ code: 'BROADCAST_LOST' })
   })
 
-  test('goes on at the same piece when a peer in the middle of the chain dies', async () => {
+  test('resumes at the same piece when a peer in the middle of the chain dies', async () => {
     const [first, second, third, fourth] = mesh.peers(4)
     const { ref, bytes } = tenPieces()
     const resume = mesh.holdUploadAt(3 * PIECE)
@@ -98,7 +98,7 @@ describe('a broadcast', () => {
     expect(mesh.sentBytes('client')).toBe(ref.sizeBytes)
   })
 
-  test('goes on at the same piece when the tracker dies and the requester moves into the chain', async () => {
+  test('resumes at the same piece when the tracker dies and the client reattaches mid-chain', async () => {
     const peers = mesh.peers(4).slice(1)
     const { ref, bytes } = tenPieces()
     const resume = mesh.holdUploadAt(3 * PIECE)
@@ -111,7 +111,7 @@ describe('a broadcast', () => {
     expect(mesh.sentBytes('client')).toBe(ref.sizeBytes)
   })
 
-  test('is taken from a peer that has it, when tracker and requester are dead', async () => {
+  test('is fetched from a peer that has it when the tracker and the client are dead', async () => {
     const [, second, third] = mesh.peers(3)
     const { ref, bytes } = tenPieces()
     await second!.read(ref)
@@ -120,7 +120,7 @@ describe('a broadcast', () => {
     await expectAll([third!.read(ref)], bytes)
   })
 
-  test('is never taken from a peer that sends other bytes', async () => {
+  test('is fetched from another source when a peer sends corrupt bytes', async () => {
     const [, second, third] = mesh.peers(3)
     const { ref, bytes } = tenPieces()
     await second!.read(ref)
@@ -129,7 +129,7 @@ describe('a broadcast', () => {
     expect(mesh.sentBytes('p1')).toBe(2 * ref.sizeBytes - 2 * PIECE)
   })
 
-  test('that is destroyed fails those who wait for it, and those who come later', async () => {
+  test('fails pending and later reads once it is destroyed', async () => {
     const [first, second, third] = mesh.peers(3)
     const { ref } = tenPieces()
     mesh.holdUploadAt(PIECE)
@@ -144,7 +144,7 @@ describe('a broadcast', () => {
       await expect(failing()).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
   })
 
-  test('of a later generation stays when word comes late that an earlier one is to go', async () => {
+  test('is not dropped by a late unpersist of an earlier generation', async () => {
     const [first] = mesh.peers(1)
     const broadcast = mesh.variables.makeBroadcast('value')
     broadcast.unpersist()
@@ -155,7 +155,7 @@ describe('a broadcast', () => {
     expect(first!.broadcasts.store.state(broadcast.id)).toBeUndefined()
   })
 
-  test('goes with its session, also while it arrives', async () => {
+  test('is dropped with its session, even during the transfer', async () => {
     const [first] = mesh.peers(1)
     const { ref } = mesh.variables.makeBroadcast('value')
     await first!.read(ref)
@@ -180,7 +180,7 @@ describe('a broadcast of a 0.2.0 client', () => {
       { body: bodyOf(body) },
     )
 
-  test('is put unasked, and refused when it differs from its hashes', async () => {
+  test('is pushed by the client, and rejected if it does not match its hashes', async () => {
     const readings = mesh.peers(3).map(peer => peer.read(ref))
     await expect(put(new Uint8Array(ref.sizeBytes))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
     await expect(put(bytes.subarray(0, 5))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
@@ -188,7 +188,7 @@ describe('a broadcast of a 0.2.0 client', () => {
     await expectAll(readings, bytes)
   })
 
-  test('is asked for when it does not come', async () => {
+  test('is requested from the client if it does not arrive', async () => {
     Object.assign(BROADCAST, { arrivalWaitMs: 100 })
     const [, second] = mesh.peers(2)
     const wanted = Promise.withResolvers<void>()
@@ -203,7 +203,7 @@ describe('a broadcast of a 0.2.0 client', () => {
   })
 })
 
-describe('the store', () => {
+describe('BroadcastStore', () => {
   function shared(seed: number): Uint8Array<SharedArrayBuffer> {
     return new Uint8Array(new SharedArrayBuffer(1_000)).fill(seed)
   }

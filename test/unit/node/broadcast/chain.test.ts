@@ -14,7 +14,7 @@ interface Host {
   up?: number
   down?: number
   startMs?: number
-  /** From then on it sends and says nothing. */
+  /** The time at which the host stops responding. */
   silentMs?: number
 }
 
@@ -59,7 +59,7 @@ function lastMs(doneMs: ReadonlyMap<string, number>, ...except: string[]): numbe
   return Math.max(...PEERS.filter(peer => !except.includes(peer)).map(peer => doneMs.get(peer) ?? Infinity))
 }
 
-test('on equal links every peer sends the value once at most, also to those that come late', () => {
+test('on equal links, each peer uploads the value at most once, even with late joiners', () => {
   const { doneMs, sent } = spread({ p8: { startMs: 5_000 }, p9: { startMs: 20_000 } })
   expect(lastMs(doneMs, 'p8', 'p9')).toBeLessThan(1.05 * T)
   expect(doneMs.get('p9')).toBeLessThan(20_000 + 1.05 * T)
@@ -70,14 +70,14 @@ test.each([
   ['a slow peer', { p3: { up: RATE / 10, down: RATE / 10 } }, ['p3']],
   ['a slow first follower', { p2: { down: RATE / 10 } }, ['p2']],
   ['a slow uplink', { p3: { up: RATE / 10 } }, ['p3', 'p4']],
-  ['a peer that falls silent', { p3: { silentMs: 2_000 } }, ['p3']],
-])('%s does not hold up those behind it', (_, hosts, affected) => {
+  ['an unresponsive peer', { p3: { silentMs: 2_000 } }, ['p3']],
+])('%s does not delay the peers further down the chain', (_, hosts, affected) => {
   const { doneMs } = spread(hosts)
   expect(lastMs(doneMs, ...affected)).toBeLessThan(1.6 * T)
   if (!('p3' in hosts && 'silentMs' in hosts.p3)) expect(lastMs(doneMs)).toBeLessThan(11 * T)
 })
 
-test('a tracker that has its client on the same host does not end up serving everybody', () => {
+test('a tracker on the same host as its client does not end up serving all peers', () => {
   const { doneMs, sent } = spread({ client: { up: 100 * RATE }, p1: { down: 100 * RATE } })
   expect(lastMs(doneMs)).toBeLessThan(1.2 * T)
   expect(sent.get('p1')).toBeLessThan(1.2 * SIZE)
@@ -113,7 +113,7 @@ test.each([1, 2, 3, 4, 5])(
   },
 )
 
-test('a slow host leaves the chain as a whole, and still downloads once', () => {
+test('the peers of a slow host move to the end of the chain together, and still download once', () => {
   const chain = chainOverHosts()
   let sources: string[] = []
   let nowMs = 0

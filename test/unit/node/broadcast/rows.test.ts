@@ -61,7 +61,7 @@ async function expectRead(peer: TestPeer, plan: Plan, partition: number, sizeByt
   expect(Buffer.compare(bytes, slice(sizeBytes, partition))).toBe(0)
 }
 
-test('few rows stay in the plan, and so do slices that are smaller than a reference', () => {
+test('small inputs stay inline in the plan, as do slices smaller than a reference', () => {
   const few = planOf([30_000, 30_000])
   expect(mesh.shared.rows.offer(few).plan).toEqual(few)
   const some = planOf([100_000])
@@ -72,7 +72,7 @@ test('few rows stay in the plan, and so do slices that are smaller than a refere
   expect([0, 1, 2].map(partition => Object.keys(holdersOf(plan, partition)).length)).toEqual([1, 0, 0])
 })
 
-test('a partition leaves the client once, stays only where it is read, and serves later jobs from there', async () => {
+test('a partition is uploaded once, stored only by peers that read it, and reused by later jobs', async () => {
   const [first, second, third] = mesh.peers(3)
   const source = planOf([LARGE, LARGE])
   {
@@ -87,7 +87,7 @@ test('a partition leaves the client once, stays only where it is read, and serve
   expect(first!.broadcasts.store.memoryBytes).toBe(0)
 })
 
-test('rows come from the client again when their holder is dead, and through its next peer when that dies', async () => {
+test('the client resends rows whose holder died, through another peer if its relay dies too', async () => {
   const [, second, third] = mesh.peers(4)
   const source = planOf([LARGE])
   await expectRead(second!, mesh.shared.rows.offer(source).plan, 0)
@@ -101,7 +101,7 @@ test('rows come from the client again when their holder is dead, and through its
   await reading
 })
 
-test('a partition larger than the memory budget passes, and is read from disk the next time', async () => {
+test('a partition larger than the memory budget is delivered, and read from disk the next time', async () => {
   const [peer] = mesh.peers(1, ROWS.pieceBytes)
   const { plan } = mesh.shared.rows.offer(planOf([LARGE]))
   await expectRead(peer!, plan, 0)
@@ -121,7 +121,7 @@ test('small partitions are read ahead up to a bound, but not for tasks whose inp
   expect(mesh.sentBytes('client')).toBe(ROWS.readAheadBytes)
 })
 
-test('peers drop the rows when the RDD is garbage, and with the session', async () => {
+test('peers drop the rows when the RDD is garbage collected or the session ends', async () => {
   const [peer] = mesh.peers(1)
   const { store } = peer!.broadcasts
   const run = async (): Promise<void> => {

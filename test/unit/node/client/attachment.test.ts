@@ -3,7 +3,7 @@ import { asPeerId, bodyOf, ShoalError, type PeerId } from '../../../../src/base/
 import { Attachment } from '../../../../src/node/client/attachment.ts'
 import { peerStatus } from '../../../../src/node/messages/log-messages.ts'
 
-/** A client that was given the address of one peer; of the other it can only learn from that one. */
+/** The client is given one peer's address, and must discover the other peer from it. */
 
 const GIVEN = asPeerId('given')
 const OTHER = asPeerId('other')
@@ -31,7 +31,7 @@ function attach() {
         questions += 1
         if (questions <= inVain) throw new ShoalError('TIMEOUT', { what: type.name, timeoutMs: 10_000 })
         const members = told.map(id => ({ state: 'up', liveness: 'alive', addresses: [addressOf(id)] }))
-        // As much of the answer as is read.
+        // Only the fields that the client reads.
         return { head: { peerId: peer, members } as never, body: bodyOf() }
       },
       connections: () => [],
@@ -55,14 +55,14 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-test('a client outlives a peer that dies right after its first answer', async () => {
+test('a client fails over when its peer dies right after the first reply', async () => {
   attach()
   await vi.advanceTimersByTimeAsync(0)
   lose()
   expect(await attachment.peer()).toBe(OTHER)
 })
 
-test('a client whose first look-up of other peers failed soon asks again, and outlives its peer', async () => {
+test('a client soon retries a failed peer discovery, and can then fail over', async () => {
   inVain = 1
   attach()
   await vi.advanceTimersByTimeAsync(1_000)
@@ -70,7 +70,7 @@ test('a client whose first look-up of other peers failed soon asks again, and ou
   expect(await attachment.peer()).toBe(OTHER)
 })
 
-test('so does one whose peer had not yet heard of the others', async () => {
+test('a client soon repeats discovery if its peer knew no other peers, and can then fail over', async () => {
   told = [GIVEN]
   attach()
   await vi.advanceTimersByTimeAsync(100)
@@ -80,7 +80,7 @@ test('so does one whose peer had not yet heard of the others', async () => {
   expect(await attachment.peer()).toBe(OTHER)
 })
 
-test('one whose peer is alone asks ever more rarely, and one that knows others once a minute', async () => {
+test('discovery backs off while the peer is alone, and runs once a minute when others are known', async () => {
   told = [GIVEN]
   attach()
   await vi.advanceTimersByTimeAsync(600_000)

@@ -10,7 +10,7 @@ function openPeer(): Promise<PeerTransport> {
   return PeerTransport.open({ key, secret: randomBytes(32), name: 'peer', logger: silentLogger })
 }
 
-test('a client with the wrong key gets that error, also when the last of its addresses is dead', async () => {
+test('a client with the wrong key gets NOT_ADMITTED, even if its last address is unreachable', async () => {
   await using living = await openPeer()
   const gone = await openPeer()
   const peers = [...living.addresses(), ...gone.addresses()]

@@ -6,7 +6,7 @@ test.each([
   { factor: 1, dials: 6 },
   { factor: 8, dials: 1 },
 ])(
-  'of 100 peers that need 8 s each, a client with slowdown $factor dials $dials',
+  'with 100 peers that take 8 s to connect, a client with slowdown $factor dials $dials',
   async ({ factor, dials }) => {
     vi.useFakeTimers()
     pinSlowdown(factor)

@@ -48,7 +48,7 @@ function connect() {
   }
 }
 
-test('a query finds and samples a small file with one request, behind one barrier', async () => {
+test('a query finds and samples a small file with one request and one read barrier', async () => {
   const { resolver, requests } = connect()
   barriers.mockClear()
   const source = await filesSource({ paths: ['/tiny.csv'] }, { resolver, database, warn: vi.fn() })
@@ -58,7 +58,7 @@ test('a query finds and samples a small file with one request, behind one barrie
   expect(barriers).toHaveBeenCalledOnce()
 })
 
-test('nothing is asked after the lookup of a folder of Parquet', async () => {
+test('resolving a Parquet folder needs no request after the lookup', async () => {
   const { resolver, requests } = connect()
   const source = await filesSource({ paths: ['/parts'] }, { resolver, database, warn: vi.fn() })
   const { relation } = await source.relation({ runsJobs: false, options: {} })
@@ -66,7 +66,7 @@ test('nothing is asked after the lookup of a folder of Parquet', async () => {
   expect(requests.slice(requests.indexOf('node.files.find'))).toEqual(['node.files.find'])
 })
 
-test('a read goes on where the sample ends', async () => {
+test('reads return the right bytes inside, across and beyond the sampled range', async () => {
   const { resolver } = connect()
   const [file] = await resolver.resolveFiles(['/text/long'], { isSampled: true })
   for (const [start, end] of [

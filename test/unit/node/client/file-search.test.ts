@@ -32,7 +32,7 @@ async function find(undividedBlocks: number) {
   return { files, requests }
 }
 
-it('locates small files in batches, and reads none that stays whole', async () => {
+it('locates small files in batches, and reads no file that will not be split', async () => {
   const { files, requests } = await find(Infinity)
   expect(files).toHaveLength(EMPTY_FILES + 2)
   expect(requests).toEqual({ 'dht.file.locate.small': 2, 'dht.file.locate': 1 })
@@ -46,7 +46,7 @@ it.each([
   expect(files.filter(({ packed }) => packed).map(({ path }) => path)).toEqual(paths)
 })
 
-it('leaves directories, missing paths and large files to locate', async () => {
+it('locateSmall skips directories, missing or invalid paths, and large files', async () => {
   const client = mesh.client('ada')
   const located = await FileClient.locateSmall(client, [
     '/in',

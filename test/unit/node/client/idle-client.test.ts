@@ -17,7 +17,7 @@ test('a program that was paused until its peer dropped it can still write', asyn
   const { access, close } = await openAccess({ peers: peer.addresses(), meshKey: secret })
   onTestFinished(close)
 
-  // The program's event loop gets no turn in which it would see the connection close.
+  // The event loop does not run, so the client does not see the connection close.
   const now = Date.now
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + CHANNEL_LIMITS.clientRestLimitMs)
   onTestFinished(() => clock.mockRestore())

@@ -11,7 +11,7 @@ const ask = message({
   reply: z.object({ tries: z.number() }),
 })
 
-/** A mesh that answers the given errors first. */
+/** A mesh whose first calls fail with the given errors. */
 function answering(...errors: ShoalError[]): { access: MeshAccess; tries: () => number } {
   let tries = 0
   const answer = (): { tries: number } => {
@@ -38,7 +38,7 @@ function answering(...errors: ShoalError[]): { access: MeshAccess; tries: () => 
 
 const noQuorum = (): ShoalError => new ShoalError('NO_QUORUM', { term: 3, voters: ['a'] })
 
-test('a call that reached no leader is retried, and reports once that it waits', async () => {
+test('a call that reached no leader is retried, and calls onWaiting once', async () => {
   const { access, tries } = answering(noQuorum(), noQuorum())
   let told = 0
   const calm = withLeaderRetry(access, { onWaiting: () => told++ })
@@ -51,20 +51,20 @@ test('a call that reached no leader is retried, and reports once that it waits',
 
 const unknown = (): ShoalError => new ShoalError('UNKNOWN_OUTCOME', { what: 'mkdir' })
 
-test('a call whose leader was lost with it is retried until a leader reports its outcome', async () => {
+test('a call with an unknown outcome is retried until a leader replies', async () => {
   const { access, tries } = answering(unknown(), noQuorum(), unknown())
   expect((await withLeaderRetry(access).callAttached(ask, {})).head).toEqual({ tries: 4 })
   expect(tries()).toBe(4)
 })
 
-test('after a call that may have taken effect, the final error does not claim that nothing changed', async () => {
+test('the final error is UNKNOWN_OUTCOME if any attempt may have taken effect', async () => {
   const { access } = answering(unknown(), ...Array.from({ length: 100 }, noQuorum))
   await expect(withLeaderRetry(access, { waitMs: 150 }).callAttached(ask, {})).rejects.toMatchObject({
     code: 'UNKNOWN_OUTCOME',
   })
 })
 
-test('a refusal is the answer', async () => {
+test('a call that fails with NOT_FOUND is not retried', async () => {
   const { access, tries } = answering(new ShoalError('NOT_FOUND', { path: '/a' }))
   await expect(withLeaderRetry(access).callAttached(ask, {})).rejects.toMatchObject({ code: 'NOT_FOUND' })
   expect(tries()).toBe(1)

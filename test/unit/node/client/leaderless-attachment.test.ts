@@ -4,7 +4,7 @@ import { Attachment, type AttachmentOptions } from '../../../../src/node/client/
 
 const [A, B, C] = [asPeerId('a'), asPeerId('b'), asPeerId('c')]
 const HEARS = { leader: 'c', leaderSilentMs: 100 }
-/** It knows the leader from gossip alone. */
+/** A peer that knows the leader only from gossip. */
 const CUT_OFF = { leader: 'c', leaderSilentMs: 9_000 }
 const ALL_DEAD = [A, B, C].map(peer => ({
   state: 'up',
@@ -18,7 +18,7 @@ function setUp(says: (peer: PeerId) => object, options: Partial<AttachmentOption
   const dialled: PeerId[] = []
   const attachment = new Attachment({
     transport: {
-      // As much of the answer as is read.
+      // Only the fields that the client reads.
       call: async peer => ({ head: { members: ALL_DEAD, ...says(peer) } as never, body: bodyOf() }),
       connections: () => [...connected].map(peer => ({ peer })),
       onConnection: () => {},
@@ -39,7 +39,7 @@ function setUp(says: (peer: PeerId) => object, options: Partial<AttachmentOption
   return { attachment, connected, dialled }
 }
 
-test('a client fails over to a peer that reaches the leader, although its own considers that one dead', async () => {
+test('a client fails over to a peer that reaches the leader, even one that its peer considers dead', async () => {
   const { attachment, connected, dialled } = setUp(peer => (peer === C ? HEARS : CUT_OFF))
   await Promise.all([attachment.findLeader(), attachment.findLeader()])
   expect(attachment.current()).toEqual({ peer: C, epoch: 1 })
@@ -47,7 +47,7 @@ test('a client fails over to a peer that reaches the leader, although its own co
   expect(connected).toEqual(new Set([A, C]))
 })
 
-test('it tries the given addresses when its peer has just started and knows no members', async () => {
+test('a client tries its seed addresses when its peer has just started and knows no members', async () => {
   const { attachment } = setUp(peer => (peer === B ? HEARS : { members: [] }), {
     addresses: ['host-a', 'host-b'],
   })
@@ -55,14 +55,14 @@ test('it tries the given addresses when its peer has just started and knows no m
   expect(attachment.current().peer).toBe(B)
 })
 
-test('it stays, and keeps no other connection, when nobody has a leader', async () => {
+test('a client stays with its peer and closes other connections when no peer has a leader', async () => {
   const { attachment, connected } = setUp(() => ({}))
   await attachment.findLeader()
   expect(attachment.current()).toEqual({ peer: A, epoch: 0 })
   expect(connected).toEqual(new Set([A]))
 })
 
-test('it stays when an election ends during the search', async () => {
+test('a client stays with its peer when an election ends during the search', async () => {
   // The first request lists the other peers, and the second starts the search.
   let asked = 0
   const { attachment, connected } = setUp(() => (asked++ < 2 ? {} : HEARS))
@@ -71,7 +71,7 @@ test('it stays when an election ends during the search', async () => {
   expect(connected).toEqual(new Set([A]))
 })
 
-test('it dials nobody when its peer has a leader, or when failover is disabled', async () => {
+test('a client dials no other peer when its peer has a leader, or when failover is disabled', async () => {
   for (const { attachment, dialled } of [
     setUp(() => HEARS),
     setUp(() => CUT_OFF, { staysWithoutLeader: true }),
@@ -81,19 +81,19 @@ test('it dials nobody when its peer has a leader, or when failover is disabled',
   }
 })
 
-test('it leaves a peer whose disk is full', async () => {
+test('a client leaves a peer whose disk is full', async () => {
   const { attachment } = setUp(peer => ({ ...HEARS, space: peer === B ? 'ok' : 'full' }))
   await attachment.findLeader()
   expect(attachment.current().peer).toBe(B)
 })
 
-test('it believes an error about a full disk, whatever the status says', async () => {
+test("a client leaves a peer after a disk-full error, even if the peer's status is healthy", async () => {
   const { attachment } = setUp(() => HEARS)
   await attachment.findLeader(A)
   expect(attachment.current().peer).not.toBe(A)
 })
 
-test('it follows the advice of a stopping peer, and does not return to one', async () => {
+test('a client moves to the peer that a stopping peer suggests, but never back to a stopping one', async () => {
   const { attachment, connected, dialled } = setUp(() => ({ ...HEARS, members: [] }))
   attachment.onStopping(A, [['/memory/p2p/b']])
   expect(await attachment.peer()).toBe(B)
@@ -106,7 +106,7 @@ test('it follows the advice of a stopping peer, and does not return to one', asy
 test.each([
   { what: 'stays with a slow peer that answers before another one', timeouts: 1, peer: A },
   { what: 'leaves a peer that hangs', timeouts: 2, peer: B },
-])('it $what, after one probe for all requests', async ({ timeouts, peer }) => {
+])('a client $what, with one probe shared by all requests', async ({ timeouts, peer }) => {
   // The first request lists the other peers.
   let asked = -1
   const says = (): object => {

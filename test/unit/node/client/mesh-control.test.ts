@@ -47,20 +47,20 @@ const lost = [
   () => new ShoalError('NO_QUORUM', { term: 3, voters: ['a'] }),
 ]
 
-test('a drain of the leader is ordered again until somebody says how far it is, whatever is lost on the way', async () => {
+test('a drain request is retried after lost connections and leaders until it returns progress', async () => {
   const { access, asked } = meshWith(...lost.map(error => error()))
   const mesh = new MeshControl(withLeaderRetry(access))
   expect(await mesh.drain('p1', { degraded: true })).toEqual(PROGRESS)
   expect(asked).toEqual(Array.from({ length: lost.length + 1 }, () => ({ peer: 'p1', degraded: true })))
 })
 
-test('a new weight is ordered again, too', async () => {
+test('a weight change is retried after lost connections and leaders', async () => {
   const { access, asked } = meshWith(...lost.map(error => error()))
   await new MeshControl(withLeaderRetry(access)).weigh('p1', 2)
   expect(asked).toHaveLength(lost.length + 1)
 })
 
-test('a refused drain is ordered once', async () => {
+test('a rejected drain request is not retried', async () => {
   const { access, asked } = meshWith(new ShoalError('DRAIN_REFUSED', { peer: 'p1', reason: 'too few' }))
   await expect(new MeshControl(withLeaderRetry(access)).drain('p1')).rejects.toMatchObject({
     code: 'DRAIN_REFUSED',

@@ -3,7 +3,7 @@ import { FileClient } from '../../../../src/dht/index.ts'
 import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 
-it('keeps the parts of an unfinished dataset again and again, a bounded number in a request, until it is done', async () => {
+it('holdOutput renews the parts of an unfinished output in bounded batches, and retries on failure', async () => {
   const asked: string[][] = []
   let failures = 1
   const unused = (): never => {

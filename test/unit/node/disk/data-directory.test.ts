@@ -25,7 +25,7 @@ afterEach(async () => {
 
 const source = pathToFileURL(join(import.meta.dirname, '../../../../src/node/disk/data-directory.ts')).href
 
-/** Another process that opens the directory, says how that went, and holds it until it is killed. */
+/** Spawns a process that opens the directory, prints the outcome, and holds the lock until killed. */
 async function otherProcess() {
   const script = `
     const { DataDirectory } = await import(${JSON.stringify(source)})
@@ -56,7 +56,7 @@ describe('data directory', () => {
     }
   })
 
-  test('a second opening in the same process is refused; after release it opens again', async () => {
+  test('cannot be opened twice in one process, but can be reopened after release', async () => {
     const first = await DataDirectory.open(path)
     await expect(DataDirectory.open(path)).rejects.toMatchObject({
       code: 'DATA_DIR_LOCKED',
@@ -68,7 +68,7 @@ describe('data directory', () => {
     expect((await readdir(path)).filter(name => name.startsWith('lock.')).length).toBe(1)
   })
 
-  test('another process holds it until it is killed, and leaves nothing that is in the way', async () => {
+  test('is locked by another process until that is killed, and the stale lock is then removed', async () => {
     const holder = await otherProcess()
     try {
       expect(holder.said).toBe('held')
@@ -83,7 +83,7 @@ describe('data directory', () => {
     expect((await readdir(path)).filter(name => name.startsWith(`lock.${holder.pid}.`))).toEqual([])
   })
 
-  test('of several processes that start at once over a stale lock, exactly one gets it', async () => {
+  test('is acquired by exactly one of several processes that race for a stale lock', async () => {
     const dead = await otherProcess()
     await dead.kill()
     const rivals = await Promise.all([otherProcess(), otherProcess(), otherProcess()])
@@ -94,14 +94,14 @@ describe('data directory', () => {
     }
   })
 
-  test('a lock of a live pid that began at another time is stale', async () => {
+  test('treats a lock as stale if its pid is alive but has a different start time', async () => {
     await (await DataDirectory.open(path))[Symbol.asyncDispose]()
     await writeFile(join(path, `lock.${process.ppid}.1`), '')
     await using _mine = await DataDirectory.open(path)
     expect(await readdir(path)).not.toContain(`lock.${process.ppid}.1`)
   })
 
-  test('what cannot be a data directory is DATA_DIR_INVALID', async () => {
+  test('fails with DATA_DIR_INVALID for a path that cannot be a directory', async () => {
     const file = join(root, 'file')
     await writeFile(file, 'x')
     for (const wrong of [file, join(file, 'below'), '/proc/self/data']) {
@@ -112,7 +112,7 @@ describe('data directory', () => {
     }
   })
 
-  test('remembers its mesh; a damaged record is refused', async () => {
+  test('persists its mesh record, and rejects a corrupt one', async () => {
     await using directory = await DataDirectory.open(path)
     expect(await directory.readMesh()).toBeUndefined()
     const record = { meshId: asMeshId('ab'.repeat(16)), name: 'anchovy', generation: 3 }
@@ -130,7 +130,7 @@ describe('data directory', () => {
 describe('identity', () => {
   beforeEach(() => mkdir(path, { recursive: true }))
 
-  test('is the same after a restart, and in a file of its owner only', async () => {
+  test('survives a restart, in a file that only its owner can read', async () => {
     const first = await loadIdentity(path)
     const second = await loadIdentity(path)
     expect(second.id).toBe(first.id)
@@ -140,12 +140,12 @@ describe('identity', () => {
     expect((await loadIdentity(root)).id).not.toBe(first.id)
   })
 
-  test('made twice at once is made once', async () => {
+  test('is created only once by concurrent loads', async () => {
     const ids = await Promise.all(Array.from({ length: 5 }, async () => (await loadIdentity(path)).id))
     expect(new Set(ids).size).toBe(1)
   })
 
-  test('a damaged key is refused, never replaced', async () => {
+  test('fails to load from a corrupt key file instead of being regenerated', async () => {
     await loadIdentity(path)
     await writeFile(join(path, 'identity.key'), 'abc')
     await expect(loadIdentity(path)).rejects.toMatchObject({ code: 'DATA_DIR_INVALID' })
@@ -155,7 +155,7 @@ describe('identity', () => {
 describe('mesh key', () => {
   beforeEach(() => mkdir(path, { recursive: true }))
 
-  test('is read as it was written, from a file of its owner only', async () => {
+  test('round-trips through a file that only its owner can read', async () => {
     const secret = newMeshKey()
     await writeMeshKey(path, secret)
     await writeMeshKey(path, secret)
@@ -163,7 +163,7 @@ describe('mesh key', () => {
     expect((await stat(join(path, 'mesh.key'))).mode & 0o777).toBe(0o600)
   })
 
-  test('none is NOT_A_MESH, a damaged one DATA_DIR_INVALID, another one is not overwritten', async () => {
+  test('fails with NOT_A_MESH if missing and DATA_DIR_INVALID if corrupt, and is never overwritten', async () => {
     await expect(readMeshKey(root)).rejects.toMatchObject({ code: 'NOT_A_MESH' })
     await writeMeshKey(path, newMeshKey())
     await expect(writeMeshKey(path, newMeshKey())).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })

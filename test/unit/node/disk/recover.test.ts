@@ -13,7 +13,7 @@ import { inspectDirectory, recoverMesh, rejoinMesh } from '../../../../src/node/
 const MESH = asMeshId('00112233445566778899aabbccddeeff')
 const OTHERS = ['lost-1', 'lost-2'].map(asPeerId)
 
-/** The directory of one voter of three, as a kill left it. */
+/** Creates the data directory of one of three voters, as it is after a crash. */
 async function survivor(directory: string): Promise<RaftEntry[]> {
   {
     await using held = await DataDirectory.open(directory)
@@ -83,7 +83,7 @@ describe('recover', () => {
     expect((await readdir(meta())).sort()).toEqual((await readdir(path.join(copy, 'meta'))).sort())
   })
 
-  test('makes the peer the only voter of a later term, with all that it had', async () => {
+  test('makes the peer the only voter in a new term, and preserves its log', async () => {
     const entries = await survivor(directory)
     const { id } = await loadIdentity(directory)
     const { meshId, was } = await recoverMesh(directory)
@@ -101,7 +101,7 @@ describe('recover', () => {
     expect(await readMeshRecord(directory)).toMatchObject({ meshId, recoveredFrom: MESH, generation: 4 })
   })
 
-  test('of a damaged log keeps what comes before the damage, and the damaged files', async () => {
+  test('keeps the entries before the corruption in a log, and sets the corrupt files aside', async () => {
     const entries = await survivor(directory)
     await damage(0.5)
     const { lastIndex } = await inspectDirectory(directory)
@@ -114,7 +114,7 @@ describe('recover', () => {
     expect((await readdir(path.join(meta(), aside[0]!))).length).toBeGreaterThan(5)
   })
 
-  test('can be repeated when it was cut off after the damaged log was set aside', async () => {
+  test('can be rerun after an interruption that followed setting the corrupt log aside', async () => {
     const entries = await survivor(directory)
     await damage(0.5)
     const { lastIndex } = await inspectDirectory(directory)
@@ -124,7 +124,7 @@ describe('recover', () => {
     expect((await logNow()).state.entries.slice(0, -1)).toEqual(entries.slice(0, lastIndex))
   })
 
-  test('the previous generation is refused, with the reason', async () => {
+  test('rejects peers of the previous mesh generation, with an explanation', async () => {
     await survivor(directory)
     const { meshId } = await recoverMesh(directory)
     expect(meshId).not.toBe(MESH)
@@ -133,7 +133,7 @@ describe('recover', () => {
     expect(() => checkMesh(meshId, other)).toThrow(/give each mesh its own secret/)
   })
 
-  test('a peer that was left behind comes over without a log, hence without a vote', async () => {
+  test('a peer of the previous generation rejoins with an empty log and no vote', async () => {
     await survivor(directory)
     const next = asMeshId(`${MESH.slice(0, 24)}00000000`)
     await rejoinMesh(directory, next)
@@ -145,7 +145,7 @@ describe('recover', () => {
     })
   })
 
-  test('a peer that runs is left alone, and so is a directory that is none', async () => {
+  test('rejects the directory of a running peer, and a path that is not a data directory', async () => {
     await survivor(directory)
     await using _held = await DataDirectory.open(directory)
     await expect(recoverMesh(directory)).rejects.toMatchObject({ code: 'DATA_DIR_LOCKED' })

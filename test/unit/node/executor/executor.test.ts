@@ -166,7 +166,7 @@ test('tasks of a plan that does not fit the schema fail before a worker runs the
   expect(ended).toMatchObject([refusal, refusal])
 })
 
-test('tasks that are called back come back, but for the one that has begun', async () => {
+test('recalled tasks are returned, except the one that has started', async () => {
   const begun = join(directory, 'begun')
   const plan = await planOf(mesh =>
     mesh.range(0, 3, 1, 3).map(x => {
@@ -183,7 +183,7 @@ test('tasks that are called back come back, but for the one that has begun', asy
   expect(ended.map(({ type }) => type)).toEqual(['returned', 'returned', 'result'])
 })
 
-test('tasks that wait for what their job needs can be called back and cancelled; one for each worker stays', async () => {
+test('tasks waiting for their bundle can be cancelled, or recalled except for one per worker', async () => {
   const plan = await planOf(mesh => mesh.range(0, 4, 1, 4))
   const runtimeEnv = { timeZone: 'UTC', bundle: { hash: '0'.repeat(64), path: '/bundle' } }
   await leader.call(EXECUTOR_ID, runTasks, {
@@ -221,7 +221,7 @@ test('every command that waits for a plan reports progress while the plan arrive
   expect(moving.size).toBe(2)
 })
 
-test('the buckets of a task are fetched while it waits for the worker, and not again when it runs', async () => {
+test("a task's shuffle buckets are prefetched while it is queued, and not fetched again", async () => {
   const plan = await planOf(mesh => mesh.range(0, 1, 1, 1).keyBy(String).partitionBy(2))
   const node = planStages(plan).at(-1)!.reads[0]!
   const asked: number[][] = []
@@ -240,7 +240,7 @@ test('the buckets of a task are fetched while it waits for the worker, and not a
   expect(asked).toEqual([[0, 1]])
 })
 
-test('what a task throws reaches the leader, cut when it is huge', async () => {
+test("a task's error reaches the leader, truncated if it is huge", async () => {
   const plan = await planOf(mesh =>
     mesh.range(0, 1, 1, 1).map(() => {
       throw new Error(`begins so ${'!'.repeat(5_000_000)}`)
@@ -255,8 +255,8 @@ test('what a task throws reaches the leader, cut when it is huge', async () => {
   expect(outcome.error.message.length).toBeLessThan(EXECUTOR.errorCharsMax + 100)
 })
 
-test('a task whose heap is too small runs again with that of all workers, before the leader hears of it', async () => {
-  // About 130 MB that live.
+test('a task that runs out of heap is retried locally with the heap of all workers', async () => {
+  // About 130 MB of live objects.
   const large = await planOf(mesh =>
     mesh
       .range(0, 1, 1, 1)
@@ -269,7 +269,7 @@ test('a task whose heap is too small runs again with that of all workers, before
   expect(ended).toMatchObject([{ type: 'result', rows: 1 }])
 })
 
-test('a task that ends its worker runs again where nothing else has run, and is reported once when it does it there too', async () => {
+test('a task that kills its worker is retried in a fresh one, then reported once as TASK_POISON', async () => {
   const record = join(directory, 'tries')
   const deadly = await planOf(mesh =>
     mesh.range(0, 1, 1, 1).map(n => {
@@ -287,7 +287,7 @@ test('a task that ends its worker runs again where nothing else has run, and is 
   expect(readFileSync(record, 'utf8')).toBe('xx')
 })
 
-test('a task under which its worker dies of what another one left there comes to a good end', async () => {
+test('a task succeeds on retry when a timer left by an earlier task kills its worker', async () => {
   const begun = join(directory, 'begun')
   const leaving = await planOf(mesh =>
     mesh.range(0, 1, 1, 1).map(n => {
@@ -311,7 +311,7 @@ test('a task under which its worker dies of what another one left there comes to
   expect(existsSync(begun)).toBe(true)
 })
 
-test('a session that is forgotten takes its jobs and their results with it, though nobody ended them', async () => {
+test('forgetting a session drops its jobs and their results, even if the jobs were never closed', async () => {
   await launch('s/1', await planOf(mesh => mesh.range(0, 1, 1, 1)))
   await waitFor('the report', () => ended.length > 0)
   expect(ended).toMatchObject([{ type: 'result', accepted: false }])
@@ -320,7 +320,7 @@ test('a session that is forgotten takes its jobs and their results with it, thou
   expect(await listed()).toEqual({ sessions: [], kept: [], running: [], outputs: [] })
 })
 
-test('an attempt that was cancelled is not called running: nobody would hear of its failure', async () => {
+test('a cancelled attempt is not listed as running, since its failure is never reported', async () => {
   const begun = join(directory, 'begun')
   const busy = await planOf(mesh =>
     mesh.range(0, 1, 1, 1).map(() => {

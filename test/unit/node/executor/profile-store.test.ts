@@ -6,7 +6,7 @@ import { workerProfiles } from '../../../../src/node/messages/profile-messages.t
 
 afterEach(() => void vi.useRealTimers())
 
-/** A worker that answers the request to stop with so many bytes, or by exiting. */
+/** Adds a worker that answers the stop request with a profile of `sizeBytes`, or exits. */
 function start(store: ProfileStore, session: string, worker: string, sizeBytes: number | 'exits'): void {
   const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>()
   const stop = (): void => resolve(sizeBytes === 'exits' ? undefined : new Uint8Array(sizeBytes))
@@ -28,7 +28,7 @@ test('a program gets its own profiles, also when it repeats the request', async 
   expect(await fetched(store, 'b')).toEqual({ workers: ['second'], lost: 0 })
 })
 
-test('a worker that does not answer costs only its own profile', async () => {
+test('an unresponsive worker loses only its own profile', async () => {
   vi.useFakeTimers()
   const store = new ProfileStore()
   store.add('a', 'hung', () => {}, new Promise(() => {}))

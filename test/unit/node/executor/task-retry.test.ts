@@ -21,10 +21,15 @@ test.each([
     oom,
     { retry: { place: 'alone', failedStarts: 1 } },
   ],
-  ['out of memory in a fresh worker is retried alone too', 'fresh', oom, { retry: { place: 'alone' } }],
-  ['out of memory while alone is final', 'alone', oom, { error: oom }],
+  [
+    'a task that runs out of memory in a fresh worker is retried alone',
+    'fresh',
+    oom,
+    { retry: { place: 'alone' } },
+  ],
+  ['a task that runs out of memory while running alone is not retried', 'alone', oom, { error: oom }],
   ['a crash of a fresh worker is blamed on the task', 'fresh', crash, { error: poison }],
-  ['a crash while alone is blamed on the task', 'alone', crash, { error: poison }],
+  ['a crash while running alone is blamed on the task', 'alone', crash, { error: poison }],
 ] as const)('%s', (_, place, error, decision) => {
   expect(decideRetry({ place, failedStarts: 1 }, { hadBegun: true, error }, id)).toMatchObject(decision)
 })

@@ -45,7 +45,7 @@ it('fetches the small files of a folder with one request, and counts their bytes
   expect(bytes).toBe(Object.values(FILES).join('').length)
 })
 
-it('replaces a local file only with overwrite, and leaves no draft', async () => {
+it('replaces a local file only with overwrite, and leaves no temporary file', async () => {
   await using folder = await tempFolder('download')
   await writeFile(join(folder.path, 'd'), 'mine')
   const failed: unknown[] = []
@@ -58,7 +58,7 @@ it('replaces a local file only with overwrite, and leaves no draft', async () =>
   expect(await contentOf(folder.path)).toEqual(FILES)
 })
 
-it('uses up the draft of an interrupted attempt', async () => {
+it('leaves no .part file of an interrupted attempt after resuming', async () => {
   await using folder = await tempFolder('download')
   await writeFile(
     join(folder.path, `a.${mesh.namespace.stat('/in/a').fileId!.slice(0, 8)}.part`),
@@ -68,7 +68,7 @@ it('uses up the draft of an interrupted attempt', async () => {
   expect(await contentOf(folder.path)).toEqual(FILES)
 })
 
-it('leaves equal files alone when it resumes, and replaces no other', async () => {
+it('skips identical files when resuming, and fails on files that differ', async () => {
   await using folder = await tempFolder('download')
   await downloadTree(client().files, '/in', folder.path)
   await writeFile(join(folder.path, 'd'), 'FOURTH')
@@ -81,7 +81,7 @@ it('leaves equal files alone when it resumes, and replaces no other', async () =
   expect(outcomes).toEqual({ '/in/a': true, '/in/b': true, '/in/c': true, '/in/d': 'failed', '/in/e': true })
 })
 
-it('keeps the order where asked to, and names a file that is gone since the listing', async () => {
+it('downloads in order with parallel: 1, and reports a file deleted since the listing', async () => {
   await using folder = await tempFolder('download')
   const sizes = { a: 5, gone: 1, c: FILES.c.length, d: 6, e: 5 }
   const wanted = Object.entries(sizes).map(([name, sizeBytes]) => ({

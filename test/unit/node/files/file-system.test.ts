@@ -33,8 +33,8 @@ function patterned(length: number): Buffer {
   return Buffer.from(Uint8Array.from({ length }, (_, at) => (at * 31 + (at >> 8)) & 0xff))
 }
 
-describe('paths with patterns', () => {
-  it('stand for what is there, by path, each once', async () => {
+describe('globs', () => {
+  it('expand to existing paths, sorted and without duplicates', async () => {
     for (const path of ['/d/a.csv', '/d/b.csv', '/d/b.txt', '/e/a.csv', '/e/x/a.csv']) await put(path, '1')
     const glob = async (pattern: string): Promise<string[]> =>
       (await fs.glob(pattern)).map(({ path }) => path)
@@ -44,20 +44,20 @@ describe('paths with patterns', () => {
     expect(await glob('/{d,d,nope}/a*')).toEqual(['/d/a.csv'])
     expect(await glob('/e/*/*')).toEqual(['/e/x/a.csv'])
     expect(await glob('/d/')).toEqual(['/d'])
-    // A file has nothing below it, which is no error.
+    // A pattern below a file matches nothing, and is not an error.
     expect(await glob('/d/{a.csv/*,b.txt}')).toEqual(['/d/b.txt'])
     await expect(glob('/d/*.parquet')).rejects.toMatchObject({ code: 'NOT_FOUND', message: /matches/ })
     await expect(glob('d/*')).rejects.toMatchObject({ code: 'INVALID_PATH' })
   })
 
-  it('a name with a star in it is found by its escaped name only', async () => {
+  it('an escaped star matches only a literal star', async () => {
     await put('/s/*', 'star')
     await put('/s/other', 'other')
     expect((await fs.glob('/s/\\*')).map(({ name }) => name)).toEqual(['*'])
     expect((await fs.glob('/s/*')).length).toBe(2)
   })
 
-  it('a walk gives each directory before what is in it', async () => {
+  it('walk yields each directory before its contents', async () => {
     for (const path of ['/w/b/1', '/w/a/2', '/w/c']) await put(path, '1')
     const seen: string[] = []
     for await (const { path } of fs.walk('/w')) seen.push(path)
@@ -67,7 +67,7 @@ describe('paths with patterns', () => {
 })
 
 describe('checksum', () => {
-  it('depends on the bytes alone, and is what sha256sum says', async () => {
+  it('depends only on the content, and equals its SHA-256', async () => {
     let files = 0
     await fc.assert(
       fc.asyncProperty(
@@ -94,19 +94,19 @@ describe('text', () => {
     ['two gzip members', Buffer.concat([gzipSync(content.slice(0, 100)), gzipSync(content.slice(100))])],
     ['zstd', zstdCompressSync(content)],
     ['plain', Buffer.from(content)],
-  ])('unpacks %s', async (_name, bytes) => {
+  ])('decodes %s content', async (_name, bytes) => {
     await put('/packed', bytes, { format: 'binary', partitionBytes: 1_000 })
     expect((await bytesOf(fs.text('/packed'))).toString()).toBe(content)
   })
 
-  it('leaves what is shorter than any magic number as it is', async () => {
+  it('returns content shorter than any magic number unchanged', async () => {
     for (const short of ['', 'a', '\x1f']) {
       await put('/short', short, { overwrite: true })
       expect((await bytesOf(fs.text('/short'))).toString()).toBe(short)
     }
   })
 
-  it('says that a damaged archive is one', async () => {
+  it('fails with BAD_CONTENT for a corrupt or truncated gzip file', async () => {
     const damaged = gzipSync(patterned(10_000))
     damaged.fill(0x55, 100)
     await put('/damaged', damaged)
@@ -118,7 +118,7 @@ describe('text', () => {
     await expect(bytesOf(fs.text('/cut'))).rejects.toMatchObject({ code: 'BAD_CONTENT' })
   })
 
-  it('a file that is gone is no damaged archive', async () => {
+  it('fails with NOT_FOUND, not BAD_CONTENT, for a missing file', async () => {
     await expect(bytesOf(fs.text('/nope'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 })
@@ -133,7 +133,7 @@ describe('copies inside the mesh', () => {
     await expect(fs.cp('/from', '/to')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
   })
 
-  it('of directories have all that is in them, empty ones too', async () => {
+  it('of directories are recursive, and include empty directories', async () => {
     for (const path of ['/t/a/1', '/t/a/2', '/t/3']) await put(path, path)
     await fs.mkdir('/t/empty')
     await fs.cpTree('/t', '/u')
@@ -163,7 +163,7 @@ describe('following a file', () => {
     expect(seen).toEqual(['one\n', 'replaced', 'two\n', 'gone', 'three\n'])
   })
 
-  it('shows what is appended, byte for byte, and takes it for the same file', async () => {
+  it('yields appended bytes without reporting the file as replaced', async () => {
     await put('/grows', 'one\n')
     const stop = new AbortController()
     let seen = ''
@@ -180,13 +180,13 @@ describe('following a file', () => {
     expect(seen).toMatch(/^(two\n)?three\n$/)
   })
 
-  it('needs a file to begin with', async () => {
+  it('fails with NOT_FOUND if the file does not exist', async () => {
     await expect(fs.follow('/nope').next()).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 })
 
 describe('uploads', () => {
-  it('go on at another peer when the one that takes them dies, and are whole', async () => {
+  it('fail over to another peer when the receiving peer dies, and lose no bytes', async () => {
     await using folder = await tempFolder('upload')
     const local = join(folder.path, 'big.bin')
     const bytes = patterned(3 * 2 ** 20)
@@ -208,7 +208,7 @@ describe('uploads', () => {
     expect((await bytesOf(new FileSystem(mesh.port('bob')).get('/big.bin'))).equals(bytes)).toBe(true)
   })
 
-  it('that may be resumed go on where they were cut, also from another process, and a finished one is left as it is', async () => {
+  it('resume after an interruption, even from another client, and skip a finished file', async () => {
     await using folder = await tempFolder('upload')
     const local = join(folder.path, 'big.bin')
     const bytes = patterned(600_000)
@@ -239,14 +239,14 @@ describe('uploads', () => {
     await expect(other.upload(local, '/big.bin', options)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
   })
 
-  it('of a source that can be read only once cannot be resumed, and say so', async () => {
+  it('from stdin reject the resume option, with the reason', async () => {
     await expect(fs.upload('-', '/x', { resume: true })).rejects.toMatchObject({
       code: 'LOCAL_FILE',
       message: /read only once/,
     })
   })
 
-  it('are refused at once for what another try cannot change', async () => {
+  it('are not retried after a permanent error', async () => {
     await using folder = await tempFolder('upload')
     const local = join(folder.path, 'small')
     await writeFile(local, 'x')
@@ -261,7 +261,7 @@ describe('uploads', () => {
 })
 
 describe('trees', () => {
-  it('come back as they went in; links and sockets are named, not followed', async () => {
+  it('round-trip through upload and download; symlinks and sockets are skipped and reported', async () => {
     await using folder = await tempFolder('tree')
     const root = join(folder.path, 'tree')
     await mkdir(join(root, 'sub', 'deep'), { recursive: true })
@@ -290,7 +290,7 @@ describe('trees', () => {
     expect(await readFile(join(folder.path, 'back', 'sub', '7.txt'), 'utf8')).toBe('file 7\n')
   })
 
-  it('go into a directory that is there, under their own names; several only there', async () => {
+  it('are uploaded into an existing directory by name; several trees require such a directory', async () => {
     await using folder = await tempFolder('tree')
     for (const name of ['one', 'two']) {
       await mkdir(join(folder.path, name))
@@ -305,7 +305,7 @@ describe('trees', () => {
     await expect(uploadTrees(fs, trees, '/file')).rejects.toMatchObject({ code: 'NOT_A_DIRECTORY' })
   })
 
-  it('one file that fails is reported, and the others are stored all the same', async () => {
+  it('a file that fails to upload is reported, and the others are still stored', async () => {
     await using folder = await tempFolder('tree')
     const root = join(folder.path, 't')
     await mkdir(root)
@@ -322,7 +322,7 @@ describe('trees', () => {
     await expect(fs.uploadTree(root, '/')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
   })
 
-  it('what cannot be read or stored is named, and all else is stored', async () => {
+  it('upload reports entries that cannot be read or stored, and stores the rest', async () => {
     await using folder = await tempFolder('tree')
     await chmod(folder.path, 0o755)
     const root = join(folder.path, 'home')
@@ -342,12 +342,12 @@ describe('trees', () => {
     expect(failed.get('caf\uFFFD')).toMatch(/not UTF-8/)
     expect(failed.get('closed')).toMatch(/permission denied/)
     expect((await fs.usage('/home/notes')).files).toBe(1)
-    // A program that does not ask for the failures gets the first one, before anything is stored.
+    // Without onFailed, the first failure is thrown before anything is stored.
     await expect(uploadTrees(fs, [tree], '/other')).rejects.toMatchObject({ code: 'LOCAL_FILE' })
     await expect(fs.stat('/other')).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 
-  it('what cannot be written here is named once, and all else comes', async () => {
+  it('download reports each unwritable local path once, and fetches the rest', async () => {
     await using folder = await tempFolder('tree')
     for (const path of ['/t/a/1', '/t/a/deep/2', '/t/b', '/t/z']) await put(path, path)
     await writeFile(join(folder.path, 'a'), 'a file where a folder is to go')
@@ -363,7 +363,7 @@ describe('trees', () => {
     ['m'.repeat(255), false],
     ['ü'.repeat(127), false],
     ['ü'.repeat(127), true],
-  ])('a name of 255 bytes comes back (%s, resumed: %s)', async (name, resume) => {
+  ])('a file with a maximum-length name can be downloaded (%s, resumed: %s)', async (name, resume) => {
     await using folder = await tempFolder('tree')
     await put(`/long/${name}`, 'long')
     await fs.downloadTree('/long', folder.path, { resume })
@@ -371,7 +371,7 @@ describe('trees', () => {
   })
 })
 
-/** Root may read all, so the tests that run as root look as somebody else. */
+/** Root can read everything, so tests that run as root switch to an unprivileged user. */
 async function asNobody<T>(work: () => Promise<T>): Promise<T> {
   if (process.getuid?.() !== 0) return await work()
   process.seteuid!(65_534)
@@ -388,10 +388,14 @@ describe('a download that was interrupted', () => {
     (await readdir(folder)).filter(name => name.endsWith('.part'))
 
   it.each([
-    ['goes on behind the partitions that are here', (draft: Buffer) => draft.subarray(0, 3_500), 3_000],
-    ['does not keep bytes that are wrong', (draft: Buffer) => Buffer.alloc(draft.length, 1), 0],
-    ['keeps those before the first wrong one', (draft: Buffer) => draft.fill(1, 2_500), 2_000],
-    ['does not mind a draft that is too long', (draft: Buffer) => Buffer.concat([draft, draft]), 10_000],
+    [
+      'resumes after the partitions that are already downloaded',
+      (draft: Buffer) => draft.subarray(0, 3_500),
+      3_000,
+    ],
+    ['discards a partial file with wrong content', (draft: Buffer) => Buffer.alloc(draft.length, 1), 0],
+    ['keeps the partitions before the first corrupt one', (draft: Buffer) => draft.fill(1, 2_500), 2_000],
+    ['accepts a partial file that is too long', (draft: Buffer) => Buffer.concat([draft, draft]), 10_000],
   ])('%s', async (_claim, damage, keptBytes) => {
     await using folder = await tempFolder('download')
     const local = join(folder.path, 'f')
@@ -406,7 +410,7 @@ describe('a download that was interrupted', () => {
     expect(await parts(folder.path)).toEqual([])
   })
 
-  it('keeps its draft, and one of another version is not taken for it', async () => {
+  it('keeps its partial file, which is not reused for another version of the file', async () => {
     await using folder = await tempFolder('download')
     const local = join(folder.path, 'f')
     await put('/f', bytes, { format: 'binary', partitionBytes: 1_000 })

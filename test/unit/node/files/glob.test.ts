@@ -2,13 +2,13 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isPattern, nameMatcher, expandBraces, unescapeGlob } from '../../../../src/base/glob.ts'
 
-/** The same meaning, by the obvious translation. */
+/** Reference implementation: translates the pattern to a regular expression. */
 function asExpression(pattern: string): RegExp {
   const body = pattern.replaceAll(/[*?.]/g, sign => ({ '*': '[^]*', '?': '[^]', '.': '\\.' })[sign] ?? sign)
   return new RegExp(`^${body}$`, 'u')
 }
 
-describe('patterns of names', () => {
+describe('nameMatcher', () => {
   it.each([
     ['*.csv', ['a.csv', '.csv'], ['a.csv.gz', 'csv']],
     ['part-?????', ['part-00001'], ['part-1', 'part-000001']],
@@ -27,7 +27,7 @@ describe('patterns of names', () => {
     for (const name of others) expect(fits(name), name).toBe(false)
   })
 
-  it('agrees with the obvious regular expression', () => {
+  it('agrees with the equivalent regular expression', () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', '.', '*', '?'), maxLength: 12 })
     const name = fc.string({ unit: fc.constantFrom('a', 'b', '.'), maxLength: 12 })
     fc.assert(
@@ -38,13 +38,13 @@ describe('patterns of names', () => {
     )
   })
 
-  it('needs no more than name times pattern steps, where backtracking would never end', () => {
+  it('finishes quickly on a pattern that would cause catastrophic backtracking', () => {
     const startedMs = performance.now()
     expect(nameMatcher(`${'*a'.repeat(100)}*b`)('a'.repeat(255))).toBe(false)
     expect(performance.now() - startedMs).toBeLessThan(1_000)
   })
 
-  it('refuses what is not closed, and says how the character itself is written', () => {
+  it('rejects an unclosed bracket or brace, and explains how to escape it', () => {
     expect(() => nameMatcher('[ab')).toThrow(/not closed.*\\\[/)
     expect(() => expandBraces('/a{b,c')).toThrow(/not closed.*\\\{/)
   })
@@ -60,7 +60,7 @@ describe('braces', () => {
     ['/\\{a,b\\}', ['/\\{a,b\\}']],
   ])('%s', (pattern, expected) => expect(expandBraces(pattern)).toEqual(expected))
 
-  it('are bounded', () => {
+  it('have limits on the number and total size of expansions', () => {
     expect(() => expandBraces('/{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}')).toThrow(
       /more than 1000/,
     )
@@ -70,7 +70,7 @@ describe('braces', () => {
   })
 })
 
-it('a backslash makes a pattern a plain path', () => {
+it('a path whose wildcards are escaped is not a pattern', () => {
   expect(['/a*', '/a?', '/[a]', '/{a}'].map(isPattern)).toEqual([true, true, true, true])
   expect(isPattern('/a\\*b')).toBe(false)
   expect(unescapeGlob('/a\\*b\\\\')).toBe('/a*b\\')

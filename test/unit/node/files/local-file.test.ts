@@ -11,7 +11,7 @@ async function* pieces(...texts: (string | Error)[]): AsyncGenerator<Uint8Array,
   }
 }
 
-test('a file is written whole, or nothing of it is left', async () => {
+test('writeLocal writes a complete file, or leaves nothing behind', async () => {
   await using folder = await tempFolder('local')
   const path = join(folder.path, 'out.txt')
   await expect(writeLocal(path, pieces('a', new Error('lost')), { overwrite: false })).rejects.toThrow('lost')
@@ -20,7 +20,7 @@ test('a file is written whole, or nothing of it is left', async () => {
   expect(await readFile(path, 'utf8')).toBe('abc')
 })
 
-test('a file that is there is replaced only when asked to', async () => {
+test('an existing file is replaced only with overwrite', async () => {
   await using folder = await tempFolder('local')
   const path = join(folder.path, 'out.txt')
   await writeFile(path, 'old')
@@ -33,7 +33,7 @@ test('a file that is there is replaced only when asked to', async () => {
   expect(await readdir(folder.path)).toEqual(['out.txt'])
 })
 
-test('what cannot be read or written says why, before anything is asked of the mesh', async () => {
+test('an unreadable or unwritable path fails with LOCAL_FILE and the reason', async () => {
   await using folder = await tempFolder('local')
   const missing = join(folder.path, 'no', 'such')
   await expect(readLocal(missing)).rejects.toMatchObject({
@@ -46,14 +46,14 @@ test('what cannot be read or written says why, before anything is asked of the m
   })
 })
 
-test('into a folder a file goes under its own name', async () => {
+test('targetIn appends the file name if the target is a folder', async () => {
   await using folder = await tempFolder('local')
   await mkdir(join(folder.path, 'sub'))
   expect(await targetIn(join(folder.path, 'sub'), 'x.txt')).toBe(join(folder.path, 'sub', 'x.txt'))
   expect(await targetIn(join(folder.path, 'y.txt'), 'x.txt')).toBe(join(folder.path, 'y.txt'))
 })
 
-test('a file that is rewritten while it is read is refused; what is added to it is left out', async () => {
+test('readLocal fails if the file is rewritten during the read, and ignores appended bytes', async () => {
   await using folder = await tempFolder('local')
   const path = join(folder.path, 'log')
   const text = 'x'.repeat(600_000)

@@ -105,13 +105,13 @@ describe('a folder of small files', () => {
     await files.cpTree(root(), '/copy', { overwrite: true })
   })
 
-  it('has no more files under way than asked for', async () => {
+  it('has no more files in flight than the parallel option allows', async () => {
     await start()
     expect(await upload({ parallel: 11 })).toEqual(ALL)
     expect(entries()).toEqual(['put-files', 'put-files'])
   })
 
-  it('reports each file that is refused, and stores the others', async () => {
+  it('reports each rejected file, and stores the others', async () => {
     await start()
     await files.put(`${root()}/f3.csv`, 'old', { parents: true })
     await files.mkdir(`${root()}/f4.csv`)
@@ -124,14 +124,14 @@ describe('a folder of small files', () => {
     expect(failed).toHaveLength(2)
     for (const code of ['ALREADY_EXISTS', 'IS_A_DIRECTORY'])
       expect(failed).toContainEqual(expect.objectContaining({ code }))
-    // Files that are there are not sent a second time.
+    // Existing files are not sent again.
     expect(puts).toEqual([filePutMany.name, 'dht.file.put'])
     await files.rm(`${root()}/f4.csv`, { recursive: true })
     expect(await upload({ overwrite: true })).toEqual(ALL)
     await expectContents()
   })
 
-  it('is complete when the answer to its batch is lost', async () => {
+  it('is stored completely even if the reply to its batch is lost', async () => {
     await start()
     afterBatch = () => {
       throw new ShoalError('CONNECTION_LOST', { peer: 'ada' })
@@ -140,7 +140,7 @@ describe('a folder of small files', () => {
     await expectContents()
   })
 
-  it('goes on without a dead owner, and is not acknowledged with one replica', async () => {
+  it('is stored despite a dead owner, but not acknowledged with only one replica', async () => {
     await start()
     mesh.kill('cyd', { noticed: false })
     expect(await upload()).toEqual({ ...ALL, degraded: BLOCKS })
@@ -156,20 +156,20 @@ describe('a folder of small files', () => {
     expect(mesh.namespace.exists('/a')).toBe(false)
   })
 
-  it('leaves an owner behind that stalls', async () => {
+  it('does not wait for an owner that stalls', async () => {
     await start(undefined, 40)
     mesh.peer('cyd').store.writeMany = () => new Promise(() => {})
     expect(await upload()).toEqual({ ...ALL, degraded: BLOCKS })
   })
 
-  it('goes to a spare in place of an owner whose disk is full', async () => {
+  it("is stored on a spare peer when an owner's disk is full", async () => {
     await start(['ada', 'bob', 'cyd', 'dee'])
     mesh.peer('bob').fs.fail('ENOSPC', operation => operation === 'writev')
     expect(await upload()).toEqual(ALL)
     expect(stored()).toEqual([BLOCKS, 0, BLOCKS, BLOCKS])
   })
 
-  it('is refused when its body is not as long as its files', async () => {
+  it('is rejected when the body length differs from the total size of the files', async () => {
     await start()
     const body = bodyOf(Buffer.from('abc'))
     const blocks = [{ blockId: asBlockId(`${'0'.repeat(32)}-0-000000000001`), bytes: 2 }]

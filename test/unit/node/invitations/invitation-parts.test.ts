@@ -10,7 +10,7 @@ import { AttemptLimiter } from '../../../../src/node/peer/attempt-limiter.ts'
 
 const HOUR_MS = 3_600_000
 
-describe('a code', () => {
+describe('an invitation code', () => {
   const invitation = {
     meshTag: '00ff10ab',
     inviter: ephemeralIdentity().id,
@@ -23,13 +23,13 @@ describe('a code', () => {
   }
   const code = encodeInvitation(invitation)
 
-  test('holds the invitation, also when a mail has wrapped it', () => {
+  test('decodes to the invitation, even after line wrapping', () => {
     expect(code).toMatch(/^[A-Za-z0-9]+$/)
     expect(decodeInvitation(code)).toEqual(invitation)
     expect(decodeInvitation(`${code.slice(0, 40)}\r\n ${code.slice(40)}`)).toEqual(invitation)
   })
 
-  test('is refused wherever it is cut or mistyped, and is not quoted', () => {
+  test('is rejected if truncated or mistyped anywhere, and the error does not echo it', () => {
     const wrong = [`${code}a`, `'${code}'`, code.repeat(100)]
     for (let at = 0; at < code.length; at++)
       wrong.push(code.slice(0, at), code.slice(0, at) + (code[at] === 'a' ? 'b' : 'a') + code.slice(at + 1))
@@ -40,7 +40,7 @@ describe('a code', () => {
   })
 })
 
-describe('the log', () => {
+describe('the replicated state', () => {
   const hash = (number: number): string => number.toString(16).padStart(64, '0')
   const apply = (state: ReplicatedState, timeMs: number, command: InvitationCommand): unknown => {
     const result = state.apply({ part: 'invitations', command }, { index: 1, term: 1, timeMs })
@@ -64,7 +64,7 @@ describe('the log', () => {
     expect(redeem(restored, 4, 1, 'a')).toBe('unknown')
   })
 
-  test('lets it expire after an hour, also for its joiner, and forgets it a day later', () => {
+  test('expires an invitation after an hour, even for its joiner, and forgets it a day later', () => {
     const state = new ReplicatedState()
     invite(state, 0, 1)
     expect([redeem(state, HOUR_MS - 1, 1, 'a'), redeem(state, HOUR_MS, 1, 'a')]).toEqual([true, 'expired'])
@@ -72,7 +72,7 @@ describe('the log', () => {
     expect(redeem(state, 25 * HOUR_MS, 1, 'a')).toBe('unknown')
   })
 
-  test('holds a bounded number, and drops only expired ones when full', () => {
+  test('holds a bounded number of invitations, and evicts only expired ones when full', () => {
     const state = new ReplicatedState()
     const context = { index: 1, term: 1, timeMs: 0 }
     for (let number = 1; number <= INVITATIONS_MAX; number++)

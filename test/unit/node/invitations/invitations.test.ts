@@ -69,7 +69,7 @@ async function outcomeOf(invitation: Invitation, joiner = ephemeralIdentity()): 
   }
 }
 
-/** All that the entrance sends for these bytes, until it closes the connection. */
+/** Sends the bytes to the invitation endpoint, and returns all that it sends until it closes. */
 async function answerTo(peer: Peer, bytes: Uint8Array): Promise<Buffer> {
   const dial = {
     protocol: INVITATION_PROTOCOL,
@@ -85,7 +85,7 @@ async function answerTo(peer: Peer, bytes: Uint8Array): Promise<Buffer> {
   })
 }
 
-test('one of many simultaneous joiners gets the key, and only it can repeat that, also after a restart', async () => {
+test('one of several concurrent joiners gets the key, and only it can redeem again, even after a restart', async () => {
   const first = await start('p1')
   const key = hex(first.meshKey())
   const [invitation, unused] = [await invitationOf(first), await invitationOf(first)]
@@ -110,7 +110,7 @@ test('one of many simultaneous joiners gets the key, and only it can repeat that
     expect([written.includes(Buffer.from(secret)), written.includes(hex(secret))]).toEqual([false, false])
 })
 
-test('a use outlasts the leader, and without a quorum nobody gets the key', async () => {
+test('a used invitation stays used after a leader change, and none is redeemed without a quorum', async () => {
   const first = await start('p1')
   await start('p2', first)
   await start('p3', first)
@@ -127,7 +127,7 @@ test('a use outlasts the leader, and without a quorum nobody gets the key', asyn
   expect(await outcomeOf(last!)).toBe('unavailable')
 })
 
-test('a rotation voids a code, and so does time', async () => {
+test('an invitation becomes invalid on key rotation and on expiry', async () => {
   const peer = await start('p1')
   const before = await invitationOf(peer)
   await rotateKey(placeOf(peer))
@@ -141,7 +141,7 @@ test('a rotation voids a code, and so does time', async () => {
   await waitFor('the expiry', async () => (await outcomeOf(brief, joiner)) === 'expired')
 })
 
-test('wrong secrets get one byte of information, write nothing, and are soon not checked at all', async () => {
+test('wrong secrets get only a status byte, write nothing to the Raft log, and are rate limited', async () => {
   const peer = await start('p1')
   const invitation = await invitationOf(peer)
   expect(await answerTo(peer, randomBytes(16))).toEqual(Buffer.alloc(ANSWER_BYTES).fill(1, 0, 1))
@@ -160,7 +160,7 @@ test('wrong secrets get one byte of information, write nothing, and are soon not
     expect(readFileSync(join(meta, name)).includes('redeem')).toBe(false)
 })
 
-test('the entrance closes after its answer, at too many bytes, and when the secret does not come', async () => {
+test('the invitation endpoint closes the connection after its reply, on excess bytes, and on timeout', async () => {
   const peer = await start('p1')
   const { secret } = await invitationOf(peer)
   expect(await answerTo(peer, Buffer.concat([secret, randomBytes(1)]))).toHaveLength(0)
@@ -173,7 +173,7 @@ test('the entrance closes after its answer, at too many bytes, and when the secr
   expect(await answerTo(peer, secret.subarray(1)).catch(() => [])).toHaveLength(0)
 })
 
-test('the secret is not sent to another peer at the address', async () => {
+test("the secret is not sent to a different peer that listens at the invitation's address", async () => {
   const [inviter, stranger] = await Promise.all([start('p1'), start('other')])
   const [invitation, { endpoints }] = await Promise.all([invitationOf(inviter), invitationOf(stranger)])
   await expect(outcomeOf({ ...invitation, endpoints })).rejects.toThrow(

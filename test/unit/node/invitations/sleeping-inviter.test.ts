@@ -7,7 +7,7 @@ import { decodeInvitation, redeemInvitation } from '../../../../src/net/invitati
 import { ephemeralIdentity } from '../../../../src/net/security/identity.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
-test('a code expires while the mesh is asleep', async () => {
+test('an invitation expires while the inviting machine is suspended', async () => {
   await using folder = await tempFolder('sleeping-inviter')
   await using peer = await createPeer({ dataDirectory: folder.path, workers: 1, tasks: 'threads' })
   await peer.ready()

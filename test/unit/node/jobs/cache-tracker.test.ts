@@ -16,7 +16,7 @@ const change = (
   isGone,
 })
 
-test('what peers say of a partition replaces what they said before', () => {
+test("a peer's report on a cached partition replaces its previous report", () => {
   const at = new CacheTracker()
   at.describe('f', 'map')
   at.change('a', change(0, 10))
@@ -32,7 +32,7 @@ test('what peers say of a partition replaces what they said before', () => {
   expect(at.list(['f', 'unknown'])).toMatchObject([{ partitions: 2, copies: 2 }])
 })
 
-test('a peer, a session and an RDD go with all there is of them', () => {
+test('dropping a peer, a session or an RDD removes all its cache entries', () => {
   const at = new CacheTracker()
   at.change('a', change(0, 1))
   at.change('b', change(0, 1))

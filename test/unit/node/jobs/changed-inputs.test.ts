@@ -44,7 +44,7 @@ describe.runIf(hasS3)('objects in S3', () => {
     sql: (context: SqlContext, path: string) => context.sql(`from '${path}'`),
   }
 
-  test.each(Object.entries(SOURCES))('that %s reads are listed again', async (_name, source) => {
+  test.each(Object.entries(SOURCES))('that %s reads are checked for changes', async (_name, source) => {
     const bucket = await s3.bucket({ 'in/a.csv': 'n\n1\n', 'in/b.csv': 'n\n2\n' })
     const plan = await storedPlan(context => source(context, `${bucket}/in/*.csv`))
     const changed = () => changedInput(plan, new RemoteFiles(new LocalFiles({})), {})

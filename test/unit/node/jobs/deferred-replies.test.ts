@@ -14,7 +14,7 @@ async function partitionsOf(answer: Promise<ReadyResults['results']>): Promise<n
   return (await answer).map(({ id }) => id.partition)
 }
 
-test('an answer leaves with the last result that its requester lacks', async () => {
+test('a deferred reply is sent when the last missing result arrives', async () => {
   const answers = new DeferredReplies()
   const answer = answers.hold('s/1', [1, 2])
   expect(answers.take(ready(2, SMALL))).toBe(true)
@@ -32,7 +32,7 @@ test('a released reply carries the results so far, and later ones are sent separ
   expect(answers.take(ready(2, SMALL))).toBe(false)
 })
 
-test('a result that is fetched by itself, or too large for the answer, lets it go', async () => {
+test('a result that is not inline, or is too large for the reply, releases the reply', async () => {
   const answers = new DeferredReplies()
   for (const large of [undefined, new Uint8Array(JOB_LEADER.answerBytesMax)]) {
     const answer = answers.hold('s/1', [1, 2])
@@ -42,7 +42,7 @@ test('a result that is fetched by itself, or too large for the answer, lets it g
   }
 })
 
-test('a plan that comes again while its answer waits is answered instead', async () => {
+test('a resubmission takes over the deferred reply, and the first request gets no results', async () => {
   const answers = new DeferredReplies()
   const first = answers.hold('s/1', [1])
   const second = answers.hold('s/1', [1])

@@ -13,13 +13,13 @@ import {
   type JobsResult,
 } from '../../../../src/rdd/index.ts'
 
-/** Waits for what happens in turns of the event loop, not for time; generous for a busy machine. */
+/** The tests wait for event loop turns, not for timers. The timeout is generous for busy machines. */
 const WAIT = { timeout: 20_000 }
 
 const FILES: DetachedOutput = { kind: 'files', path: '/out', overwrite: false }
 const LOST = new ShoalError('UNKNOWN_OUTCOME', { what: 'the leader died' })
 
-/** The replicated state for real, and leaders that come and go. */
+/** The real replicated state, with simulated leader changes. */
 class World {
   readonly jobs = new Jobs()
   readonly namespace = new Namespace({ slotCount: 16 })
@@ -30,7 +30,7 @@ class World {
   epochMs = 1_000
   /** Executed, but the reply is lost, as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
-  /** Not carried out: as without a leader. */
+  /** Not executed, as when there is no leader. */
   refuses: (what: string) => boolean = () => false
   /** Applies entries that are committed, but not applied yet. */
   catchUp: () => void = () => {}
@@ -67,7 +67,7 @@ class World {
     expect(result.ok).toBe(true)
   }
 
-  /** What a client does, without the plan if it is to be missing. */
+  /** Creates the job's directory as a client does, with or without the plan. */
   prepare(jobId: string, plan = true): void {
     this.apply({ type: 'mkdir', path: partsDirectory({ jobId }), parents: true })
     if (plan) this.put(partsDirectory({ jobId }).replace(/out$/, 'plan'))
@@ -86,7 +86,7 @@ class World {
     this.put(`${partsDirectory({ jobId })}/${partName(partition, '')}`)
   }
 
-  /** Leads from here on. */
+  /** Starts the driver of a new leader. */
   driver(): DetachedDriver {
     const ask = async <T>(what: string, answer: () => T): Promise<T> => {
       await Promise.resolve()
@@ -152,7 +152,7 @@ async function statusIs(jobId: string, status: string): Promise<void> {
 }
 
 describe('a detached job', () => {
-  test('is adopted with the parts that are durable, and what lands later counts even if nobody reports it', async () => {
+  test('is adopted with its durable parts, and later parts count even if no executor reports them', async () => {
     world.prepare('a/1')
     world.finishPart('a/1', 1)
     world.detach('a/1')
@@ -163,7 +163,7 @@ describe('a detached job', () => {
     driver.onFile(`${partsDirectory({ jobId: 'a/1' })}/part-00000`)
     driver.onFile('/somewhere/part-00000')
     driver.tick(0)
-    // Whoever made it has a moment to report it, with its figures.
+    // The executor gets a moment to report the part with its metrics.
     expect(world.accepted).toEqual([])
     driver.tick(500)
     expect(world.accepted).toEqual([[0, 1]])
@@ -171,7 +171,7 @@ describe('a detached job', () => {
   })
 
   test.each(['commit', 'jobs', 'both'])(
-    'whose leader dies as it ends (%s) has its output committed once, and nothing of it runs again',
+    'commits its output once and reruns no task if the leader dies as the job ends (%s)',
     async moment => {
       world.prepare('a/1')
       world.finishPart('a/1', 0)
@@ -202,7 +202,7 @@ describe('a detached job', () => {
     },
   )
 
-  test('whose output somebody else has made meanwhile fails, and leaves theirs alone', async () => {
+  test('fails if its output path was created in the meantime, and leaves that path unchanged', async () => {
     world.prepare('a/1')
     world.finishPart('a/1', 0)
     world.finishPart('a/1', 1)
@@ -214,7 +214,7 @@ describe('a detached job', () => {
     expect(world.namespace.list('/out')).toEqual([])
   })
 
-  test('without its plan fails; without its parts too, if they were not committed', async () => {
+  test('fails if its plan is missing, or if its parts are missing and were not committed', async () => {
     world.prepare('a/1', false)
     world.detach('a/1')
     world.detach('b/1')
@@ -225,7 +225,7 @@ describe('a detached job', () => {
     expect(world.taken).toEqual([])
   })
 
-  test('that failed says so once the log can be reached, and with its first error', async () => {
+  test('records its first error as soon as the log is available', async () => {
     world.prepare('a/1')
     world.detach('a/1')
     const driver = world.driver()
@@ -241,7 +241,7 @@ describe('a detached job', () => {
     await vi.waitFor(() => expect(world.forgotten).toEqual(['a/1']), WAIT)
   })
 
-  test('that is cancelled has its end in the log before that is answered, whichever peer leads next', async () => {
+  test('has its cancellation recorded in the log before cancel returns', async () => {
     world.prepare('a/1')
     world.detach('a/1')
     const driver = world.driver()
@@ -253,7 +253,7 @@ describe('a detached job', () => {
     expect(world.taken).toEqual([])
   })
 
-  test('keeps its result until it is taken, or its time is over', async () => {
+  test('keeps its result until it is fetched or its TTL expires', async () => {
     for (const jobId of ['a/1', 'b/1']) {
       world.prepare(jobId)
       world.finishPart(jobId, 0)
@@ -273,12 +273,12 @@ describe('a detached job', () => {
     await vi.waitFor(() => expect(left()).toEqual([]), WAIT)
   })
 
-  test('keeps its result while the mesh is down, and then counts the time of earlier terms', async () => {
+  test("counts leader uptime across terms towards its result's TTL, but not mesh downtime", async () => {
     world.prepare('a/1')
     world.finishPart('a/1', 0)
     world.finishPart('a/1', 1)
     world.detach('a/1', { kind: 'result', fold: 'rows', ttlMs: 10_000 })
-    /** @returns how long a new leader has led when the result is gone; `forMs` at most */
+    /** @returns how long a new leader runs until the result expires, at most `forMs` */
     const lead = async (forMs: number): Promise<number> => {
       const driver = world.driver()
       for (let ledMs = 0; ; ledMs += 500, world.epochMs += 500) {
@@ -294,7 +294,7 @@ describe('a detached job', () => {
   })
 })
 
-test('a directory that no job claims goes in the end, and not while its client may still hand the job over', async () => {
+test('an orphaned job directory is removed, but not while its client may still submit the job', async () => {
   world.prepare('a/1')
   const driver = world.driver()
   driver.reconcile()
@@ -306,7 +306,7 @@ test('a directory that no job claims goes in the end, and not while its client m
   await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), WAIT)
 })
 
-test('a leader that lags behind the log leaves the old directory of a job that it has not seen yet', async () => {
+test('a lagging leader does not remove the old directory of a job that it has not applied yet', async () => {
   world.prepare('a/1')
   world.epochMs += DETACHED_DRIVER.orphanMs
   world.catchUp = () => world.detach('a/1')

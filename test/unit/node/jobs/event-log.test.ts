@@ -42,7 +42,7 @@ async function seqsOf(
   return parseJobEvents(text).map(({ seq }) => seq)
 }
 
-test('appended events are read back, of this job alone, also by the process after this one', async () => {
+test('appended events are read back per job, also after a restart', async () => {
   const log = await openLog()
   log.append([started('abc/1', 0), started('abc/2', 0), started('abc/1', 1)])
   log.append([ended('abc/1', 2)])
@@ -58,7 +58,7 @@ test('appended events are read back, of this job alone, also by the process afte
   ])
 })
 
-test('only what comes after is read, from memory or from disk, in pieces when it is much', async () => {
+test('a read returns the events after a cursor, from memory or disk, in pages of bounded size', async () => {
   await using log = await openLog()
   const many = Array.from({ length: EVENT_LOG.recentMax + 500 }, (_, seq) => started('abc/1', seq))
   log.append(many)
@@ -82,7 +82,7 @@ test('only what comes after is read, from memory or from disk, in pieces when it
   expect(seen).toEqual(Array.from({ length: last + 1 }, (_, seq) => seq))
 })
 
-test('a long log is compressed when its job ends, and read all the same; another term is added to it', async () => {
+test('a long log is compressed when its job ends, stays readable, and accepts events of a later term', async () => {
   await using log = await openLog()
   const many = Array.from({ length: 2_000 }, (_, seq) => started('abc/1', seq))
   log.append([...many, ended('abc/1', 2_000)])
@@ -97,7 +97,7 @@ test('a long log is compressed when its job ends, and read all the same; another
   ])
 })
 
-test('many short jobs share few files, of which the oldest go', async () => {
+test('short jobs share a bounded number of files, and the oldest files are deleted', async () => {
   await using log = await openLog()
   const peer = 'x'.repeat(20_000)
   const jobs = Math.ceil((EVENT_LOG.sharedBytes / peer.length) * EVENT_LOG.sharedFilesMax * 2)
@@ -114,7 +114,7 @@ test('many short jobs share few files, of which the oldest go', async () => {
   expect(await seqsOf(log, `s/${jobs - 2}`, { term: 1, seq: 0 })).toEqual([1])
 })
 
-test('a line that a crash cut short is left out', async () => {
+test('a line truncated by a crash is skipped', async () => {
   const log = await openLog()
   log.append([started('abc/1', 0), started('abc/1', 1)])
   await log[Symbol.asyncDispose]()
@@ -124,14 +124,14 @@ test('a line that a crash cut short is left out', async () => {
   expect(await seqsOf(again, 'abc/1')).toEqual([0, 1])
 })
 
-test('the oldest logs go when there are too many, those of open jobs stay readable', async () => {
+test('old logs are deleted above the file limit, and those of open jobs stay readable', async () => {
   const events = join(directory, 'events')
   await mkdir(events)
   for (let job = 0; job < EVENT_LOG.filesMax + 5; job++)
     await writeFile(join(events, `old-${job}.jsonl`), `${JSON.stringify(started(`old/${job}`, 0))}\n`)
   await using log = await openLog()
   log.append([started('new/1', 0)])
-  // The first time round it may still become a short one.
+  // At the first flush, the job may still turn out short enough for a shared file.
   await log.flush()
   await log.flush()
   const names = await readdir(events)
@@ -140,7 +140,7 @@ test('the oldest logs go when there are too many, those of open jobs stay readab
   expect(await seqsOf(log, 'new/1')).toEqual([0])
 })
 
-test('whatever a client calls its job, the log stays in its directory', async () => {
+test('no job id can place a log file outside the log directory', async () => {
   const log = await openLog()
   for (const jobId of ['../../evil/1', '/etc/passwd', `${'x'.repeat(300)}/1`, '..', 'a\n/1']) {
     log.append([started(jobId, 0)])
@@ -163,7 +163,7 @@ test('a waiting reader is woken only by events of its job', async () => {
   expect(isAwake).toBe(false)
   log.append([started('abc/1', 1)])
   await woken
-  // There already, called off, too late.
+  // Returns when events exist already, on abort, and on timeout.
   await log.changed('abc/1', { term: 1, seq: 0 }, waiting)
   const calledOff = log.changed('abc/1', { term: 1, seq: 1 }, waiting)
   controller.abort()
@@ -171,7 +171,7 @@ test('a waiting reader is woken only by events of its job', async () => {
   await log.changed('abc/1', { term: 1, seq: 1 }, { waitMs: 1, signal: new AbortController().signal })
 })
 
-test('a disk that refuses costs events, and nothing else', async () => {
+test('an unwritable directory loses events, but causes no error', async () => {
   await writeFile(join(directory, 'events'), 'a file where the folder should be')
   await using log = await openLog()
   log.append([started('abc/1', 0), ended('abc/1', 1)])

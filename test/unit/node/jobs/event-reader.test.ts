@@ -39,7 +39,7 @@ test.for([
     { status: 'cancelled', reason: 'enough' },
     { code: 'JOB_CANCELLED', message: 'enough' },
   ],
-])('an end that was lost with the leader comes from the list of jobs: %o', async ([listed, error]) => {
+])('an end event lost with the leader is reconstructed from the job list: %o', async ([listed, error]) => {
   const mesh = meshWith({ ...listed, endedMs: 1_500 }, 2)
   const { events } = await jobHistory(mesh, jobId)
   expect(viewJob(jobId, events)).toMatchObject({
@@ -51,7 +51,7 @@ test.for([
   expect(await Array.fromAsync(followJobEvents(mesh, jobId, { follow: true }))).toEqual(events)
 })
 
-test('no end is added to a job that runs, or whose leader can still write it', async () => {
+test('no end event is added while the job runs, or while its leader can still write one', async () => {
   for (const mesh of [meshWith({ status: 'running' }, 2), meshWith({ status: 'done', endedMs: 1_500 }, 1)])
     expect((await jobHistory(mesh, jobId)).events).toEqual([started])
 })

@@ -50,7 +50,7 @@ async function scene() {
   }
 }
 
-test('replicas are stored though another peer refuses them, and only go to readers who ask for them', async () => {
+test('events are replicated despite a rejecting peer, and replicas are served only on request', async () => {
   await using mesh = await scene()
   mesh.replicator.append([dropped('s/1', 0), dropped('s/2', 0), dropped('s/1', 1)])
   await mesh.replicator.flush()
@@ -81,7 +81,7 @@ test('events beyond the bound of the queue are dropped', async () => {
   expect(parseJobEvents(text).map(({ seq }) => seq)).toEqual([waitingMax - 2, waitingMax - 1])
 })
 
-test('of a flood of tiny jobs, the latest and those that failed are replicated', async () => {
+test('in a flood of tiny jobs, only the latest and the failed ones are replicated', async () => {
   await using mesh = await scene()
   mesh.replicator.append(wholeJob('s/0', 'failed'))
   for (let job = 1; job <= 100; job++) mesh.replicator.append(wholeJob(`s/${job}`, 'done'))

@@ -74,7 +74,7 @@ async function submitted(mesh: FakeMesh): Promise<void> {
   await vi.waitFor(() => expect(mesh.asked).toContain(submitJob.name), WAIT)
 }
 
-test('a job whose requester reaches no leader for a whole lease fails with the last error', async () => {
+test('a job fails with the last error if no leader is reachable for a full lease period', async () => {
   const mesh = new FakeMesh()
   const { first } = started(mesh)
   await submitted(mesh)
@@ -83,7 +83,7 @@ test('a job whose requester reaches no leader for a whole lease fails with the l
   await expect(first).rejects.toMatchObject({ code: 'NO_QUORUM' })
 })
 
-test('a job that begins at the end of an outage does not fail with the lease of earlier jobs', async () => {
+test('a job started at the end of an outage does not fail because of the expired lease of earlier jobs', async () => {
   const mesh = new FakeMesh()
   const { client, first } = started(mesh)
   await submitted(mesh)
@@ -115,7 +115,7 @@ test('a job fails when the next leader refuses it as part of a cancelled query',
   await expect(first).rejects.toMatchObject({ code: 'JOB_CANCELLED' })
 })
 
-test('the first job of a client asks nothing before it is submitted', async () => {
+test('a client sends no other request before it submits its first job', async () => {
   const mesh = new FakeMesh()
   const client = new JobClient(mesh.access, silentLogger)
   void client.run({ ...SMALLEST_PLAN, version: 2 }, { ordered: true }).next()
@@ -124,7 +124,7 @@ test('the first job of a client asks nothing before it is submitted', async () =
   expect(mesh.heads).toMatchObject([{ meshVersion: 2 }])
 })
 
-test('a lease that could not be renewed once does no harm', async () => {
+test('a job survives a temporary failure to renew its lease', async () => {
   const mesh = new FakeMesh()
   const { first } = started(mesh)
   await submitted(mesh)
@@ -136,7 +136,7 @@ test('a lease that could not be renewed once does no harm', async () => {
   await expect(Promise.race([first, Promise.resolve('still open')])).resolves.toBe('still open')
 })
 
-test('what a deposed leader says of a job after the next one took it is not believed', async () => {
+test('job updates from a deposed leader are ignored once a newer leader has the job', async () => {
   const mesh = new FakeMesh()
   mesh.leader = () => ({ term: 2, unknown: [] })
   const { client, first } = started(mesh)
@@ -157,7 +157,7 @@ test('what a deposed leader says of a job after the next one took it is not beli
   await expect(first).rejects.toThrow('of the one that leads')
 })
 
-test('a job under way keeps the process alive, though its only connection be lost; an ended one does not', async () => {
+test('a running job keeps the process alive with a timer, and an ended job does not', async () => {
   const intervals = vi.fn(setInterval)
   // A spy would be restored once more when the file ends, and leave the fake timer to the next file.
   vi.stubGlobal('setInterval', intervals)
@@ -172,7 +172,7 @@ test('a job under way keeps the process alive, though its only connection be los
   expect(timer.hasRef()).toBe(false)
 })
 
-/** As the leader answers whose own executor had the result at once. */
+/** Replies like a leader whose own executor computed the result immediately. */
 function answeredWhole(type: string): unknown {
   const inline = new Uint8Array([1, 2, 3])
   const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
@@ -199,7 +199,7 @@ test('a small job costs one request, and the next submission closes it', async (
   expect(mesh.heads[2]).toEqual({ jobId: `${client.session}/2` })
 })
 
-test('a program that ends says what is over before it goes', async () => {
+test('closing the client closes its finished jobs on the leader', async () => {
   const mesh = new FakeMesh()
   mesh.leader = answeredWhole
   const client = new JobClient(mesh.access, silentLogger)
@@ -209,7 +209,7 @@ test('a program that ends says what is over before it goes', async () => {
   expect(mesh.asked).toEqual([submitJob.name, closeJob.name])
 })
 
-test('results that were handed over do not stay in memory while their job goes on', async () => {
+test('consumed results can be garbage collected while their job is still running', async () => {
   const mesh = new FakeMesh()
   const inline = new Uint8Array([1, 2, 3])
   const results = Array.from({ length: 20 }, (_, partition) => {

@@ -68,7 +68,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
   })
 }
 
-/** Lets time pass as a process that is awake sees it. */
+/** Advances time tick by tick, so that the leader sees no pause. */
 async function pass(ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += JOB_LEADER.tickMs) {
     nowMs += JOB_LEADER.tickMs
@@ -81,7 +81,7 @@ function submit(accepted: number[] = []): void {
   void leader.submit({ jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted }, PLAN)
 }
 
-test('a job whose lease is not renewed ends, but not because its leader was paused', async () => {
+test('a job ends when its lease expires, but a pause of the leader does not count towards the lease', async () => {
   leader.start()
   submit()
   nowMs += 10 * SCHEDULER.leaseMs
@@ -91,7 +91,7 @@ test('a job whose lease is not renewed ends, but not because its leader was paus
   expect(leader.list()).toEqual([])
 })
 
-test('what begins right after the leader was paused takes no negative time, which readers of events would refuse', async () => {
+test('a job started right after a leader pause does not get a negative duration', async () => {
   leader.start()
   nowMs += 10 * JOB_LEADER.stallMs
   submit()
@@ -120,7 +120,7 @@ test('the end of a job never reaches the log before its start, however slow the 
     recorded.push(...command.changes)
   }
   leader.start()
-  // All its results are there already: it ends as it is submitted.
+  // All its results are already accepted, so it ends on submission.
   submit([0])
   void leader.close('s/1')
   await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
@@ -128,7 +128,7 @@ test('the end of a job never reaches the log before its start, however slow the 
   await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start', 'job-end']), WAIT)
 })
 
-test('a job that an earlier leader listed and whose requester never came back is listed as cancelled', async () => {
+test('a job of an earlier leader is marked as cancelled if its requester never returns', async () => {
   running = ['s/1']
   leader.start()
   await pass(SCHEDULER.leaseMs)
@@ -138,7 +138,7 @@ test('a job that an earlier leader listed and whose requester never came back is
   await vi.waitFor(() => expect(recorded).toContainEqual(expect.objectContaining(end)), WAIT)
 })
 
-test('a job that runs, or whose requester came back in time, is not taken for abandoned', async () => {
+test('a job of an earlier leader is not cancelled if its requester returns in time', async () => {
   running = ['s/1']
   leader.start()
   await pass(SCHEDULER.leaseMs / 2)
@@ -177,7 +177,7 @@ async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 100_000) yield bytes.subarray(at, at + 100_000)
 }
 
-test('an executor with more outputs than a message head can list is asked for them all the same', async () => {
+test('an executor whose inventory exceeds the message head limit is still registered and gets tasks', async () => {
   const outputs = Array.from({ length: 20_000 }, (_, partition) => ({
     jobId: 's/1',
     id: { stage: 0, partition, attempt: 0, term: 2 },
@@ -224,7 +224,7 @@ test.each(['before', 'after'])(
   },
 )
 
-test('a job that ended without this leader leaves nothing at the executors', async () => {
+test('executors are asked to forget a closed or cancelled job that this leader never knew', async () => {
   const told = executor('b', {})
   leader = leaderOf(network.join('second'), ['b'])
   leader.start()
@@ -238,7 +238,7 @@ test('a job that ended without this leader leaves nothing at the executors', asy
   )
 })
 
-test('a distant executor is sent which buckets its tasks will read', async () => {
+test('a distant executor receives prefetch hints for the buckets that its tasks will read', async () => {
   const local = createLocal()
   const run = vi.spyOn(local.runner, 'run')
   await local.range(0, 1, 1, 1).keyBy(String).partitionBy(4).coalesce(2).collect()
@@ -277,7 +277,7 @@ test('a distant executor is sent which buckets its tasks will read', async () =>
   )
 })
 
-test('the exchanges of a query go ten minutes after the last job that needed them', async () => {
+test('the shuffle outputs of a query are dropped ten minutes after the last job that used them', async () => {
   const local = createLocal()
   const run = vi.spyOn(local.runner, 'run')
   await local.sql('from t', { tables: { t: local.sql('select 1') } }).collect()

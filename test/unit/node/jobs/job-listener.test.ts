@@ -12,7 +12,7 @@ function progress(started: number): JobEvent {
 const REATTACHED: JobEvent = { ...base, type: 'reattached', name: 'there' }
 const TOTALS = { tasks: 3, retried: 1 }
 
-/** `relay: state`, then what it says, of each message that has left. */
+/** For each sent message: `relay: state`, then its events. */
 let sent: unknown[][]
 let onTheirWay: (() => void)[]
 let recorded: JobChange[]
@@ -46,7 +46,7 @@ beforeEach(() => {
   })
 })
 
-test('one message about progress is on its way at a time; then the latest goes, to where the requester is by then', async () => {
+test('only one progress message is in flight; the latest one then goes to the current relay', async () => {
   listener.progress(progress(1))
   listener.progress(progress(2))
   listener.event(REATTACHED)
@@ -58,7 +58,7 @@ test('one message about progress is on its way at a time; then the latest goes, 
   expect(sent[1]).toEqual(['b: running', REATTACHED, progress(3)])
 })
 
-test('no progress follows the end of a job', async () => {
+test('no progress is sent after a job has ended', async () => {
   listener.progress(progress(1))
   listener.progress(progress(2))
   isActive = false
@@ -71,7 +71,7 @@ test('no progress follows the end of a job', async () => {
   ])
 })
 
-test('a requester that has seen no progress is sent the end only if a stage was skewed', () => {
+test('a requester that got no progress gets no end message, and unsent events only if a stage was skewed', () => {
   listener.event(REATTACHED)
   listener.done(TOTALS, progress(3))
   expect(sent).toEqual([])

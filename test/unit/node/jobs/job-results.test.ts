@@ -46,7 +46,7 @@ function planOf(partitions: number): Plan {
 
 const text = (value: string): Uint8Array => Buffer.from(value)
 
-/** A requester that is its own relay, a leader and an executor whose parts the test plays. */
+/** A requester that is its own relay, with a mock leader and a mock executor. */
 class Scene {
   readonly network = new MemoryNetwork()
   readonly leader = this.network.join('leader')
@@ -176,7 +176,7 @@ const shown = (result: IteratorResult<PartialResult>): string =>
   result.done === true ? 'end' : `${result.value.partition} ${Buffer.from(result.value.bytes).toString()}`
 
 describe('results', () => {
-  test('the leader gets the plan, results are handed over in order, and the job is closed', async () => {
+  test('the leader gets the plan, results are yielded in order, and the job is closed', async () => {
     const { run, first } = await begun(3)
     const [submission] = await scene.heard(submitJob)
     expect(submission).toMatchObject({ accepted: [], plan: Buffer.from(encodePlan(planOf(3))) })
@@ -186,7 +186,7 @@ describe('results', () => {
     expect(await scene.heard(closeJob)).toEqual([{ jobId: `${scene.client.session}/1` }])
   })
 
-  test('the same result twice is taken twice and handed over once', async () => {
+  test('a duplicate result is acknowledged, but yielded only once', async () => {
     const { run, first } = await begun(2, false)
     expect(await scene.offer(0, text('one'))).toBe(true)
     expect(await scene.offer(0, text('other'))).toBe(true)
@@ -195,7 +195,7 @@ describe('results', () => {
     expect(await scene.offer(1, text('late'))).toBe(true)
   })
 
-  test('a result that differs from its checksum is refused, and the right one is still wanted', async () => {
+  test('a result with a wrong checksum is rejected, and a correct one is still accepted', async () => {
     const { first } = await begun(1)
     await expect(scene.offer(0, text('damaged'), { checksum: 1 })).rejects.toMatchObject({
       code: 'BAD_MESSAGE',
@@ -215,10 +215,10 @@ describe('results', () => {
   })
 
   test.each([
-    ['gone', undefined],
+    ['missing', undefined],
     ['damaged', text('others')],
-    ['shorter than it was said to be', text('seal')],
-  ])('a sealed result that is %s is reported lost, and another attempt’s is taken', async (_, found) => {
+    ['truncated', text('seal')],
+  ])("a sealed result that is %s is reported lost, and a retry's is accepted", async (_, found) => {
     const { first } = await begun(1)
     if (found !== undefined) scene.sealed.set(0, found)
     await scene.offer(0, text('sealed'), { inline: false })
@@ -230,7 +230,7 @@ describe('results', () => {
     expect(shown(await first)).toBe('0 again')
   })
 
-  test('a sealed result whose executor dies while it is pulled is waited for', async () => {
+  test('a sealed result is reported lost and awaited again if its executor dies during the fetch', async () => {
     const { first } = await begun(1)
     const pulled = Promise.withResolvers<void>()
     scene.executor.handle(fetchResult, () => {
@@ -260,7 +260,7 @@ describe('large results', () => {
     return job
   }
 
-  test('of an ordered job are read from a file, without the updates of accumulators', async () => {
+  test('of an ordered job are spooled to a file, with accumulator updates split off', async () => {
     const { run, first } = await offered(true)
     const result: PartialResult = (await first).value
     expect(result.bytes).toHaveLength(0)
@@ -280,7 +280,7 @@ describe('large results', () => {
   })
 
   test.each(['rows and updatez', 'rows', 'rows and updates and more'])(
-    'are lost if %j arrives',
+    'are reported lost if the wrong content %j arrives',
     async found => {
       const { first } = await offered(true, found)
       await scene.heard(resultLost)
@@ -302,7 +302,7 @@ describe('large results', () => {
 })
 
 describe('leaders', () => {
-  test('a new leader gets the plan, what is accepted and what is lost', async () => {
+  test('a new leader is sent the plan, the accepted partitions and the lost results', async () => {
     const { run, first } = await begun(3)
     await scene.offer(0, text('zero'))
     expect(shown(await first)).toBe('0 zero')
@@ -338,7 +338,7 @@ describe('leaders', () => {
     expect(shown(await first)).toBe('0 zero')
   })
 
-  test('a job that fails at the leader fails here, with its code and details', async () => {
+  test('a job failure on the leader reaches the client with its code and details', async () => {
     const { first } = await begun(1)
     const details = { message: 'bad', peer: 'p', stage: 0, partition: 3, attempt: 1 }
     await scene.leader.call(scene.self.self, jobUpdate, {
@@ -352,7 +352,7 @@ describe('leaders', () => {
   })
 })
 
-describe('the end', () => {
+describe('ending a job', () => {
   test('an aborted job rejects with the reason, and the leader is asked to cancel it', async () => {
     const abort = new AbortController()
     const { first } = await begun(1, true, abort.signal)
@@ -362,7 +362,7 @@ describe('the end', () => {
     expect(await scene.heard(cancelJob)).toMatchObject([{ jobId: `${scene.client.session}/1` }])
   })
 
-  test('a consumer that stops early cancels the rest', async () => {
+  test('a consumer that stops early cancels the job', async () => {
     const { run, first } = await begun(2)
     await scene.offer(0, text('zero'))
     await first
@@ -371,14 +371,14 @@ describe('the end', () => {
     expect(await scene.offer(1, text('late'))).toBe(true)
   })
 
-  test('closing rejects what is open', async () => {
+  test('closing the client rejects and cancels its open jobs', async () => {
     const { first } = await begun(1)
     await scene.client.close()
     await expect(first).rejects.toMatchObject({ code: 'JOB_CANCELLED' })
     await scene.heard(cancelJob)
   })
 
-  test('a plan of no partitions asks nobody', async () => {
+  test('a plan without partitions completes without contacting the leader', async () => {
     expect(await scene.client.run(planOf(0), { ordered: true }).next()).toEqual({
       done: true,
       value: undefined,

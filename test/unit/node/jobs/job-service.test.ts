@@ -66,14 +66,14 @@ async function submit(
   return reply.term
 }
 
-test('a plan that came whole is taken, in the term that is answered', async () => {
+test("an intact plan is accepted, and the reply carries the leader's term", async () => {
   const leader = lead()
   expect(await submit(PLAN)).toBe(5)
   expect(leader.list()).toHaveLength(1)
   service.lead(undefined)
 })
 
-test('a plan that differs from its hash in one byte is refused, and so is one that is none', async () => {
+test('a plan is rejected if it does not match its hash or cannot be decoded', async () => {
   const leader = lead()
   const bent = Uint8Array.from(PLAN)
   bent[bent.length >> 1]! ^= 1
@@ -92,6 +92,6 @@ test('a plan that needs a newer mesh is refused', async () => {
   service.lead(undefined)
 })
 
-test('a peer that does not lead says so', async () => {
+test('a peer that is not the leader replies NOT_LEADER', async () => {
   await expect(submit(PLAN)).rejects.toMatchObject({ code: 'NOT_LEADER', details: { term: 5 } })
 })

@@ -5,7 +5,7 @@ import { CacheTracker } from '../../../../src/node/jobs/leader/cache-tracker.ts'
 import { jobSpec } from '../../../../src/node/jobs/leader/job-spec.ts'
 import { PlanMaker } from '../../rdd/engine/plan-support.ts'
 
-it('names the holders of few blocks, and only prefers those of many', () => {
+it('lists block holders for a partition with few blocks, and only preferred peers for one with many', () => {
   const maker = new PlanMaker()
   const files = Array.from({ length: JOB_LEADER.namedBlocksMax + 2 }, (_, at) => ({
     path: `/${at}`,

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
-test('large results wait for a slow reader in files, which go with the job', async () => {
+test('large results are buffered in files for a slow reader, and deleted when the job ends', async () => {
   await using cluster = await InProcessMesh.start(1)
   const peer = cluster.peers[0]!
   const { mesh } = peer

@@ -41,11 +41,11 @@ function newGroup(): (status: string, count?: number) => Promise<QueryDetails[]>
   }
 }
 
-test('the jobs of a query are one entry, with its text and the sizes of its steps', async () => {
+test('the jobs of a query are listed as one entry, with its text and the sizes of its steps', async () => {
   const listed = newGroup()
   const table = mesh.sql(SUMS, STEPS)
   await table.collect()
-  // The events of the last job may end after the list says so.
+  // The last job's events may arrive after the job list shows it as done.
   const query = await waitFor('the size of the result', async () =>
     (await listed('done')).find(each => each.steps.at(-1)?.rows !== undefined),
   )
@@ -67,7 +67,7 @@ test('the jobs of a query are one entry, with its text and the sizes of its step
   expect(describeQuery(query, Date.now())).toMatch(/ 1 .*rows, .* reads \/sales\/\*\.csv \(\d+ B\)/)
 })
 
-test('each action is an entry, also beside another', async () => {
+test('each action is listed as its own query, even when actions run concurrently', async () => {
   const listed = newGroup()
   const table = mesh.sql(SUMS, STEPS)
   await Promise.all([table.count(), mesh.sql(SUMS, STEPS).take(1)])
@@ -79,7 +79,7 @@ test('each action is an entry, also beside another', async () => {
   expect((await mesh.jobs()).filter(({ query }) => query === undefined)).toEqual([])
 })
 
-test('the last step has its rows, however they are delivered', async () => {
+test('the last step reports its row count for every kind of action', async () => {
   const table = mesh.sql(SUMS, STEPS)
   for (const action of [
     () => Array.fromAsync(table.bytes('json')),
@@ -97,7 +97,7 @@ test('the last step has its rows, however they are delivered', async () => {
   }
 })
 
-test('the checkpoint of an RDD of a query is one entry, which ends', async () => {
+test('checkpointing an RDD derived from a query is listed as one completed query', async () => {
   const listed = newGroup()
   await mesh
     .sql(SUMS, STEPS)
@@ -106,7 +106,7 @@ test('the checkpoint of an RDD of a query is one entry, which ends', async () =>
   expect((await listed('done'))[0]?.jobs.length).toBeGreaterThan(1)
 })
 
-test('a step that the planner gives up does not end its query', async () => {
+test('a step that the planner abandons does not end its query', async () => {
   const listed = newGroup()
   const table = mesh.sql(SUMS, STEPS)
   const dataset = insideOf(table)
@@ -117,7 +117,7 @@ test('a step that the planner gives up does not end its query', async () => {
   expect((await listed('done'))[0]?.jobs.map(({ query }) => query?.end).filter(Boolean)).toEqual([])
 })
 
-test('a query that is cancelled between two steps starts no more', async () => {
+test('a query that is cancelled between two steps starts no further step', async () => {
   const listed = newGroup()
   const dataset = insideOf(mesh.sql(SUMS, STEPS))
   const plan = await frozen(dataset, { kind: 'collect' }, {})
@@ -142,7 +142,7 @@ test('a query whose first step fails is listed as failed, with the reason', asyn
   expect((await listed('failed'))[0]?.reason).toMatch(/no (north|south|west)/)
 })
 
-test('a query is cancelled by its id, and only while it runs', async () => {
+test('a query can be cancelled by its id, but only while it runs', async () => {
   const listed = newGroup()
   const ended = mesh
     .sql(ENDLESS)
@@ -155,7 +155,7 @@ test('a query is cancelled by its id, and only while it runs', async () => {
   await expect(mesh.cancelJob(jobId)).rejects.toMatchObject({ code: 'JOB_UNKNOWN' })
 })
 
-test('a long text is cut, and neither bound values nor the secrets of URLs are stored', async () => {
+test('long query text is truncated, and neither bound values nor URL secrets are stored', async () => {
   const listed = newGroup()
   const text = `select length($1)::integer as n -- https://user:hidden@example.invalid/a?key=hidden\n/* ${'x'.repeat(100_000)} */`
   expect(await mesh.sql(text, { values: ['hidden'] }).collect()).toEqual([{ n: 6 }])
@@ -165,7 +165,7 @@ test('a long text is cut, and neither bound values nor the secrets of URLs are s
   expect(JSON.stringify([query, await mesh.jobHistory(query.jobs[0]!.jobId)])).not.toContain('hidden')
 })
 
-test('every query of a MERGE is done, also one that only ran steps to prepare another', async () => {
+test('every query of a MERGE is listed as done, including those that only prepare another', async () => {
   await mesh.execute('create table merged as select 1 as id, 1 as n')
   const group = 'merge'
   mesh.setJobGroup(group)

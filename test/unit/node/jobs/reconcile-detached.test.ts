@@ -39,7 +39,7 @@ function view(fields: Partial<DetachedView>): DetachedView {
   }
 }
 
-test('a job goes through adopt, commit and end, wherever a new leader finds it', () => {
+test('a job advances through adopt, commit and end, from whichever state a new leader finds', () => {
   const jobs = [record('a/1')]
   const [job] = jobs
   expect(reconcileDetached(view({ jobs }))).toEqual([{ type: 'adopt', job }])
@@ -48,14 +48,14 @@ test('a job goes through adopt, commit and end, wherever a new leader finds it',
   expect(reconcileDetached(view({ jobs, adopted: new Set(['a/1']), complete }))).toEqual([
     { type: 'commit', job, tasks: 2, retried: 0 },
   ])
-  // An earlier leader committed its output, for its parts are elsewhere now: nothing is computed again.
+  // The parts are gone because an earlier leader committed them, so nothing is recomputed.
   expect(reconcileDetached(view({ jobs, hasParts: () => false }))).toEqual([{ type: 'commit', job }])
   const end = { type: 'job-end', jobId: 'a/1', status: 'done' } as const
   const pendingEnds = new Map([['a/1', end]])
   expect(reconcileDetached(view({ jobs, complete, pendingEnds }))).toEqual([{ type: 'end', end }])
 })
 
-test('a result stays where its parts are; a job without parts cannot go on', () => {
+test('a job that returns a result ends without a commit, and fails if its parts are missing', () => {
   const jobs = [record('a/1', { detached: { partitions: 2, suffix: '', output: RESULT } })]
   const complete = new Map([['a/1', { tasks: 2, retried: 1 }]])
   expect(reconcileDetached(view({ jobs, complete }))).toEqual([
@@ -66,7 +66,7 @@ test('a result stays where its parts are; a job without parts cannot go on', () 
   ])
 })
 
-test('directories go when nobody needs them: at once after the end, late when no job was ever heard of', () => {
+test('a job directory is removed as soon as it is unneeded, and an orphaned one after a delay', () => {
   const kept = {
     detached: { partitions: 2, suffix: '', output: RESULT },
     status: 'done',
@@ -86,12 +86,12 @@ test('directories go when nobody needs them: at once after the end, late when no
   ])
 })
 
-test('attached jobs are none of its business', () => {
+test('attached jobs are ignored', () => {
   const { detached: _, ...attached } = record('s/1')
   expect(reconcileDetached(view({ jobs: [attached] }))).toEqual([])
 })
 
-test('whatever the state: no directory that is needed is removed, and every running job has one thing to be done at most', () => {
+test('in any state, no needed directory is removed, and each running job gets at most one effect', () => {
   const job = fc
     .record({
       jobId: fc.constantFrom('a/1', 'b/1', 'c/1'),
@@ -127,7 +127,7 @@ test('whatever the state: no directory that is needed is removed, and every runn
           expect(removed.includes(`/.jobs/${jobId.replace('/', '-')}`)).toBe(!needed)
           const about = effects.filter(duty => JSON.stringify(duty).includes(`"${jobId}"`))
           if (status === 'running') expect(about.length).toBeLessThanOrEqual(1)
-          // Nothing stands still for want of somebody: only the executors are waited for.
+          // A running job has no effect only while it waits for executors.
           if (status === 'running' && about.length === 0) {
             expect([taken.includes(jobId), complete.includes(jobId), parts.includes(jobId)]).toEqual([
               true,

@@ -7,7 +7,7 @@ function offer(partition: number, inline?: Uint8Array, executor = 'a') {
 
 const bytes = (value: number): Uint8Array => Uint8Array.of(value)
 
-test('in order: the lowest partition comes first, however results arrive', async () => {
+test('ordered: results are returned in partition order, whatever order they arrive in', async () => {
   const queue = new ResultQueue([2, 5, 9], true)
   const first = queue.next()
   for (const partition of [9, 5, 2]) expect(queue.offer(offer(partition, bytes(partition)))).toBe(true)
@@ -18,14 +18,14 @@ test('in order: the lowest partition comes first, however results arrive', async
   expect(queue.complete()).toBe(true)
 })
 
-test('unordered: results come as they arrive', async () => {
+test('unordered: results are returned in arrival order', async () => {
   const queue = new ResultQueue([0, 1], false)
   queue.offer(offer(1, bytes(1)))
   queue.offer(offer(0, bytes(0)))
   expect([await queue.next(), await queue.next()].map(result => result?.partition)).toEqual([1, 0])
 })
 
-test('a second result of a partition is not wanted, before the first is handed out and after', async () => {
+test('a duplicate result of a partition is ignored, both before and after the first is returned', async () => {
   const queue = new ResultQueue([0, 1], false)
   queue.offer(offer(0, bytes(1)))
   expect(queue.offer(offer(0, bytes(2)))).toBe(true)
@@ -35,7 +35,7 @@ test('a second result of a partition is not wanted, before the first is handed o
   expect(queue.accepted()).toEqual([0])
 })
 
-test('a sealed result is accepted when it was pulled, and not before', async () => {
+test('a sealed result counts as accepted only after it was fetched', async () => {
   const queue = new ResultQueue([0], true)
   expect(queue.offer(offer(0))).toBe(false)
   expect(await queue.next()).toMatchObject({ partition: 0, executor: 'a' })
@@ -45,7 +45,7 @@ test('a sealed result is accepted when it was pulled, and not before', async () 
   expect(await queue.next()).toBeUndefined()
 })
 
-test('what another attempt offers while a sealed one is pulled is not handed out as well', async () => {
+test('a result that another attempt offers during the fetch of a sealed result is not returned too', async () => {
   for (const second of [offer(0, bytes(1), 'b'), offer(0, undefined, 'b')]) {
     const queue = new ResultQueue([0, 1], false)
     queue.offer(offer(0))
@@ -58,7 +58,7 @@ test('what another attempt offers while a sealed one is pulled is not handed out
   }
 })
 
-test('a sealed one that is lost is waited for, unless another attempt has offered it meanwhile', async () => {
+test('a lost sealed result is awaited again, unless another attempt has already offered one', async () => {
   const queue = new ResultQueue([0], true)
   queue.offer(offer(0))
   await queue.next()

@@ -36,7 +36,7 @@ const PLAN_BYTES = encodePlan(PLAN).byteLength
 
 class Scene {
   readonly #network = new MemoryNetwork()
-  /** Bytes of bodies that each has sent. */
+  /** The body bytes sent by each side. */
   readonly sent = { client: 0, relay: 0 }
   readonly #services: JobService[] = []
   readonly #onLeader = new Set<() => void>()
@@ -149,7 +149,7 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-test('a plan that outlasts timeouts and lease renewals crosses each hop once, and both at the same time', async () => {
+test('a plan upload that outlasts timeouts and lease renewals crosses each hop once, pipelined', async () => {
   await vi.advanceTimersByTimeAsync(1.1 * HOP_MS)
   expect(scene.leader.list()).toHaveLength(1)
   await vi.advanceTimersByTimeAsync(HOP_MS)
@@ -157,9 +157,9 @@ test('a plan that outlasts timeouts and lease renewals crosses each hop once, an
 })
 
 test.each([
-  ['on its way', 0.5],
+  ['in transit', 0.5],
   ['at the leader', 1.1],
-])('a client that attaches anew while its plan is %s sends only the hash again', async (_, hops) => {
+])('a client that reattaches while its plan is %s resends only the hash', async (_, hops) => {
   await vi.advanceTimersByTimeAsync(hops * HOP_MS)
   scene.reattach()
   await vi.advanceTimersByTimeAsync(2 * HOP_MS)
@@ -167,7 +167,7 @@ test.each([
   expect(scene.sent).toEqual({ client: PLAN_BYTES, relay: PLAN_BYTES })
 })
 
-test('a leader that is elected half way gets the plan from the relay, not once more from the client', async () => {
+test('a leader elected during the upload gets the plan from the relay, not again from the client', async () => {
   await vi.advanceTimersByTimeAsync(HOP_MS / 2)
   const next = scene.elect()
   await vi.advanceTimersByTimeAsync(3 * HOP_MS)
@@ -175,7 +175,7 @@ test('a leader that is elected half way gets the plan from the relay, not once m
   expect(scene.sent.client).toBe(PLAN_BYTES)
 })
 
-test('a new leader that lacks the plan gets it after the hash', async () => {
+test('a new leader that lacks the plan gets it again from the client', async () => {
   await vi.advanceTimersByTimeAsync(1.1 * HOP_MS)
   const next = scene.elect()
   await vi.advanceTimersByTimeAsync(3 * HOP_MS)

@@ -28,7 +28,7 @@ function progressOfA(draining, suspected) {
 test.each([
   ['waits for its replacement', 'a', ''],
   ['waits for its removal if there is no replacement', 'ab', 'f'],
-  ['stays if the draining voters would take the majority with them', 'abc', 'f'],
+  ['stays if removing the draining voters would lose the majority', 'abc', 'f'],
   ['stays if the majority needs it because others are unresponsive', 'a', 'def'],
 ])('a draining voter %s', async (_, draining, suspected) => {
   expect(await progressOfA(draining, suspected)).toMatchObject({ done: false, votes: true })

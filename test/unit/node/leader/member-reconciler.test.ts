@@ -17,7 +17,7 @@ const record = (name: string, state: MemberRecord['state'], agoMs: number): Memb
   joinedIndex: 1,
 })
 
-test('a peer that left is removed from the log when it was listed long enough; one that is down stays', () => {
+test('a peer that left is removed after the retention period, but one that is down stays', () => {
   const long = MEMBER_RECONCILER.leftListedMs + 1_000
   const proposed: MemberCommand[] = []
   const reconciler = new MemberReconciler({
@@ -43,7 +43,7 @@ test('a peer that left is removed from the log when it was listed long enough; o
   expect(proposed).toEqual([{ type: 'peer-remove', peerId: 'gone' }])
 })
 
-test('members are not sought while others keep returning, and a settled mesh is not polled', () => {
+test('missing members are not contacted while others are still rejoining, and a stable mesh is not polled', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const all = Array.from({ length: 20 }, (_, at) => record(`p${at}`, 'up', 0))

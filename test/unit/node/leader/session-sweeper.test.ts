@@ -24,7 +24,7 @@ test('the folder of an unknown session is removed after several sweeps, others s
   expect([...folders]).toEqual(['alive'])
 })
 
-test('sweeps count from the term in which this peer leads, and from when the session was last known', async () => {
+test('the sweep count restarts when leadership is lost or the session is seen again', async () => {
   const folders = new Set(['slow'])
   const known = new Set<string>()
   let leads = true

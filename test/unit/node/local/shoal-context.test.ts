@@ -10,7 +10,7 @@ import { InProcessMesh } from '../../../support/cluster/in-process-mesh.ts'
 import { gather } from '../../../support/gather.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
-/** One suite for `createLocal()` and, in full mode, a mesh. */
+/** The same suite runs against `createLocal()` and a mesh. */
 
 const cleanup = new AsyncDisposableStack()
 const contexts = new Map<string, ShoalContext>()
@@ -67,7 +67,7 @@ describe.each(['createLocal()', 'a mesh'])('%s', name => {
     expect(await mesh.binaryFiles(`file:${folder}/logs`).count()).toBe(3)
   })
 
-  test('a new RDD reads a changed local file, and an old one its version', async () => {
+  test('a new RDD reads a changed local file, and an existing RDD still reads the old version', async () => {
     const path = join(folder, 'changing.txt')
     await writeFile(path, 'old')
     const old = mesh.textFile(`file:${path}`)
@@ -76,7 +76,7 @@ describe.each(['createLocal()', 'a mesh'])('%s', name => {
     expect(await old.union(mesh.textFile(`file:${path}`)).collect()).toEqual(['old', 'newer'])
   })
 
-  test('names the remedy for a missing file, a path without file:, and a save to file:', async () => {
+  test('gives helpful errors for a missing file, a local path without file:, and a save to file:', async () => {
     for (const path of ['none', '*.none'])
       expect(await mesh.textFile(`file:${folder}/${path}`).count().catch(codeOf)).toBe('LOCAL_FILE')
     await expect(mesh.textFile(`${folder}/logs`).count()).rejects.toThrow(
@@ -151,7 +151,7 @@ describe.each(['createLocal()', 'a mesh'])('%s', name => {
     expect(await readFile(join(folder, 'copy'), 'utf8')).toBe('one\ntwo\n')
   })
 
-  test('fs refuses with the same codes', async () => {
+  test('fs rejects invalid operations with the expected error codes', async () => {
     await fs.put('/e/d/f', 'x', { parents: true })
     const refusals = {
       ALREADY_EXISTS: [() => fs.put('/e/d/f', ''), () => fs.mkdir('/e')],
@@ -201,7 +201,7 @@ test('random file operations have the same results on a mesh and in createLocal(
   }
 })
 
-test('createLocal() warns of unknown options of fs, and refuses what needs a mesh', async () => {
+test('createLocal() warns about unknown fs options, and rejects options that need a mesh', async () => {
   const warnings: string[] = []
   await using local = createLocal({ onWarning: warning => warnings.push(warning) })
   const options = { parents: true, overwite: true }

@@ -41,7 +41,7 @@ const notLeader = (leader?: PeerId): never => {
   throw new ShoalError('NOT_LEADER', leader === undefined ? { term: 7 } : { term: 7, leader })
 }
 
-test('a mesh in which nobody leads answers NO_QUORUM with term and voters, whatever its peers say of themselves', async () => {
+test('a call fails with NO_QUORUM, the term and the voters if every peer replies NOT_LEADER', async () => {
   const { caller, other, third } = mesh(() => undefined)
   other.handle(ask, () => notLeader())
   third.handle(ask, () => notLeader())
@@ -51,13 +51,13 @@ test('a mesh in which nobody leads answers NO_QUORUM with term and voters, whate
   })
 })
 
-test('a leader that is gone and has no successor is NO_QUORUM, not UNREACHABLE', async () => {
+test('a call fails with NO_QUORUM, not UNREACHABLE, if the leader died and has no successor', async () => {
   const { caller, network, other } = mesh(() => other.self)
   network.kill('b')
   await expect(caller.call(ask, {}, { waitMs: 150 })).rejects.toMatchObject({ code: 'NO_QUORUM' })
 })
 
-test('a leader that may have seen the request is not NO_QUORUM: the outcome is unknown', async () => {
+test('a call fails with CONNECTION_LOST, not NO_QUORUM, if the leader may have received it', async () => {
   const { caller, network, other } = mesh(() => other.self)
   other.handle(ask, () => {
     setImmediate(() => network.kill('b'))
@@ -66,7 +66,7 @@ test('a leader that may have seen the request is not NO_QUORUM: the outcome is u
   await expect(caller.call(ask, {}, { waitMs: 0 })).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
 })
 
-test('a change that a lost leader may have seen is not called unchanged when nobody leads afterwards', async () => {
+test('a mutation that a lost leader may have received does not fail with NO_QUORUM on later retries', async () => {
   let leads = true
   const { caller, network, other, third } = mesh(() => (leads ? other.self : undefined))
   other.handle(ask, () => {
@@ -81,14 +81,14 @@ test('a change that a lost leader may have seen is not called unchanged when nob
   await expect(caller.call(ask, {}, options)).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
 })
 
-test('the hint of a peer that does not lead is followed', async () => {
+test('a call follows the leader hint in a NOT_LEADER reply', async () => {
   const { caller, other, third } = mesh(() => other.self)
   other.handle(ask, () => notLeader(third.self))
   third.handle(ask, () => ({ by: 'c' }))
   expect(await caller.call(ask, {}, { waitMs: 2_000 })).toEqual({ by: 'c' })
 })
 
-test('a hung leader is not waited for once another one leads, and the next call goes there at once', async () => {
+test('a call to a hung leader is aborted and retried as soon as a new leader is known', async () => {
   const listeners = new Set<() => void>()
   let leader = 'b' as PeerId
   const { caller, other, third } = mesh(() => leader, listeners)
@@ -100,7 +100,7 @@ test('a hung leader is not waited for once another one leads, and the next call 
   third.handle(ask, () => ({ by: 'c' }))
   const answer = caller.call(ask, {})
   const signal = await asked.promise
-  // The same leader again is no reason to give up.
+  // A notification that names the same leader must not abort the call.
   for (const listener of listeners) listener()
   expect(signal.aborted).toBe(false)
   leader = third.self
@@ -110,7 +110,7 @@ test('a hung leader is not waited for once another one leads, and the next call 
   expect(listeners.size).toBe(0)
 })
 
-test('a leader that falls silent is not waited for, though nobody leads instead; a change that it may have seen is of unknown outcome', async () => {
+test('a call to a silent leader ends even without a successor, with an unknown outcome for a mutation', async () => {
   for (const changes of [false, true]) {
     const listeners = new Set<() => void>()
     let leader: PeerId | undefined = 'b' as PeerId
@@ -121,7 +121,7 @@ test('a leader that falls silent is not waited for, though nobody leads instead;
       return new Promise(() => {})
     })
     third.handle(ask, () => notLeader())
-    // By itself each try would wait for ten seconds.
+    // Otherwise each attempt would wait ten seconds.
     const answer = caller.call(ask, {}, { waitMs: 300, changes, signal: AbortSignal.timeout(5_000) })
     answer.catch(() => {})
     await asked.promise
@@ -134,17 +134,17 @@ test('a leader that falls silent is not waited for, though nobody leads instead;
   }
 })
 
-test('a peer that is only guessed to know the leader, and is silent, does not hold up the answer', async () => {
+test('a call does not hang on an unresponsive peer that was tried as a guess', async () => {
   const { caller, other, third } = mesh(() => undefined)
   for (const silent of [other, third]) silent.handle(ask, () => new Promise(() => {}))
   const options = { waitMs: 300, signal: AbortSignal.timeout(5_000) }
   await expect(caller.call(ask, {}, options)).rejects.toMatchObject({ code: 'NO_QUORUM' })
-  // It may lead, and carry the change out later.
+  // The peer may be the leader, and apply the mutation later.
   const change = caller.call(ask, {}, { ...options, changes: true })
   await expect(change).rejects.toMatchObject({ code: 'TIMEOUT' })
 })
 
-test('a peer that another one calls the leader, and is silent, does not hold up the answer either', async () => {
+test('a call does not hang on an unresponsive peer that a leader hint named', async () => {
   const { caller, other, third } = mesh(() => undefined)
   other.handle(ask, () => notLeader(third.self))
   third.handle(ask, () => new Promise(() => {}))

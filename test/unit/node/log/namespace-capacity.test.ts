@@ -3,9 +3,9 @@ import { checkNamespaceCapacity, namespaceCapacity } from '../../../../src/node/
 
 const GIB = 2 ** 30
 
-test('the leader makes no more files than its heap holds the names of; what removes some is never refused', () => {
+test("the leader rejects new files beyond its heap's capacity, but still accepts deletions", () => {
   const limit = namespaceCapacity(4 * GIB)
-  // Well within what Node gives a process by default, at half a kilobyte each.
+  // At half a kilobyte per file, this is well within Node's default heap.
   expect(limit).toBeGreaterThan(3_000_000)
   expect(limit * 530).toBeLessThan(3 * GIB)
   const make = { part: 'dht', command: { type: 'mkdir', path: '/a', parents: true } } as const

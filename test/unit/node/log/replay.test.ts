@@ -64,7 +64,7 @@ function applied(commands: readonly ReplayedCommand[]): ReplicatedState {
 describe('a snapshot made in another thread', () => {
   const never = new AbortController().signal
 
-  test('is byte for byte the one that this thread would have made, with and without one before it', async () => {
+  test('is byte-identical to one made in the main thread, with or without a base snapshot', async () => {
     const commands = log(1_500)
     const whole = packParts(applied(commands).snapshot())
     const half = Math.floor(commands.length / 2)
@@ -84,7 +84,7 @@ describe('a snapshot made in another thread', () => {
 })
 
 describe('a state that is restored in steps', () => {
-  test('is the old one between the steps, and then the new one as a whole', () => {
+  test('shows the old state between steps, then switches to the new one atomically', () => {
     const source = applied(log(1_500))
     const state = applied(log(3))
     const old = packParts(state.snapshot())
@@ -100,7 +100,7 @@ describe('a state that is restored in steps', () => {
     state.assertInvariants()
   })
 
-  test('stays as it was when the snapshot breaks off', () => {
+  test('is unchanged if the snapshot is truncated', () => {
     const state = applied(log(3))
     const old = packParts(state.snapshot())
     const bytes = packParts(applied(log(600)).snapshot())

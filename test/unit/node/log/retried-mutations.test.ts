@@ -59,7 +59,7 @@ async function start(): Promise<void> {
     await propose(leader()!, { type: 'mkdir', path, session: { clientId: 'setup', seq } })
 }
 
-/** The one that leads the latest term. */
+/** The leader of the latest term. */
 function leader(): Peer | undefined {
   return peers
     .filter(({ log }) => log.status().ready)
@@ -74,7 +74,7 @@ function cutOff(peer: Peer): void {
   for (const other of NAMES) if (other !== peer.name) network.block(peer.name, other)
 }
 
-/** Carried out twice it would answer NOT_FOUND the second time. */
+/** Not idempotent: a second execution would fail with NOT_FOUND. */
 const MOVE: NamespaceCommand = { type: 'mv', from: '/from', to: '/to', session: { clientId: 'c', seq: 1 } }
 const MOVED = { ok: true, path: '/to/from' }
 
@@ -87,7 +87,7 @@ async function expectMovedOnceEverywhere(): Promise<void> {
   expect(peers[0]!.state.namespace.list('/to').map(({ path }) => path)).toEqual(['/to/from'])
 }
 
-test('a mutation whose answer was lost is answered alike by the next leader, and carried out once', async () => {
+test('a mutation retried on the next leader gets the same reply, and is applied once', async () => {
   await start()
   const old = leader()!
   expect(await propose(old, MOVE)).toEqual(MOVED)
@@ -97,7 +97,7 @@ test('a mutation whose answer was lost is answered alike by the next leader, and
     return now !== undefined && now !== old ? now : undefined
   })
   expect(await propose(next, MOVE)).toEqual(MOVED)
-  // Without its name it is another mutation.
+  // Without its session, it counts as a new mutation.
   const { session: _, ...unnamed } = MOVE
   expect(await propose(next, unnamed as NamespaceCommand)).toMatchObject({
     ok: false,
@@ -106,7 +106,7 @@ test('a mutation whose answer was lost is answered alike by the next leader, and
   await expectMovedOnceEverywhere()
 })
 
-test('a mutation that was only appended when its leader was cut off ends as UNKNOWN_OUTCOME, never as a failure; the retry carries it out once', async () => {
+test('a mutation uncommitted on a partitioned leader gives UNKNOWN_OUTCOME, and a retry applies it once', async () => {
   await start()
   const old = leader()!
   cutOff(old)
@@ -117,6 +117,6 @@ test('a mutation that was only appended when its leader was cut off ends as UNKN
   })
   expect(await propose(next, MOVE)).toEqual(MOVED)
   await expectMovedOnceEverywhere()
-  // The deposed one follows again and refuses without having appended anything: that is known.
+  // The deposed leader is now a follower and appends nothing, so the outcome is known.
   await expect(propose(old, MOVE)).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })

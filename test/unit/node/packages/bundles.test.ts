@@ -81,7 +81,7 @@ function peerCache(diskBytes?: number): BundleCache {
   return cache
 }
 
-test('a bundle grows with its program, and a plan that needs nothing gets none', async () => {
+test("a program's bundle accumulates packages across jobs, and a plan that needs none gets no bundle", async () => {
   for (const name of ['a', 'b']) folder.install(name, {}, {})
   const uploader = program()
   expect(await uploader.bundleFor(planOf(), {})).toBeUndefined()
@@ -135,7 +135,7 @@ test('files arrive with their names, bytes and executable bits, and an edit uplo
   expect(uploaded).toBeLessThan(1_000)
 })
 
-test('an add-on that was compiled for another platform is refused by name', async () => {
+test('a native add-on built for another platform is rejected with an error that names the package', async () => {
   folder.install('compiled', {}, { 'build/Release/addon.node': '' })
   const machO = Buffer.concat([
     Buffer.from('cffaedfe0c000001', 'hex'),
@@ -149,7 +149,7 @@ test('an add-on that was compiled for another platform is refused by name', asyn
   )
 })
 
-test('a program on a terminal shows its first upload, and the next one shows nothing', async () => {
+test('upload progress is shown on a TTY, but not when the bundle is already uploaded', async () => {
   folder.install('a', {}, {})
   const { isTTY } = process.stderr
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
@@ -165,7 +165,7 @@ test('a program on a terminal shows its first upload, and the next one shows not
   }
 })
 
-test('a damaged archive is refused by the peer, and replaced by the next program although its own copy is damaged too', async () => {
+test('a peer rejects a corrupt archive, and the next program replaces it despite a corrupt local copy', async () => {
   folder.install('a', {}, { 'index.js': 'good' })
   const bundle = await bundleOf('a')
   const [path = ''] = await archives()
@@ -208,7 +208,7 @@ test('a peer evicts a bundle only when its job is over, and refuses one above it
     .toEqual([])
 })
 
-test("a peer that starts leaves an operator's files in its directory of bundles", async () => {
+test("a starting peer does not delete an operator's files from its bundle directory", async () => {
   const installed = folder.write('peer/node_modules/own/index.js', '')
   folder.write('peer/0123456789ab/left-over.js', '')
   const cache = peerCache()

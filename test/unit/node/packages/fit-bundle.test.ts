@@ -60,7 +60,7 @@ test('an optional dependency for another platform is left out', () => {
   expect(fitted(manifest)).toEqual({ sent: ['watcher'], own: [], lacking: ['fsevents'] })
 })
 
-test("a package without the peer's variant is replaced, or else the package that requires it", () => {
+test("a package with no variant for the peer's platform, or its dependent, is replaced by the peer's copy", () => {
   const manifest = manifestOf({
     app: { required: ['/p/sharp'] },
     'app/node_modules/inner': {},

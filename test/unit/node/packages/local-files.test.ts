@@ -33,7 +33,7 @@ test('patterns and folders leave out secrets, which are sent only by their exact
     })
 })
 
-test('dependencies are followed, but not into Shoal or a workspace', () => {
+test('dependencies are resolved transitively, but not into Shoal or workspace packages', () => {
   using folder = new PackageFolder()
   const at = (name: string): string => join(realpathSync(folder.directory), 'node_modules', name)
   const declared = {

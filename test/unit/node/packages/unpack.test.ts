@@ -25,7 +25,7 @@ test.each([
   ])
 })
 
-test('a layout writes nothing through its links, and nothing above its folder', async () => {
+test('layOut never writes through a symlink or outside its folder', async () => {
   await using temp = await tempFolder('layout')
   const [outside, unpacked] = [join(temp.path, 'outside'), join(temp.path, 'unpacked')]
   for (const folder of [outside, unpacked]) mkdirSync(folder)
@@ -47,7 +47,7 @@ test('a layout writes nothing through its links, and nothing above its folder', 
   expect(readdirSync(outside)).toEqual([])
 })
 
-test('a manifest has only normalized absolute paths, and matches its hash', () => {
+test('a manifest is rejected unless its paths are absolute and normalized and its hash matches', () => {
   const parse = (cwd: string, hash?: string): unknown => {
     const bytes = Buffer.from(
       JSON.stringify({
@@ -68,7 +68,7 @@ test('a manifest has only normalized absolute paths, and matches its hash', () =
   expect(() => parse('/a', sha256(''))).toThrow('does not match its hash')
 })
 
-test('the ledger evicts the least recently used bundle, and only archives that no other has', () => {
+test('the ledger evicts the least recently used bundle, but not archives that other bundles share', () => {
   const ledger = new DiskLedger({ bytesMax: 3, bundlesMax: 10 })
   const use = (key: string): unknown => {
     const eviction = ledger.hold(
@@ -85,7 +85,7 @@ test('the ledger evicts the least recently used bundle, and only archives that n
   expect(use('c')).toEqual({ bundles: ['b'], archives: ['b'] })
 })
 
-test('the ledger stays within its limits, and never evicts what is held', () => {
+test('the ledger stays within its limits, and never evicts a bundle or archive in use', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.subarray(['a', 'bb', 'ccc', 'dddd']))), steps => {
       const ledger = new DiskLedger({ bytesMax: 7, bundlesMax: 3 })

@@ -83,7 +83,7 @@ test('a machine that is offline does not announce its loopback address', async (
   expect([world.gossip.self.addresses, world.log.self.addresses]).toEqual([[HOME], [HOME]])
 })
 
-test('a member that has left does not join again by moving', async () => {
+test('a member that has left does not rejoin when its address changes', async () => {
   const { world } = setUp()
   world.log.self.state = 'left'
   world.interfaces = [OFFICE]
@@ -91,7 +91,7 @@ test('a member that has left does not join again by moving', async () => {
   expect(world.log.self.addresses).toEqual([HOME])
 })
 
-test('the old address of a member is forgotten although the log lags, and one that the user gave stays', () => {
+test("a member's old address is dropped even if the log lags, but a user-supplied address is kept", () => {
   const { world, tracker } = setUp()
   const given = '/dns/name.example/tcp/4001'
   world.book.add(given)
@@ -102,7 +102,7 @@ test('the old address of a member is forgotten although the log lags, and one th
   expect([...world.book]).toEqual([given, OFFICE])
 })
 
-test('a dead member is looked for where gossip and where the log last saw it', () => {
+test('a dead member keeps its last addresses from both gossip and the log', () => {
   const { world, tracker } = setUp()
   world.gossip.other.state = 'dead'
   world.log.other.addresses = [OFFICE]

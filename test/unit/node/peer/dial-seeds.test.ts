@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
 import { dialSeeds } from '../../../../src/node/peer/dial-seeds.ts'
 
-test('of many seeds only a few are dialled, and one that fails is replaced', async () => {
+test('only a few of many seeds are dialled, and one that fails is replaced by the next', async () => {
   const dialled = new Set<string>()
   const stop = new AbortController()
   onTestFinished(() => stop.abort())

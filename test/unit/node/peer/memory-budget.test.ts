@@ -32,7 +32,7 @@ test.each([
     gib: 256,
     mib: { oldSpace: 1024, alone: 131_072, task: 512, tasks: 65_536, cache: 32_768, output: 16_384 },
   },
-])('what a peer alone on $cores cores with $gib GiB may take', ({ cores, gib, mib }) => {
+])('the default memory budget of a single peer on $cores cores with $gib GiB', ({ cores, gib, mib }) => {
   const machine = { cores, memoryBytes: gib * GIB }
   const budget = memoryBudget({}, cores, machine)
   expect({
@@ -45,7 +45,7 @@ test.each([
   }).toEqual(mib)
 })
 
-test('peers that share a machine have no more together than it has, however many workers they have', () => {
+test('the budgets of peers that share a machine fit into its memory, for any number of workers', () => {
   for (const cores of [1, 2, 8, 32, 128]) {
     for (const gib of [1, 4, 16, 64, 512]) {
       for (const peers of [1, 3, 5]) {
@@ -61,7 +61,7 @@ test('peers that share a machine have no more together than it has, however many
           expect(budget.taskBytes).toBeLessThan(budget.oldSpaceMb * MIB)
           expect(budget.aloneOldSpaceMb * MIB).toBeLessThanOrEqual(machine.memoryBytes / 2)
         }
-        // Where the machine is good for fewer workers than peers, each has one all the same.
+        // Each peer gets one worker, even if the machine has room for fewer.
         const crowd = Math.max(1, peers / defaultWorkers(machine))
         const where = `${peers} peers, ${cores} cores, ${gib} GiB`
         expect(heapBytes, where).toBeLessThanOrEqual((crowd * machine.memoryBytes) / 2)
@@ -71,11 +71,11 @@ test('peers that share a machine have no more together than it has, however many
   }
 })
 
-test('one number is divided so that tasks, cached partitions, outputs and the garbage of heaps stay below it', () => {
+test('memoryBytes is divided so that tasks, cache, outputs and heap garbage stay within it', () => {
   for (const mib of [64, 100, 512, 4096, 65_536]) {
     const budget = memoryBudget({ memoryBytes: mib * MIB }, 8, MACHINE)
     expect(budget.taskBytes).toBe(budget.tasksBytes)
-    // Heaps grow to one and a half times of what lives in them.
+    // A heap grows to 1.5 times its live size.
     const worst = 1.5 * budget.tasksBytes + budget.cacheBytes + budget.outputBytes
     expect(worst).toBeLessThanOrEqual(mib * MIB)
     expect(worst).toBeGreaterThan(0.8 * mib * MIB)
@@ -83,7 +83,7 @@ test('one number is divided so that tasks, cached partitions, outputs and the ga
   }
 })
 
-test('a part that is named itself stays as it is, and what depends on it follows', () => {
+test('an explicit limit overrides its share of memoryBytes, and dependent limits follow it', () => {
   const given = { memoryBytes: 512 * MIB, tasksBytes: 100 * MIB, cacheBytes: 0 }
   const budget = memoryBudget(given, 8, MACHINE)
   expect(budget).toMatchObject({ tasksBytes: 100 * MIB, taskBytes: 100 * MIB, cacheBytes: 0 })
@@ -91,7 +91,7 @@ test('a part that is named itself stays as it is, and what depends on it follows
   expect(memoryBudget({ ...given, taskBytes: 10 * MIB }, 8, MACHINE).taskBytes).toBe(10 * MIB)
 })
 
-test('too little is refused, and says how much it must be', () => {
+test('a memoryBytes that is too small or invalid is rejected with an error that states the minimum', () => {
   for (const memoryBytes of [0, 64 * MIB - 1, -1, Number.NaN, 100 * MIB + 0.5]) {
     expect(() => memoryBudget({ memoryBytes }, 8, MACHINE)).toThrow(
       expect.objectContaining({

@@ -44,7 +44,7 @@ afterEach(() => {
   for (const name of ['relay', 'leader', 'executor', 'client']) scene.network.kill(name)
 })
 
-test('what a client asks the leader arrives with its body, and the answer comes back', async () => {
+test("a client's request reaches the leader with its body, and the reply is relayed back", async () => {
   let plan = ''
   scene.leader.handle(submitJob, async ({ head, body, from }) => {
     plan = `${head.jobId} from ${from}: ${Buffer.from(await collect(body, 100)).toString()}`
@@ -62,7 +62,7 @@ test('what a client asks the leader arrives with its body, and the answer comes 
   expect(plan).toBe('s/1 from relay: the plan')
 })
 
-test('the leader’s refusal reaches the client with its code', async () => {
+test("the leader's error reaches the client with its code", async () => {
   scene.leader.handle(cancelJob, ({ head }) => {
     throw new ShoalError('JOB_UNKNOWN', { job: head.jobId }, 'no such job')
   })
@@ -73,7 +73,7 @@ test('the leader’s refusal reaches the client with its code', async () => {
   await expect(asked).rejects.toMatchObject({ code: 'JOB_UNKNOWN', details: { job: 's/9' } })
 })
 
-test('a sealed result streams through the relay to the client, all of it', async () => {
+test('a sealed result streams through the relay to the client intact', async () => {
   const chunks = Array.from({ length: 40 }, (_, i) => new Uint8Array(10_000).fill(i))
   scene.executor.handle(fetchResult, async () => ({
     head: { sizeBytes: 400_000, checksum: 1 },
@@ -110,7 +110,7 @@ test('an executor that dies in the middle of a result ends the client’s stream
   await expect(read).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
 })
 
-test('only what is meant for clients is relayed', async () => {
+test('only message types that clients may send are relayed', async () => {
   const { client, relay } = scene
   const toLeader = (type: string) => client.call(relay.self, relayToLeader, { type, head: {} })
   const toPeer = (type: string) => client.call(relay.self, relayToPeer, { peer: 'executor', type, head: {} })
@@ -118,7 +118,7 @@ test('only what is meant for clients is relayed', async () => {
     await expect(asked).rejects.toMatchObject({ code: 'UNKNOWN_MESSAGE' })
 })
 
-test('a message for a requester reaches it through its relay, from that peer itself and from any other', async () => {
+test('a message reaches a requester through its relay, whether sent by the relay or by another peer', async () => {
   const heard: string[] = []
   scene.client.handle(jobUpdate, ({ from, head }) => {
     heard.push(`${head.state} from ${from}`)
@@ -131,7 +131,7 @@ test('a message for a requester reaches it through its relay, from that peer its
   expect(heard).toEqual(['done from relay', 'done from relay'])
 })
 
-test('a client that is gone is an error to the sender', async () => {
+test('delivery to a disconnected client fails with UNREACHABLE', async () => {
   scene.network.kill('client')
   const to = { client: 'client', relay: 'relay', epoch: 0 }
   const update = { jobId: 's/1', epoch: 0, term: 1, state: 'done' } as const

@@ -12,28 +12,28 @@ function timesAfter(from, cron, timeZone, count) {
 
 test.each([
   [
-    'a skipped time is due when the clocks jump',
+    'a time skipped by DST is due when the clocks jump',
     '2027-03-27',
     '30 2 * * *',
     'Europe/Berlin',
     '03-27T01:30 03-28T01:00 03-29T00:30',
   ],
   [
-    'a repeated time is due once',
+    'a time repeated by DST is due once',
     '2027-10-30',
     '30 2 * * *',
     'Europe/Berlin',
     '10-30T00:30 10-31T00:30 11-01T01:30',
   ],
   [
-    'three at night follows the clocks forward',
+    'a 03:00 schedule stays at local time when DST starts',
     '2027-03-27',
     '0 3 * * *',
     'Europe/Berlin',
     '03-27T02:00 03-28T01:00 03-29T01:00',
   ],
   [
-    'three at night follows the clocks back',
+    'a 03:00 schedule stays at local time when DST ends',
     '2027-10-30',
     '0 3 * * *',
     'Europe/Berlin',
@@ -47,14 +47,14 @@ test.each([
     '10-31T00:00 10-31T01:00 10-31T02:00',
   ],
   [
-    'a skipped midnight is due on its day',
+    'a midnight skipped by DST is still due on that day',
     '2027-09-04',
     '@daily',
     'America/Santiago',
     '09-04T04:00 09-05T04:00 09-06T03:00',
   ],
   [
-    'a change by half an hour',
+    'a time repeated by a half-hour DST shift is due once',
     '2027-04-02',
     '45 1 * * *',
     'Australia/Lord_Howe',
@@ -65,7 +65,7 @@ test.each([
   expect(timesAfter(from, cron, timeZone, 3).join(' ')).toBe(expected)
 })
 
-test('after downtime the latest time is due, also across a change of the clocks', () => {
+test('after downtime, the latest missed time is due, even across a DST change', () => {
   const crons = fc.constantFrom('30 2 * * *', '*/20 * * * *', '0 3 * * MON', '15 1-3 * * *')
   const nights = fc.constantFrom(Date.parse('2027-03-26'), Date.parse('2027-10-29'))
   fc.assert(
@@ -84,7 +84,7 @@ test('after downtime the latest time is due, also across a change of the clocks'
   )
 })
 
-test('years of a schedule for every second are not counted one by one', () => {
+test('the count of missed times is capped after years of downtime on a per-second schedule', () => {
   const nowMs = Date.parse('2030-01-01T00:00:00.500Z')
   expect(dueTimes({ cron: '* * * * * *', timeZone: 'UTC' }, 0, nowMs)).toEqual({
     dueMs: nowMs - 500,

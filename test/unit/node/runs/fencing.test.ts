@@ -20,7 +20,7 @@ async function clientOfRun(meshId: string) {
   return await attach({ peers: peer.addresses(), meshKey: peer.meshKey() })
 }
 
-test('the mesh refuses every kind of write of an attempt that is over, and still lets it read', async () => {
+test('the mesh rejects every kind of write from an ended attempt, but still allows reads', async () => {
   const [{ mesh: own, meshId }] = cluster.peers
   await own.fs.put('/d/a', 'a\n', { parents: true })
   await own.fs.put('/d/b', 'b\n')
@@ -54,7 +54,7 @@ test('the mesh refuses every kind of write of an attempt that is over, and still
   expect(await fs.ls('/d')).toEqual(before)
 })
 
-test('another mesh does not know the run, and takes its writes', async () => {
+test('a run is not fenced on another mesh, which accepts its writes', async () => {
   await using mesh = await clientOfRun('another')
   expect(await mesh.fs.put('/other', 'x')).toMatchObject({ bytes: 1 })
 })

@@ -13,7 +13,7 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-test('a process that cannot be spawned for lack of file descriptors is an error, and no unhandled one', async () => {
+test('a spawn that fails with EMFILE rejects, and causes no unhandled error', async () => {
   // As in Node: the child has neither a pid nor pipes, and the error follows.
   const child = new EventEmitter()
   vi.spyOn(childProcess, 'spawn').mockReturnValue(child)
@@ -25,7 +25,7 @@ test('a process that cannot be spawned for lack of file descriptors is an error,
   await expect(ended).rejects.toThrow('spawn EMFILE')
 })
 
-test('an attempt whose files are unavailable ends only after a pause', async () => {
+test('an attempt whose files are unavailable is reported lost only after a backoff', async () => {
   vi.useFakeTimers()
   const attempts = [{ peer: 'other', end: { outcome: 'lost' } }, { peer: 'self' }]
   const run = { jobId: '1f0c9a2b3d4e/0', program: { id: '2f0c9a2b3d4e/0' }, attempts }

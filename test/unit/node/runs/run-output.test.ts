@@ -13,7 +13,7 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 
 const never = new AbortController().signal
 
-test('a reader gets each character once and in order, and only the beginning and the end of too much', async () => {
+test('a reader gets output once and in order, and the middle of oversized output is omitted', async () => {
   const files = cluster.peers[0].mesh.fs
   const runId = '000000000001/0'
   let hasEnded = false

@@ -10,7 +10,7 @@ import { RUN_LIMITS } from '../../../../src/node/run-config.ts'
 const MINUTE = 60_000
 const EVERY_MINUTE = { cron: '* * * * *', timeZone: 'UTC' }
 
-/** The log, a leader's view of it, and peers that do as they are told. */
+/** The replicated state, the leader's view of it, and simulated peers. */
 class World {
   runs = new Runs()
   nowMs = 0
@@ -85,7 +85,7 @@ test('a lost run restarts on another peer a bounded number of times, and only it
   expect(world.runs.fence('1f0c9a2b3d4e/1')).toBeUndefined()
 })
 
-test('a peer that begins an attempt for the second time has restarted', () => {
+test('an attempt is marked lost if its peer begins it again with a new token, as after a restart', () => {
   const world = new World()
   const { jobId, attempts } = world.submit()
   const begin = token => world.apply({ type: 'begin', jobId, attempt: 1, token })
@@ -93,7 +93,7 @@ test('a peer that begins an attempt for the second time has restarted', () => {
   expect(attempts[0].end).toMatchObject({ outcome: 'lost' })
 })
 
-test('a failure ends a run unless it has retries, which wait longer each time', () => {
+test('a failure ends a run unless it has retries left, which back off exponentially', () => {
   const world = new World()
   const [plain, patient] = [world.submit(), world.submit({ retries: 2 })]
   world.end(plain, 'failed')
@@ -109,7 +109,7 @@ test('a failure ends a run unless it has retries, which wait longer each time', 
   expect([patient.status, patient.attempts.length]).toEqual(['failed', 3])
 })
 
-test('runs beyond the limit of the peers wait in order, and beyond that of the mesh are refused', () => {
+test('runs queue in order above the per-peer limit, and are rejected above the mesh limit', () => {
   const world = new World()
   const runs = Array.from({ length: 10 }, () => world.submit())
   expect(runs.map(run => openAttempt(run)?.peer ?? '-').join('')).toBe('abababab--')
@@ -121,7 +121,7 @@ test('runs beyond the limit of the peers wait in order, and beyond that of the m
   expect(submit()).toBe('BUSY')
 })
 
-test('runs of a schedule do not overlap, and only the latest missed time is made up', () => {
+test('runs of a schedule do not overlap, and only the latest missed time is caught up', () => {
   const world = new World()
   world.schedule()
   world.at(1)
@@ -132,7 +132,7 @@ test('runs of a schedule do not overlap, and only the latest missed time is made
   expect(world.runs.schedules()).toMatchObject([{ missed: 2, nextMs: 5 * MINUTE, last: { status: 'done' } }])
 })
 
-test('a new program keeps the pause and the due time of its schedule, and the old one stays while it runs', () => {
+test("replacing a schedule's program preserves its pause and due time, and the old program while it runs", () => {
   const world = new World()
   world.schedule()
   world.at(1)
@@ -153,7 +153,7 @@ test('a new program keeps the pause and the due time of its schedule, and the ol
   )
 })
 
-test('a frequent name does not evict the history of a rare one', () => {
+test('a frequently run program does not evict the history of a rarely run one', () => {
   const world = new World()
   world.end(world.submit({ name: 'nightly' }), 'done')
   for (let n = 0; n < RUN_LIMITS.historyMax + 5; n++) world.end(world.submit(), 'done')
@@ -161,7 +161,7 @@ test('a frequent name does not evict the history of a rare one', () => {
   expect(world.runs.list()[0].name).toBe('nightly')
 })
 
-test('the jobs of an attempt that was cut off are cancelled; those of a run that has ended by itself go on', () => {
+test('jobs of a lost or cancelled attempt are cancelled, but those of a completed run continue', () => {
   const world = new World()
   const [restarted, cancelled] = [world.submit(), world.submit()]
   world.end(restarted, 'lost')
@@ -185,7 +185,7 @@ test('the next attempt waits until the jobs of the previous one are cancelled, a
   expect(run.attempts).toHaveLength(2)
 })
 
-test('each due time starts at most one run, with proposals of old leaders that arrive late or twice', () => {
+test('each due time starts at most one run, even with late or duplicate proposals from old leaders', () => {
   const kinds = fc.constantFrom(
     'time',
     'look',

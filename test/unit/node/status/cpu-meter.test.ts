@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { CpuMeter } from '../../../../src/node/status/cpu-meter.ts'
 
-test('busy cores are those of the last whole window and what came after it, not of all time', () => {
+test('CPU usage is averaged over the last complete window and the time since, not over all time', () => {
   let [nowMs, spentMs] = [0, 0]
   const meter = new CpuMeter({ nowMs: () => nowMs }, () => spentMs)
   expect(meter.cores()).toBe(0)

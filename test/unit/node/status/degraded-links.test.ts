@@ -15,14 +15,14 @@ describe('the degraded links of a peer', () => {
       Object.keys(links).map(asPeerId),
     )
 
-  test('are those that failed or are relayed, not those that it has not needed', () => {
+  test('include broken and relayed links, but not unused ones', () => {
     expect(of({ a: {}, b: 'unreachable', c: 'unneeded', d: { relay: asPeerId('a') } })).toEqual([
       { peer: 'b', state: 'broken' },
       { peer: 'd', state: 'relayed', relay: 'a' },
     ])
   })
 
-  test('are those far worse than its others', () => {
+  test("include links that are much slower than the peer's other links", () => {
     const good = { bytesPerSecond: 2_400_000, rttMs: 1 }
     expect(of({ a: good, b: { ...good, bytesPerSecond: 240_000 } })).toEqual([
       { peer: 'b', state: 'slow', bytesPerSecond: 240_000 },
@@ -30,7 +30,7 @@ describe('the degraded links of a peer', () => {
     expect(of({ a: good, b: {}, c: { rttMs: 300 } })).toEqual([{ peer: 'c', state: 'slow', rttMs: 300 }])
   })
 
-  test('are none where all are alike, where one is to the same machine, or where the worst is still fast', () => {
+  test('are empty if all links are alike, only a same-machine link is faster, or the slowest is still fast', () => {
     const far = { bytesPerSecond: 200_000, rttMs: 300 }
     expect(of({ a: far, b: far })).toEqual([])
     expect(of({ a: far, b: far, c: { bytesPerSecond: 5e8, rttMs: 0.1 } })).toEqual([])

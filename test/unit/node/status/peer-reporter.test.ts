@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { createPeer } from '../../../../src/node/index.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
-test('the utilization of the main thread is its processor time, not the time in which it is busy', async () => {
+test('main thread utilization is based on CPU time, not on wall-clock busy time', async () => {
   using usage = vi.spyOn(process, 'threadCpuUsage').mockReturnValue({ user: 0, system: 0 })
   await using folder = await tempFolder('peer-reporter')
   await using peer = await createPeer({ dataDirectory: folder.path, workers: 1, tasks: 'threads' })

@@ -51,7 +51,7 @@ describe('files of cached partitions', () => {
   const chunks = [chunk(5, 1), chunk(300, 2), chunk(1, 3)]
   const contents = chunks.map(each => [...each])
 
-  test('give back their chunks, read at once or in pieces of any size', async () => {
+  test('return their chunks, whether read at once or in pieces of any size', async () => {
     const files = new CacheFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
     const { path, sizeBytes } = await files.write({ partition: 0 }, chunks)
     expect(await gather(readCacheFile(path, sizeBytes)!)).toEqual(contents)
@@ -63,7 +63,7 @@ describe('files of cached partitions', () => {
     expect(await gather(unframed(framed(chunks)))).toEqual(contents)
   })
 
-  test('that are damaged anywhere are refused, and those that are gone are not there', async () => {
+  test('are rejected if corrupt or truncated, and read as undefined if missing', async () => {
     const files = new CacheFiles({ directory: folder(), peer: 'p', reserveBytes: 0 })
     const { path, sizeBytes } = await files.write({ partition: 0 }, chunks)
     const whole = readFileSync(path)
@@ -91,7 +91,7 @@ describe('files of cached partitions', () => {
     expect(await readdir(directory)).toEqual([])
   })
 
-  test('that a dead thread left are removed, those of others and those handed over are not', async () => {
+  test('of a dead thread are removed, except those already handed over to the cache', async () => {
     const directory = folder()
     const files = new CacheFiles({ directory, peer: 'p', reserveBytes: 0 })
     for (const name of ['thread-1-0.rows', 'thread-1-1.rows', 'thread-12-0.rows']) {
@@ -103,7 +103,7 @@ describe('files of cached partitions', () => {
   })
 })
 
-describe('copies', () => {
+describe('cache replicas', () => {
   let network: MemoryNetwork
   const told: string[] = []
 
@@ -141,7 +141,7 @@ describe('copies', () => {
   const key = { fingerprint: 'f', partition: 3 }
   const rows = [Array<number>(10).fill(1), Array<number>(20).fill(2)]
 
-  test('are made before the task counts as done, and reported to the leader by their holder', async () => {
+  test('are created before the task completes, and reported to the leader by their holder', async () => {
     const [a, b] = [await peer('a', 100), await peer('b', 100)]
     await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect(b.cache.get(key)).toMatchObject({ sizeBytes: 30, session: 's' })
@@ -150,7 +150,7 @@ describe('copies', () => {
     const c = await peer('c', 100)
     const { signal } = new AbortController()
     expect(await gather(c.fetch(key, ['a', 'b'], signal))).toEqual(rows)
-    // A worker without the memory of its peer asks it first.
+    // A worker that does not share its peer's memory fetches from that peer first.
     expect(await gather(b.fetch(key, ['b', 'a'], signal))).toEqual(rows)
     await expect(gather(c.fetch({ ...key, partition: 4 }, ['b'], signal))).rejects.toMatchObject({
       code: 'NOT_FOUND',
@@ -170,13 +170,13 @@ describe('copies', () => {
     expect([b.cache.memoryBytes, b.cache.diskBytes]).toEqual([0, 0])
   })
 
-  test('that nobody takes are done without', async () => {
+  test('are skipped if no peer accepts them', async () => {
     const a = await peer('a', 100)
     await keep(a, cacheLevelOf(StorageLevel.MEMORY_ONLY_2))
     expect(a.cache.get(key)).toMatchObject({ sizeBytes: 30 })
   })
 
-  test('a reader of a damaged file has it dropped where it is', async () => {
+  test('are dropped by their holder when a fetch finds the file corrupt', async () => {
     const [a, b] = [await peer('a', 100), await peer('b', 0)]
     await keep(a, cacheLevelOf(StorageLevel.MEMORY_AND_DISK_2))
     const { path } = b.cache.get(key)!.file!
@@ -189,7 +189,7 @@ describe('copies', () => {
   })
 })
 
-test('copies go to other hosts first, and are spread over the peers there', () => {
+test('cache replicas prefer other hosts, and are spread over the peers there', () => {
   const [self, near, ...far] = ['a', 'b', 'c', 'd', 'e'].map(asPeerId) as [PeerId, PeerId, ...PeerId[]]
   const living = [self, near]
     .map(peerId => ({ peerId, host: 'h1' }))

@@ -6,7 +6,7 @@ import type { TaskHosts } from '../../../../../src/node/executor/pool/task-host.
 import { WorkerPool } from '../../../../../src/node/executor/pool/worker-pool.ts'
 import { planOf, servicesOf } from '../../../../support/node/task-threads.ts'
 
-test('where no worker starts a task says why, and counts as one that never began', async () => {
+test('when a worker cannot start, its task fails with the reason and counts as not started', async () => {
   const hosts: TaskHosts = {
     usage: { residentBytes: 0, processorMs: 0 },
     start: ({ events }) =>

@@ -26,15 +26,15 @@ async function outcomeAfter(end: (pool: WorkerPool, pid: number) => void): Promi
 
 test.each<[string, (pool: WorkerPool) => void, string]>([
   ['after a cancellation', pool => pool.cancel(() => true, 0), 'the task was cancelled and did not stop'],
-  ['when it stops', pool => void pool.close(), 'its peer killed it'],
-])('a worker that its peer kills %s has not run out of memory', async (_, end, reason) => {
+  ['at shutdown', pool => void pool.close(), 'its peer killed it'],
+])('a worker that its peer kills %s is not reported as out of memory', async (_, end, reason) => {
   expect(await outcomeAfter(end)).toMatchObject({
     type: 'worker-died',
     error: { code: 'INTERNAL', message: expect.stringContaining(reason) },
   })
 })
 
-test('a worker that is killed from outside, as by the kernel, has run out of memory', async () => {
+test('a worker killed externally, as by the OOM killer, is reported as TASK_OOM', async () => {
   expect(await outcomeAfter((_, pid) => process.kill(pid, 'SIGKILL'))).toMatchObject({
     error: { code: 'TASK_OOM' },
   })

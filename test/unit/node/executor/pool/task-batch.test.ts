@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { TaskBatch } from '../../../../../src/node/executor/pool/worker-handle.ts'
 
-test('a closed batch has the tasks that had begun, and no other', () => {
+test('a closed batch contains only the tasks that had started', () => {
   const batch = new TaskBatch(1, ['a', 'b', 'c', 'd'])
   batch.endCurrent()
   expect([batch.current, batch.currentNumber]).toEqual(['b', 2])
@@ -11,7 +11,7 @@ test('a closed batch has the tasks that had begun, and no other', () => {
   expect(batch.current).toBeUndefined()
 })
 
-test('a worker that could not say what it had begun has died of its next task', () => {
+test('a worker that dies without reporting its progress is assumed to have started its next task', () => {
   const batch = new TaskBatch(1, ['a', 'b', 'c'])
   batch.endCurrent()
   expect([batch.begunAtDeath(3), batch.begunAtDeath(undefined)]).toEqual([3, 2])

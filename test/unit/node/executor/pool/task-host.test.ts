@@ -4,14 +4,14 @@ import { waitFor } from '../../../../support/wait-for.ts'
 import { SimulatedWorkers } from '../../../../support/node/simulated-workers.ts'
 import { planOf, processesOf, threadsOf } from '../../../../support/node/task-threads.ts'
 
-/** What the pool relies on, of whatever kind its workers are; of the simulated ones too, which its own test plays with. */
+/** The contract between the pool and every kind of worker, including the simulated ones of the pool's tests. */
 
 interface Kind {
   name: string
   hosts: (onBegun: () => void) => TaskHosts & Partial<Disposable>
 }
 
-/** Simulated workers that do what they can by themselves. */
+/** Simulated workers that make progress on a timer. */
 function diligent(onBegun: () => void): TaskHosts & Disposable {
   const workers = new SimulatedWorkers({
     answerAtOnce: false,
@@ -108,10 +108,10 @@ describe.each(KINDS)('$name', ({ hosts: make }) => {
     expect(heard).toEqual(['ready', 'result', 'result', 'result', 'result'])
   })
 
-  test('gives back what it has not begun, and runs what it gets then', async () => {
+  test('returns unstarted tasks on takeBack, and runs the next batch', async () => {
     start()
     run('short', 3)
-    // Before it is ready: most kinds have begun nothing then.
+    // The worker is not ready yet, so most kinds have started no task.
     host.takeBack()
     await waitFor('the answer', () => answers.length === 1)
     const ends = answers[0]! + 2
@@ -121,7 +121,7 @@ describe.each(KINDS)('$name', ({ hosts: make }) => {
     expect(heard).toEqual(['ready', ...Array<string>(ends).fill('result')])
   })
 
-  test('goes on with what it has begun; stops it when it is told to, and no other', async () => {
+  test('continues a started task after takeBack, and stops only the task that stop names', async () => {
     start()
     const [first, second] = run('endless', 3)
     await waitFor('the first to begin', () => begun === 1)
@@ -135,7 +135,7 @@ describe.each(KINDS)('$name', ({ hosts: make }) => {
     await until('result')
   })
 
-  test('that is killed says how much it had begun, once and last', async () => {
+  test('emits one final exit event with the number of started tasks when killed', async () => {
     start()
     run('endless', 2)
     await waitFor('the first to begin', () => begun === 1)

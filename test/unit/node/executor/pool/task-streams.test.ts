@@ -10,7 +10,7 @@ async function* chunks(sizes: readonly number[]): AsyncGenerator<{ bytes: Uint8A
   for (const size of sizes) yield { bytes: new Uint8Array(size) }
 }
 
-test('a stream goes on when the worker has used what it got, and not before', async () => {
+test('a stream pauses until the worker returns credit', async () => {
   const posted: string[] = []
   const streams = new TaskStreams(({ type }) => void posted.push(type))
   const fed = streams.feed(1, () => chunks([STREAM_CREDIT_BYTES, 1]))

@@ -17,14 +17,14 @@ function looks(memory: WorkerMemoryMachine, count: number, look = quiet): string
   return Array.from({ length: count }, () => memory.check(look).type)
 }
 
-test('what workers took when idle does not count, what the peer takes does', () => {
+test("the limit excludes the idle baseline of workers, and includes the peer's own usage", () => {
   const memory = two()
   memory.resident(0, 600)
   expect(memory.check(quiet)).toEqual({ type: 'fine' })
   expect(memory.check({ ...quiet, peerBytes: 400 })).toEqual({ type: 'short' })
 })
 
-test('a little too much is waited for, and then the worker that has the most goes', () => {
+test('a small excess is tolerated for a few samples, then the largest worker is killed', () => {
   const memory = two()
   memory.resident(0, 800)
   memory.resident(1, 500)
@@ -34,7 +34,7 @@ test('a little too much is waited for, and then the worker that has the most goe
   expect(memory.check(quiet)).toEqual({ type: 'fine' })
 })
 
-test('garbage that goes in time costs no worker', () => {
+test('no worker is killed if garbage collection removes the excess in time', () => {
   const memory = two()
   for (let round = 0; round < 5; round++) {
     memory.resident(0, 1_200)
@@ -44,13 +44,13 @@ test('garbage that goes in time costs no worker', () => {
   }
 })
 
-test('far too much is not waited for', () => {
+test('a large excess kills the worker immediately', () => {
   const memory = two()
   memory.resident(1, 1_400)
   expect(memory.check(quiet)).toEqual({ type: 'over', worker: 1, heldBytes: 1_300 })
 })
 
-test('where the machine has nothing left the largest goes, but none that has little', () => {
+test('when the machine is low on memory, the largest worker is killed, unless it uses little', () => {
   const starved = { ...quiet, availableBytes: 100 }
   const memory = two()
   memory.resident(0, 200)
@@ -59,7 +59,7 @@ test('where the machine has nothing left the largest goes, but none that has lit
   expect(memory.check(starved)).toEqual({ type: 'over', worker: 0, heldBytes: 400 })
 })
 
-test('idle workers go before a larger one that runs a task, if that is enough', () => {
+test('idle workers are killed before a larger busy one, if that frees enough memory', () => {
   const memory = two()
   memory.ready(2, 100)
   memory.resident(0, 1_000)

@@ -17,7 +17,7 @@ afterEach(() => {
 const GRACE_MS = 100
 
 const RESOURCES = { gpu: 2, ssd: 1 }
-/** What every other task of a job needs, and its last one. */
+/** By job: the resources that every second task needs, including the last. */
 const NEEDS: Record<number, Resources> = { 2: { gpu: 1 }, 3: { gpu: 2, ssd: 1 } }
 
 type Kind = TaskEnd | Place
@@ -30,7 +30,7 @@ interface Known {
   outcomes: PoolOutcome[]
 }
 
-/** A pool, its simulated workers, and all that was asked of it. */
+/** A pool, its simulated workers, and the tasks submitted to it. */
 class Scene {
   readonly tasks: Known[] = []
   readonly workers: SimulatedWorkers
@@ -54,7 +54,7 @@ class Scene {
     })
   }
 
-  /** @param last Of the last one; those before it end by themselves. */
+  /** @param last The kind of the last task; the earlier ones finish normally. */
   add(job: number, count: number, last: Kind = 'done'): void {
     for (let i = 1; i <= count; i++) {
       const kind = i === count ? last : 'done'
@@ -75,7 +75,7 @@ class Scene {
     }
   }
 
-  /** Those of a job that have not ended. */
+  /** The unfinished tasks of a job. */
   #pending(job: number): Known[] {
     return this.tasks.filter(
       ({ task, outcomes }) => task.jobId === `s${job % 3}/${job}` && outcomes.length === 0,
@@ -98,7 +98,7 @@ class Scene {
     present[at % present.length]?.die()
   }
 
-  /** All workers do one thing, and all that they say is heard. */
+  /** Each worker takes one step, and all its events are delivered. */
   round(isAnswerFirst: boolean): void {
     for (const worker of this.workers.present) worker.work()
     for (const worker of this.workers.present) while (worker.hear(isAnswerFirst));
@@ -124,12 +124,12 @@ class Scene {
     if (type === 'returned') return !hasBegun && isRecalled && place === 'any'
     if (type === 'failed') return !hasBegun && isCancelled
     if (type !== 'worker-died') return hasBegun
-    // Or its worker ended before it had done anything, which is laid to its first task.
+    // A worker that dies before it starts any task fails its first task.
     return this.workers.diedUnder.has(task) || (this.#isLossy && !hasBegun)
   }
 }
 
-/** What was added in one turn has been handed out. */
+/** Waits until the pool has assigned the tasks added in this tick. */
 function turn(): Promise<void> {
   return new Promise(resolve => {
     process.nextTick(resolve)
@@ -184,7 +184,7 @@ const ENDLESS_STEALING = [
   ['work', 9, 4],
 ]
 
-test('whatever happens, each task ends once, and no worker is idle while tasks wait', async () => {
+test('in any order of events, each task ends once, and no worker is idle while tasks wait', async () => {
   const [job, at] = [fc.nat(3), fc.nat(15)]
   const action = fc.oneof(
     { weight: 3, arbitrary: fc.tuple(fc.constant('add' as const), job, fc.integer({ min: 1, max: 80 })) },
@@ -242,12 +242,12 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
           else scene.pool.hold(what === 'hold')
           await turn()
           scene.check()
-          // Each worker has something to do, is asked for it, and is told to stop, at most for each thing that happened.
+          // Bounds the calls to workers (run, take back, stop) per event.
           const happened = what === 'rounds' ? 64 * second : 1 + second
           expect(scene.workers.calls - before).toBeLessThanOrEqual(4 * workers * happened)
         }
         scene.pool.hold(false)
-        // Much has happened of which the pool has not heard.
+        // Lets the workers get far ahead of the events that the pool has received.
         for (const worker of scene.workers.present) for (let i = 0; i < 20; i++) worker.work()
         for (let job = 0; job <= 3; job++) scene.cancel(job)
         scene.add(9, 3 * workers)
@@ -266,7 +266,7 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
   )
 })
 
-test('tasks that need all of a label run in one worker of eight, and others pass those that wait', async () => {
+test('tasks that need all of a resource share one of eight workers, and do not block other tasks', async () => {
   const scene = new Scene(8, false)
   const used = new Set<unknown>()
   for (let batch = 0; batch < 10; batch++) {
@@ -305,7 +305,7 @@ test('a task with resources takes the first slot that another task frees', async
   expect(scene.tasks.at(-1)!.outcomes).toHaveLength(1)
 })
 
-test('a task that needs more than the peer has fails, and does not wait for ever', async () => {
+test('a task that needs more resources than the peer has fails with RESOURCE_MISSING', async () => {
   const { pool } = new Scene(1, false)
   const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
   const task: RunningTask = {
@@ -316,7 +316,7 @@ test('a task that needs more than the peer has fails, and does not wait for ever
   expect(await pool.run(task, new Uint8Array())).toMatchObject({ error: { code: 'RESOURCE_MISSING' } })
 })
 
-test('a cancelled first task with packages has time to load them', async () => {
+test("a worker's first task gets a longer cancellation grace period if it must load packages", async () => {
   const scene = new Scene(1, true)
   scene.add(1, 1, 'killed')
   scene.tasks[0].task.environment = { key: '', variables: {}, program: undefined, root: '/bundle' }

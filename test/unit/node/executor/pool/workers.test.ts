@@ -77,7 +77,7 @@ describe('tasks in threads', () => {
     ])
   })
 
-  test('of a thread that is held up go to one that has nothing to do', async () => {
+  test('move from a blocked thread to an idle one', async () => {
     await using folder = await tempFolder('batches')
     const { path } = folder
     const plan = await planOf(context =>
@@ -103,7 +103,7 @@ describe('tasks in threads', () => {
     expect(outcomes.map(({ type }) => type)).toEqual(new Array(12).fill('result'))
   })
 
-  test('do not begin while the pool is held', async () => {
+  test('do not start while the pool is paused', async () => {
     const plan = await planOf(context => context.range(0, 3, 1, 3).collect())
     const pool = poolOf()
     const settled: number[] = []
@@ -124,7 +124,7 @@ describe('tasks in threads', () => {
     expect(settled).toEqual([0, 1, 2])
   })
 
-  test('can be taken back before their thread is ready, and others of their job run there afterwards', async () => {
+  test('can be recalled before their thread is ready, and later tasks of the job still run', async () => {
     const plan = await threeNumbers()
     const pool = poolOf()
     const first = pool.run({ jobId: 's/1', input: inputOf(0) }, plan)
@@ -159,7 +159,7 @@ describe('tasks in threads', () => {
     for (const partition of [1, 0, 0, 1, 1]) expect(await threadOf(partition)).toBe(readers[partition])
   })
 
-  test('what the user’s code throws comes back as its error, and the thread goes on', async () => {
+  test('fail with the error that user code throws, and the thread stays usable', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 2, 1, 2)
@@ -177,7 +177,7 @@ describe('tasks in threads', () => {
     expect(await pool.run({ jobId: 's/1', input: inputOf(1) }, plan)).toMatchObject({ type: 'result' })
   })
 
-  test('buckets reach the task in map order, as far as its credit allows, and bad ones fail it by name', async () => {
+  test('fetch shuffle buckets through the peer, and report the map and peer of a fetch failure', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 4, 1, 2)
@@ -232,7 +232,7 @@ describe('tasks in threads', () => {
     expect([used, kept.length, second.metrics.cacheHits]).toEqual([[0], 1, 1])
   })
 
-  test('what user code prints goes to the peer', async () => {
+  test('forward the console output of user code to the peer', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 1, 1, 1)
@@ -251,12 +251,12 @@ describe('tasks in threads', () => {
   })
 })
 
-describe('what tasks print', () => {
+describe('console output of tasks', () => {
   function counted(lines: readonly PrintedLine[]): number {
     return lines.reduce((sum, line) => sum + ('suppressed' in line ? line.suppressed : 1), 0)
   }
 
-  test('is limited, and what is left out counted to the line, also of several lines at once and of text without an end', async () => {
+  test('is rate limited, with an exact count of suppressed lines, even for multi-line and partial writes', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 2_000, 1, 1)
@@ -277,7 +277,7 @@ describe('what tasks print', () => {
       { level: 'warn', text: 'two' },
       { level: 'warn', text: 'lines 0' },
       { level: 'debug', text: '{ a: 0 }' },
-      // As a terminal would show it: the text before had no end.
+      // As on a terminal: the previous write had no newline.
       { level: 'warn', text: 'part of 0, two' },
     ])
     const shown = lines.filter(line => 'text' in line).length
@@ -288,7 +288,7 @@ describe('what tasks print', () => {
     })
   })
 
-  test('is counted to the line also of a thread that ends in the middle of it', async () => {
+  test('is counted exactly, even if the thread dies while printing', async () => {
     const lines: PrintedLine[] = []
     const plan = await planOf(context =>
       context
@@ -308,8 +308,8 @@ describe('what tasks print', () => {
   })
 })
 
-describe('errors that no code catches', () => {
-  /** A task whose function leaves an error behind, which comes after so long. */
+describe('uncaught errors', () => {
+  /** A task that causes an uncaught error after `afterMs`. */
   const leaving = (how: 'rejection' | 'exception', afterMs: number, takesMs: number) =>
     planOf(context =>
       context
@@ -332,7 +332,7 @@ describe('errors that no code catches', () => {
     'an unhandled %s fails the task that caused it',
     async how => {
       const pool = poolOf()
-      // It would wait far longer than a test may.
+      // Without the error, the task would outlast the test timeout.
       const failed = await pool.run({ jobId: 's/1', input }, await leaving(how, 1, 1e6))
       expect(failed).toMatchObject({
         type: 'failed',
@@ -343,7 +343,7 @@ describe('errors that no code catches', () => {
   )
 
   test.each(['rejection', 'exception'] as const)(
-    'an unhandled %s after the end of its task is reported, and fails no other',
+    'an unhandled %s after its task has ended is reported, and fails no other task',
     async how => {
       const told = Promise.withResolvers<{ jobId: string | undefined; text: string }>()
       const pool = poolOf({ onUncaught: (attempt, text) => told.resolve({ jobId: attempt?.jobId, text }) })
@@ -364,7 +364,7 @@ describe('errors that no code catches', () => {
     },
   )
 
-  test('process.exit throws, and says so', async () => {
+  test('process.exit fails the task with an error that names the call', async () => {
     const plan = await planOf(context =>
       context
         .range(0, 1, 1, 1)
@@ -378,8 +378,8 @@ describe('errors that no code catches', () => {
   })
 })
 
-describe('tasks that must stop', () => {
-  /** Tells that its first row was reached, then goes on for ever, row by row or not at all. */
+describe('stopping tasks', () => {
+  /** Prints at its first row, then runs forever: over rows, or in a loop that never yields. */
   const slow = (endless: boolean) =>
     planOf(context =>
       context
@@ -403,15 +403,15 @@ describe('tasks that must stop', () => {
     return { pool, ended }
   }
 
-  test('a loop over rows stops within a slice, and its thread is used again', async () => {
+  test('a cancelled loop over rows stops cooperatively, and its thread is reused', async () => {
     const { pool, ended } = await begun(await slow(false))
-    // Far longer than a slice: had it to be terminated, the outcome would be another.
+    // The grace period is long, and a forced termination would give a different outcome.
     pool.cancel(() => true, 60_000)
     expect(await ended).toMatchObject({ type: 'failed', error: { code: 'CANCELLED' } })
     expect(await pool.run({ jobId: 's/2', input: inputOf(0) }, await threeNumbers())).toMatchObject(THREE)
   })
 
-  test('a loop that never comes back loses its thread after the grace time, and another takes its place', async () => {
+  test('a cancelled loop that never yields has its thread replaced after the grace period', async () => {
     const { pool, ended } = await begun(await slow(true))
     pool.cancel(() => true, GRACE_MS)
     expect(await ended).toMatchObject({ type: 'worker-died' })
@@ -419,10 +419,10 @@ describe('tasks that must stop', () => {
   })
 
   test.each([
-    ['goes through rows', false],
-    ['never comes back', true],
+    ['iterates over rows', false],
+    ['never yields', true],
   ])(
-    'a task whose time is over is ended and says so, when it %s; time spent waiting is not counted',
+    'a task that %s fails with TASK_TIMEOUT at its timeout; queue time does not count',
     async (_, endless) => {
       const pool = poolOf({})
       const limited = { jobId: 's/1', input: inputOf(0, { root: 2 }), timeoutMs: 300 }
@@ -441,7 +441,7 @@ describe('tasks that must stop', () => {
     },
   )
 
-  test('a thread that is still starting is not ended with the task that it was to begin with', async () => {
+  test('a starting thread is not terminated when its first task is cancelled', async () => {
     const plan = await threeNumbers()
     ended = 0
     const pool = poolOf()
@@ -452,7 +452,7 @@ describe('tasks that must stop', () => {
     expect(ended).toBe(0)
   })
 
-  test('what waits for a thread never begins', async () => {
+  test('a queued task that is cancelled never starts', async () => {
     const { pool, ended } = await begun(await slow(false))
     const waiting = pool.run({ jobId: 's/2', input: inputOf(0) }, await slow(false))
     pool.cancel(task => task.jobId === 's/2', GRACE_MS)
@@ -462,14 +462,14 @@ describe('tasks that must stop', () => {
   })
 
   test.each(['little by little', 'in leaps'])(
-    'a task that eats all memory %s ends its worker only, and fails with TASK_OOM',
+    'a task that exhausts the heap %s kills only its worker, and fails with TASK_OOM',
     async how => {
       const leaps = how === 'in leaps'
       const greedy = await planOf(context =>
         context
           .range(0, 1, 1, 1)
           .map(n => {
-            // A Map takes twice what it has, at once, whenever it is full.
+            // A full Map doubles its capacity in one allocation.
             if (leaps) for (const map = new Map(); ;) map.set(`${map.size}`, [n])
             for (const hoard: number[][] = []; ;) hoard.push(Array.from({ length: 10_000 }, (_, i) => i + n))
           })
@@ -484,8 +484,8 @@ describe('tasks that must stop', () => {
     },
   )
 
-  test('alone, a task has the memory of all workers: it waits for those that run, and the others for it', async () => {
-    // About 130 MB that live.
+  test('a task placed alone gets the memory of all workers, and overlaps with no other task', async () => {
+    // About 130 MB of live objects.
     const large = await planOf(context =>
       context
         .range(0, 1, 1, 1)
@@ -517,7 +517,7 @@ describe('tasks that must stop', () => {
     expect(order).toEqual(['before result', 'alone result', 'after result'])
   })
 
-  test('a pool that closes settles what runs and what waits, and begins nothing more', async () => {
+  test('closing the pool settles running and queued tasks, and rejects new ones', async () => {
     const { pool, ended } = await begun(await slow(true))
     const plan = await slow(false)
     const waiting = pool.run({ jobId: 's/2', input: inputOf(0) }, plan)

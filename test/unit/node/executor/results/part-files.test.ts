@@ -5,7 +5,7 @@ import { PartFiles, type PartTarget } from '../../../../../src/node/executor/res
 const target = (path: string): PartTarget => ({ path, format: 'lines', commitsItself: false })
 const bytesOf = (text: string): Uint8Array => Buffer.from(text)
 
-/** Stores parts as text, and says how much it has taken. */
+/** Stores parts as text, and returns their sizes. */
 function storing() {
   const stored = new Map<string, string>()
   const parts = new PartFiles(async ({ path }, source) => {
@@ -17,7 +17,7 @@ function storing() {
   return { stored, parts }
 }
 
-test('what tasks write side by side becomes their files, whole and each its own', async () => {
+test('concurrent tasks each write a complete, separate file', async () => {
   const { stored, parts } = storing()
   for (let line = 0; line < 3; line++) {
     await Promise.all(
@@ -38,7 +38,7 @@ test('a task that wrote nothing has an empty file', async () => {
   expect(stored.get('/empty')).toBe('')
 })
 
-test('writing waits until the file has taken the chunk', async () => {
+test('a write waits until the file has consumed the chunk', async () => {
   const gate = Promise.withResolvers<void>()
   const parts = new PartFiles(async (_target, source) => {
     for await (const _ of source) await gate.promise
@@ -56,7 +56,7 @@ test('writing waits until the file has taken the chunk', async () => {
   await writing
 })
 
-test('a file that cannot be stored fails the writer and whoever closes it', async () => {
+test('a storage error rejects every later write and the close', async () => {
   const error = new ShoalError('UNDER_REPLICATED', { path: '/p', acks: 1, wanted: 2 })
   const parts = new PartFiles(async (_target, source) => {
     for await (const _ of source) throw error
@@ -67,7 +67,7 @@ test('a file that cannot be stored fails the writer and whoever closes it', asyn
   await expect(parts.close('k', target('/p'))).rejects.toBe(error)
 })
 
-test('the file of an attempt that failed is not stored, and the next attempt begins afresh', async () => {
+test('the file of a failed attempt is discarded, and the next attempt starts empty', async () => {
   const { stored, parts } = storing()
   await parts.write('k', target('/p'), bytesOf('half'))
   await parts.abandon('k')

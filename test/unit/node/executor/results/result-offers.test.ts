@@ -13,7 +13,7 @@ const offerOf = (partition: number, inline = new Uint8Array(8)): ResultOffer => 
   inline,
 })
 
-/** Offers whose requester takes even partitions; keeps which partitions came in one message. */
+/** The requester accepts even partitions. Records the partitions of each message. */
 function scene(answer?: () => boolean[]): { offers: ResultOffers; messages: number[][] } {
   const messages: number[][] = []
   const deliver: Deliver = (_to, type, head) => {
@@ -25,8 +25,8 @@ function scene(answer?: () => boolean[]): { offers: ResultOffers; messages: numb
   return { offers: new ResultOffers(asPeerId('executor'), deliver), messages }
 }
 
-describe('offers of results', () => {
-  test('what ends while more is computed goes with the last, and each hears its own answer', async () => {
+describe('ResultOffers', () => {
+  test("results are batched until a job's last task ends, and each offer gets its own reply", async () => {
     const { offers, messages } = scene()
     const answers = [
       offers.offer(owner, 's/1', offerOf(0), true),
@@ -38,13 +38,13 @@ describe('offers of results', () => {
     expect(messages).toEqual([[7], [0, 1, 2]])
   })
 
-  test('nobody waits long for others: it is offered without them', async () => {
+  test('a result is offered by itself after a short delay if no others arrive', async () => {
     const { offers, messages } = scene()
     expect(await offers.offer(owner, 's/1', offerOf(4), true)).toBe(true)
     expect(messages).toEqual([[4]])
   })
 
-  test('no message has more results, or more bytes, than a head may have', async () => {
+  test('batches respect the limits on result count and bytes', async () => {
     const many = scene()
     await Promise.all(
       Array.from({ length: 2 * JOBS.offersMax }, (_, partition) =>
@@ -62,7 +62,7 @@ describe('offers of results', () => {
     expect(large.messages.map(({ length }) => length)).toEqual([4, 4])
   })
 
-  test('a requester that cannot be reached, or answers for another number, fails all of the message', async () => {
+  test('all offers of a batch fail if the requester is unreachable or its reply has the wrong length', async () => {
     const gone = new ResultOffers(asPeerId('executor'), () =>
       Promise.reject(new ShoalError('UNREACHABLE', { peer: 'relay' })),
     )

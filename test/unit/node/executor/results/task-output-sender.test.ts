@@ -22,7 +22,7 @@ afterEach(() => {
 
 const got: PrintedLine[] = []
 
-/** Takes what comes, as the wire would; or fails, as long as it is told to. */
+/** Validates and records each batch, or fails while `isAway` returns true. */
 function senderTo(isAway: () => boolean = () => false): TaskOutputSender {
   const send = async (head: PrintedBatch): Promise<void> => {
     await Promise.resolve()
@@ -41,7 +41,7 @@ function line(n: number): PrintedLine {
   return { level: 'log', text: String(n) }
 }
 
-test('lines arrive in order, in batches that fit, before the flush is over', async () => {
+test('lines arrive in order, in batches within the limit, before flush resolves', async () => {
   const sender = senderTo()
   const lines = Array.from({ length: 3 * TASK_OUTPUT.batchLines + 7 }, (_, n) => line(n))
   for (const each of lines) sender.add(owner, 's/1', id, [each])
@@ -51,7 +51,7 @@ test('lines arrive in order, in batches that fit, before the flush is over', asy
   await sender.flush('another')
 })
 
-test('more lines than may wait are counted, to the line', async () => {
+test('lines beyond the buffer limit are dropped and counted exactly', async () => {
   const sender = senderTo()
   const count = TASK_OUTPUT.waitingLinesMax + 500
   const lines = Array.from({ length: count }, (_, n) => line(n))
@@ -62,7 +62,7 @@ test('more lines than may wait are counted, to the line', async () => {
   expect(got.slice(TASK_OUTPUT.waitingLinesMax)).toEqual([{ suppressed: 541 }])
 })
 
-test('a requester that is away holds nobody up, and gets the lines when it is back', async () => {
+test('an unreachable requester does not block flush, and gets the lines when it returns', async () => {
   let isAway = true
   const sender = senderTo(() => isAway)
   sender.add(owner, 's/1', id, [line(1)])
@@ -74,7 +74,7 @@ test('a requester that is away holds nobody up, and gets the lines when it is ba
   expect(got).toEqual([line(1), line(2)])
 })
 
-test('a job that is over keeps no lines', async () => {
+test('forgetting a job discards its buffered lines', async () => {
   let isAway = true
   const sender = senderTo(() => isAway)
   sender.add(owner, 's/1', id, [line(1)])
@@ -113,7 +113,7 @@ test('job output is rate limited, with counts in place of suppressed lines', () 
   expect(lines.reduce((sum, count) => sum + count, 0)).toBe(jobBurst + 300 + 50 + 1 + 5)
 })
 
-test('a rate lets a burst pass, and then no more than its measure, however the clock goes', () => {
+test('RateLimit allows a burst, then enforces the rate, even if the clock goes backwards', () => {
   const rate = new RateLimit({ burst: 3, perSecond: 10, nowMs: 0 })
   const passed = [0, 0, 0, 0, 50, 100, 100, 60, 200, 10_000, 10_000, 10_000, 10_000].map(nowMs =>
     rate.pass(nowMs),

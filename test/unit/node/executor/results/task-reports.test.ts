@@ -54,7 +54,7 @@ function add(partition: number, text = '', queued = 0): void {
   reports.add({ jobId: 's/1', id: { stage: 0, partition, attempt: 0, term: 1 }, outcome }, [], queued)
 }
 
-test('what ends while a report is on its way goes together with the next, in order, each once', async () => {
+test('tasks that end while a report is in flight are batched into the next, in order and once each', async () => {
   const first = Promise.withResolvers<void>()
   answer = () => first.promise
   add(0)
@@ -64,12 +64,12 @@ test('what ends while a report is on its way goes together with the next, in ord
   await waitFor('the others', () => messages.flat().length === 100)
   expect(messages).toHaveLength(2)
   expect(messages.flat()).toEqual(Array.from({ length: 100 }, (_, i) => i))
-  // And one that comes when all is said is not left behind.
+  // A task that ends after the queue has drained is still reported.
   add(100)
   await waitFor('the last', () => messages.flat().includes(100))
 })
 
-test('a report to a far leader does not wait for the answer to the one before, and those that fail are repeated in order', async () => {
+test('reports to a distant leader are pipelined, and failed ones are retried in order', async () => {
   rttMs = 150
   const late = Promise.withResolvers<void>()
   answer = () => late.promise
@@ -83,14 +83,14 @@ test('a report to a far leader does not wait for the answer to the one before, a
   expect(messages).toEqual([[0], [1], [2], [0, 1, 2]])
 })
 
-test('reports that are too long to go together go one after the other', async () => {
+test('reports too large for one message are sent separately', async () => {
   const long = 'x'.repeat(EXECUTOR.reportBytesMax)
   for (let partition = 0; partition < 3; partition++) add(partition, long)
   await waitFor('all of them', () => messages.flat().length === 3)
   expect(messages).toEqual([[0], [1], [2]])
 })
 
-test('what did not reach a leader is said to the next one', async () => {
+test('a report that reached no leader is sent to the next leader', async () => {
   known = undefined
   add(0)
   answer = () => Promise.reject(new ShoalError('NOT_LEADER', { term: 1 }))
@@ -103,7 +103,7 @@ test('what did not reach a leader is said to the next one', async () => {
   expect(last).toEqual([0, 1])
 })
 
-test('while tasks wait for a worker, reports wait for each other; the leader hears in time to send more', async () => {
+test('reports are batched while tasks are queued, and sent in time for the leader to refill the queue', async () => {
   const { refillTasks } = EXECUTOR
   for (let partition = 0; partition < 2 * refillTasks; partition++) {
     add(partition, '', WORKERS * refillTasks)
@@ -115,7 +115,7 @@ test('while tasks wait for a worker, reports wait for each other; the leader hea
   await waitFor('what waited for nothing', () => messages.length === 2)
 })
 
-test('reports wait longer while the queue is long, and no longer once it is short', async () => {
+test('reports are delayed while the task queue is long, and sent once it is short', async () => {
   const { refillTasks, reportLingerMs } = EXECUTOR
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())

@@ -48,7 +48,7 @@ function rowsOf(chunks: readonly { bytes: Uint8Array }[]): unknown[] {
   return chunks.flatMap(({ bytes }) => decodeRows(bytes))
 }
 
-/** Pieces put together again. */
+/** Reassembles pieces into buckets. */
 function whole(pieces: readonly ReadPiece[]): Bucket[] {
   const buckets: Bucket[] = []
   let open: Uint8Array[] = []
@@ -72,7 +72,7 @@ async function* cut(bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator
 }
 
 describe('framing', () => {
-  test('any buckets in any chunks come out as they went in', async () => {
+  test('buckets round-trip, however the body is chunked', async () => {
     const bucket = fc.record({ map: fc.nat(0xffff_ffff), bytes: fc.uint8Array({ maxLength: 40 }) })
     const sizes = fc.array(fc.nat(25), { maxLength: 60 })
     await fc.assert(
@@ -86,7 +86,7 @@ describe('framing', () => {
     )
   })
 
-  test('a body that ends inside a header or a bucket is refused, wherever it is cut', async () => {
+  test('a body truncated anywhere inside a header or a bucket is rejected', async () => {
     const bytes = framed([
       { map: 0, bytes: Uint8Array.of(1, 2, 3) },
       { map: 1, bytes: Uint8Array.of() },
@@ -141,7 +141,7 @@ describe('merging', () => {
     expect(holders.opened).toEqual(['a: 0,2,5', 'b: 1,4', 'c: 3'])
   })
 
-  test('what a stream leaves out is empty, as long as its last map comes', async () => {
+  test('buckets that a stream omits count as empty, provided that its last map arrives', async () => {
     const given: Record<string, [map: number, bytes: number][]> = {
       a: [
         [2, 1],
@@ -164,7 +164,7 @@ describe('merging', () => {
     })
   })
 
-  test('a peer that dies is FETCH_FAILED, which names the first map that it still had to give', async () => {
+  test('a dying peer causes FETCH_FAILED, which names its first undelivered map', async () => {
     for (const error of [
       new ShoalError('CONNECTION_LOST', { peer: 'b' }),
       new ShoalError('CANCELLED', { what: 'an executor that stops' }),
@@ -179,14 +179,14 @@ describe('merging', () => {
     }
   })
 
-  test('what the holder says it has lost is passed on as it is', async () => {
+  test('a FETCH_FAILED error from the holder is propagated unchanged', async () => {
     const error = fetchFailed('s/f', 2, 'a', undefined)
     await expect(gather(mergeInMapOrder('s/f', PEERS, new Holders({ a: { at: 2, error } })))).rejects.toBe(
       error,
     )
   })
 
-  test('a peer that gives another map than it was asked for is not believed', async () => {
+  test('the fetch fails if a peer sends a map that was not requested', async () => {
     const liar = {
       signal: new AbortController().signal,
       open: async function* () {
@@ -210,7 +210,7 @@ describe('merging', () => {
     expect(rowsOf([second!])).toEqual([1])
   })
 
-  test('the reader’s own cancellation is no loss of anything', async () => {
+  test('cancellation by the reader is not reported as a fetch failure', async () => {
     const cancelled = new ShoalError('CANCELLED', { what: 'task' })
     const holders = new Holders({ a: { at: 0, error: cancelled } })
     holders.abort.abort(cancelled)
@@ -242,7 +242,7 @@ test('a task has a bounded number of streams open, however many holders there ar
   expect(holders.opened[0]).toBe('p5: 10,11')
 })
 
-/** What a task reads of these buckets. It frees each result, as a sort does. */
+/** Reads the buckets as a task would. Frees each buffer afterwards, as a sort does. */
 async function readByTask(buckets: Uint8Array[], chunkBytes: number): Promise<Uint8Array[]> {
   const body = framed(buckets.map((bytes, map) => ({ map, bytes })))
   const parser = new BucketParser()
@@ -267,7 +267,7 @@ async function readByTask(buckets: Uint8Array[], chunkBytes: number): Promise<Ui
 }
 
 test.each([1, 7, 16, 100, 1_000, 5_000])(
-  'a worker makes whole batches of chunks of %i bytes',
+  'a worker reassembles complete row batches from chunks of %i bytes',
   async chunkBytes => {
     const batches = [1, 90, 3, 3, 300, 40, 1].map(rows =>
       encodeRows(Array.from({ length: rows }, (_, i) => `row ${i} of ${rows}`)),

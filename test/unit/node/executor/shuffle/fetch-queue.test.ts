@@ -91,7 +91,7 @@ test('a holder of 0.3.0 is asked for the other partitions one by one, in paralle
   expect(asked.map(({ reduces }) => reduces.join())).toEqual(['0,1,2', '1', '2'])
 })
 
-test('first contacts are paced, and a running task goes first', async () => {
+test('requests to unconnected peers are throttled, and a running task has priority', async () => {
   isConnected = false
   for (const peer of range(63)) prefetch(sourceOf(peer), [0])
   await turn()
@@ -102,7 +102,7 @@ test('first contacts are paced, and a running task goes first', async () => {
   expect(asked.slice(SHUFFLE.firstContactsMax)).toMatchObject([{ peer: 'p99' }])
 })
 
-test('a failed request fails the task that waits for it; the others ask again', async () => {
+test('a failed request fails only the task that waits for it, and other tasks retry', async () => {
   const source = sourceOf(0)
   prefetch(source, [0, 1])
   const first = taken(source, 0)
@@ -116,7 +116,7 @@ test('a failed request fails the task that waits for it; the others ask again', 
 })
 
 test.each([[[1, 2]], [[1, 1, 0]]])(
-  'a reply of two bytes for two partitions must not have the sizes %j',
+  'a two-byte reply for two partitions is rejected if it declares the sizes %j',
   async sizes => {
     const source = sourceOf(0)
     const both = Promise.all([taken(source, 0), taken(source, 1)])
@@ -135,7 +135,7 @@ test('a large partition is not prefetched, and its body is closed', async () => 
   expect([queue.heldBytes, (await body.next()).done]).toEqual([0, true])
 })
 
-test('in any order of events, tasks get their own partitions within the budget, and nothing is left', async () => {
+test('in any order of events, tasks get the right partitions within the budget, and no memory leaks', async () => {
   const step = fc.tuple(
     fc.constantFrom('prefetch', 'take', 'drop', 'answer', 'answer', 'answer'),
     fc.nat(200),

@@ -10,7 +10,7 @@ import { OutputStore } from '../../../../../src/node/executor/shuffle/output-sto
 import { gather } from '../../../../support/gather.ts'
 import { bucketReply } from '../../../../../src/node/executor/shuffle/bucket-reply.ts'
 
-/** Undefined when it is not there. */
+/** Returns undefined if the result is missing. */
 async function resultBytes(
   store: OutputStore,
   job: string,
@@ -38,7 +38,7 @@ async function opened(memoryBytesMax: number): Promise<OutputStore> {
   return store
 }
 
-/** The whole of a bucket. */
+/** Reads a complete bucket. */
 async function bucketOf(
   store: OutputStore,
   shuffle: string,
@@ -86,7 +86,7 @@ async function sealResult(
   await store.sealResult({ jobId, session: 's', id: id(partition), checksum: crc32(bytes) }, bytes)
 }
 
-test('while as much as may stay in memory waits for the disk, it says so', async () => {
+test('onBehind signals backpressure while the spill backlog exceeds the memory budget', async () => {
   const said: boolean[] = []
   const store = new OutputStore({
     directory,
@@ -105,7 +105,7 @@ test('while as much as may stay in memory waits for the disk, it says so', async
   await store.close()
 })
 
-test('buckets are the same from memory and from disk, the empty one too', async () => {
+test('buckets read the same from memory and from disk, including empty ones', async () => {
   for (const [budget, files] of [
     [1_000, 0],
     [0, 3],
@@ -128,7 +128,7 @@ test('buckets are the same from memory and from disk, the empty one too', async 
   }
 })
 
-test('the oldest outputs go to disk first, and only as many as the budget asks for', async () => {
+test('only as many outputs spill as the memory budget requires, and all stay readable', async () => {
   const store = await opened(250)
   for (let partition = 0; partition < 5; partition++) await sealResult(store, partition, 100)
   expect(await readdir(directory)).toHaveLength(3)
@@ -144,7 +144,7 @@ test('outputs sealed at the same time are each written once', async () => {
     expect(await resultBytes(store, 's/1', partition)).toEqual(bytesOf(partition, 5_000))
 })
 
-test('what is dropped while it is being written leaves no file', async () => {
+test('outputs dropped while they spill leave no files', async () => {
   const store = await opened(0)
   const sealing = Promise.all([sealResult(store, 0, 1_000_000), sealResult(store, 1, 1_000_000)])
   await store.dropJob('s/1')
@@ -166,7 +166,7 @@ test('an output sealed again replaces the first, in memory and on disk', async (
   }
 })
 
-test('the end of a job takes its results and leaves map outputs to the session, whose end takes both', async () => {
+test('dropping a job removes its results, and map outputs stay until their session is dropped', async () => {
   const store = await opened(150)
   await sealMap(store, 0, 90)
   await sealMap(store, 0, 90, 't')
@@ -191,7 +191,7 @@ test('a result whose file was damaged or lost is not served', async () => {
   expect(await store.result('s/1', 0)).toBeUndefined()
 })
 
-test('a disk that takes nothing more fails the output that needed it, says where, and keeps the others', async () => {
+test('a failed spill rejects the new output with DISK_FAILED, and preserves the others', async () => {
   const store = await opened(150)
   await sealResult(store, 0, 100)
   await rm(directory, { recursive: true })
@@ -206,7 +206,7 @@ test('a disk that takes nothing more fails the output that needed it, says where
   expect(await resultBytes(store, 's/1', 2)).toEqual(bytesOf(2, 100))
 })
 
-test('an output that its task wrote to a file is served from there in pieces, and goes with its session', async () => {
+test('a map output file is served in pieces, and deleted with its session', async () => {
   const store = await opened(0)
   const bytes = bytesOf(3, 3_000_000)
   const file = join(directory, 'task.out')
@@ -225,7 +225,7 @@ test('an output that its task wrote to a file is served from there in pieces, an
   expect(await readdir(directory)).toEqual([])
 })
 
-test('opening empties what an earlier process left, closing removes all', async () => {
+test('open removes the files of an earlier process, and close removes the directory', async () => {
   await mkdir(directory)
   await writeFile(join(directory, 'old.out'), 'x')
   const store = await opened(0)
@@ -235,7 +235,7 @@ test('opening empties what an earlier process left, closing removes all', async 
   expect(await readdir(root)).toEqual([])
 })
 
-test('a result that its task wrote to a file is served with what was added to accumulators, and goes with the job', async () => {
+test('a result file is served with its accumulator updates, and deleted with its job', async () => {
   const store = await opened(0)
   const rows = bytesOf(1, 3_000_000)
   const file = join(directory, 'attempt.out')
@@ -253,7 +253,7 @@ test('a result that its task wrote to a file is served with what was added to ac
 })
 
 test.each(['memory', 'a file'])(
-  'a second attempt that wrote other bytes to %s replaces only an outdated or damaged output',
+  'a second attempt that wrote different bytes to %s replaces only a stale or corrupt output',
   async place => {
     const store = await opened(0)
     const seal = async (attempt: number, inputs: string) => {

@@ -80,7 +80,7 @@ async function fetched(
   return { bytes: Buffer.concat(pieces.map(({ bytes }) => bytes)), ...client.traffic }
 }
 
-test('map outputs are compressed between hosts, and are the same at the other end', async () => {
+test('map outputs are compressed between hosts, and arrive intact', async () => {
   hosts('one', 'two')
   const { bytes, wireBytes, fetchedBytes } = await fetched(BUCKET)
   expect(bytes.equals(BUCKET)).toBe(true)
@@ -88,7 +88,7 @@ test('map outputs are compressed between hosts, and are the same at the other en
   expect(wireBytes).toBeLessThan(BUCKET.length / 2)
 })
 
-test('they are not compressed on one host, by its label or because only it can reach the other', async () => {
+test('map outputs are not compressed within a host, as detected by label or loopback address', async () => {
   for (const [second, address] of [
     ['one', '/ip4/10.0.0.2/tcp/4001'],
     ['two', '/ip4/127.0.0.1/tcp/4001'],
@@ -109,7 +109,7 @@ test('small replies are not compressed, even between hosts', async () => {
   expect(wireBytes).toBe(fetchedBytes)
 })
 
-test('small buckets can go with the head of their reply; large ones are streamed', async () => {
+test('small buckets are sent inline in the reply, and large ones are streamed', async () => {
   const request = { shuffle: SHUFFLE, reduce: 0, maps: [0] }
   const small = await (await exchange(here, encodeRows([['a', 'b']]))).serve(request)
   expect(small.body).toBeInstanceOf(WholeBody)
@@ -118,7 +118,7 @@ test('small buckets can go with the head of their reply; large ones are streamed
   expect(large.head.sizeBytes).toBe(BUCKET.length)
 })
 
-test('of many empty buckets only the last is sent', async () => {
+test('empty buckets are omitted from a reply, except for the last one', async () => {
   hosts('one', 'one')
   const store = new OutputStore({ directory: `${folder.path}/many`, memoryBytesMax: 1e9, peer: there.self })
   await store.open()
@@ -180,7 +180,7 @@ async function spread(
   return reduce => gather(exchanges[0]!.fetch(locations, reduce, new AbortController().signal))
 }
 
-/** As a worker reads them. */
+/** Concatenates the chunks as a worker would read them. */
 function contentOf(chunks: readonly StreamChunk[]): Buffer {
   const parts: Uint8Array[] = []
   for (const { bytes, files = [] } of chunks) {
@@ -241,10 +241,15 @@ test.each([
     offsets: [0, 1_001],
     isRead: true,
   },
-  { name: 'fails at once when a connection is lost otherwise', error: LOST, offsets: [0] },
+  { name: 'fails at once when a connection is lost without overload', error: LOST, offsets: [0] },
   { name: 'fails at once when the holder is dead', error: LOST, factor: 3, isAlive: false, offsets: [0] },
-  { name: 'does not resume other outputs', error: TIMEOUT, head: { checksum: 1 }, offsets: [0, 1_001] },
-  { name: 'does not resume at a holder of 0.3.0', error: TIMEOUT, head: {}, offsets: [0] },
+  {
+    name: 'does not resume if the outputs have changed',
+    error: TIMEOUT,
+    head: { checksum: 1 },
+    offsets: [0, 1_001],
+  },
+  { name: 'does not resume from a holder that runs 0.3.0', error: TIMEOUT, head: {}, offsets: [0] },
 ])('a fetch $name', async ({ error, factor = 1, isAlive = true, head, offsets, isRead = false }) => {
   pinSlowdown(factor)
   onTestFinished(() => pinSlowdown(1))
@@ -300,7 +305,7 @@ test.each([
   ['here', 2],
   ['there', 3],
 ])(
-  'a file that is gone %s is named as its own map output, not as an empty one before it',
+  'a file missing on peer %s is blamed on its own map output, not on a preceding empty one',
   async (peer, map) => {
     const read = await spread(
       bucketsOf(4, 1, n => (n < 2 ? 0 : 1)),
@@ -311,7 +316,7 @@ test.each([
   },
 )
 
-test('a compressed body that is damaged or cut off is a lost map output, never other rows', async () => {
+test('a corrupt or truncated compressed body causes FETCH_FAILED, never wrong rows', async () => {
   hosts('one', 'two')
   const server = await exchange(there, BUCKET)
   const client = await exchange(here)
@@ -337,7 +342,7 @@ test('a compressed body that is damaged or cut off is a lost map output, never o
   }
 })
 
-test('trouble of the source reaches the reader of a compressed body as it is', async () => {
+test('an error of the source propagates unchanged through compression', async () => {
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield BUCKET
     throw new RangeError('the disk is gone')

@@ -18,7 +18,7 @@ describe('read-ahead', () => {
     return { read, asked }
   }
 
-  it('fetches the first block alone, and goes on where a batch ends', async () => {
+  it('fetches the first block by itself, and starts each batch where the previous one ended', async () => {
     const { read, asked } = reader()
     const texts = []
     for (const id of 'aabbcdef') texts.push(await read(id))
@@ -34,7 +34,7 @@ describe('read-ahead', () => {
     expect(asked).toHaveLength(3)
   })
 
-  it('asks nothing for large blocks, or those that the task does not name', async () => {
+  it('does not fetch large blocks, or blocks that the task does not list', async () => {
     const { read, asked } = reader()
     await read('a')
     expect([await read('b', SMALL_BLOCK_BYTES + 1), await read('z')]).toEqual([undefined, undefined])

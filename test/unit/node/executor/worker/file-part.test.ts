@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { readFilePart } from '../../../../../src/node/executor/worker/file-part.ts'
 import { decodeRows, encodeRows } from '../../../../../src/rows/index.ts'
 
-test('a bucket in a file is read in whole batches of any size, and one that is cut off is noticed', () => {
+test('a bucket file is read in complete batches of any size, and truncation is detected', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-part-'))
   const path = join(folder.path, 'output')
   const rows = [16_350, 1, 100_000, 5, 5, 16_384, 40_000].map(length => 'x'.repeat(length))

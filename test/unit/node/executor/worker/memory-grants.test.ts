@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryGrants, PAGE_BYTES } from '../../../../../src/node/executor/worker/memory-grants.ts'
 
-test('whatever workers ask for, all have no more together than there is, and each its share', () => {
+test('grants never exceed the total, and each worker can always get its guaranteed share', () => {
   const asks = fc.array(fc.tuple(fc.nat(3), fc.nat(40)), { maxLength: 80 })
   fc.assert(
     fc.property(fc.integer({ min: 8, max: 60 }), asks, (pages, wanted) => {
@@ -11,7 +11,7 @@ test('whatever workers ask for, all have no more together than there is, and eac
       for (const [worker, total] of wanted) {
         const granted = grants.resize(worker, total * PAGE_BYTES)
         if (granted) has[worker] = total
-        // Half of it is shared out: nobody is refused that.
+        // Half of the total is divided into guaranteed shares.
         if (total <= Math.floor(pages / 8)) expect(granted).toBe(true)
         const sum = has.reduce((left, right) => left + right, 0)
         expect(grants.grantedBytes).toBe(sum * PAGE_BYTES)
@@ -21,7 +21,7 @@ test('whatever workers ask for, all have no more together than there is, and eac
   )
 })
 
-test('one worker may have all that is not the share of the others', () => {
+test('one worker can take all memory except the guaranteed shares of the others', () => {
   const grants = MemoryGrants.of(2, 100 * PAGE_BYTES)
   expect(grants.resize(0, 76 * PAGE_BYTES)).toBe(false)
   expect(grants.resize(0, 75 * PAGE_BYTES)).toBe(true)

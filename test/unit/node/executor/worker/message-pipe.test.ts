@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { MessagePipe } from '../../../../../src/node/executor/worker/message-pipe.ts'
 import type { FromWorker } from '../../../../../src/node/executor/worker/worker-protocol.ts'
 
-test.each([1, 5, 100, 100_000])('messages outlive a read buffer of %i bytes that is reused', readBytes => {
+test.each([1, 5, 100, 100_000])('messages survive the reuse of a %i-byte read buffer', readBytes => {
   const received: FromWorker[] = []
   const events = {
     onMessage: (message: FromWorker) => void received.push(message),

@@ -6,7 +6,7 @@ async function isPending(promise: Promise<unknown>): Promise<boolean> {
   return (await Promise.race([promise, Promise.resolve(pending)])) === pending
 }
 
-test('a worker runs ahead up to its credit, and goes on when the peer has taken something', async () => {
+test('a worker blocks when its credit is used up, and resumes when the peer acknowledges bytes', async () => {
   const credit = new OutputCredit(100)
   credit.begin()
   await credit.take(60)
@@ -17,7 +17,7 @@ test('a worker runs ahead up to its credit, and goes on when the peer has taken 
   await third
 })
 
-test('the task is not over before all of its bytes were taken', async () => {
+test('a task does not end until all its bytes are acknowledged', async () => {
   const credit = new OutputCredit(100)
   credit.begin()
   await credit.take(10)
@@ -29,7 +29,7 @@ test('the task is not over before all of its bytes were taken', async () => {
   await drained
 })
 
-test('what the peer could not write fails the task at its next chunk, or at its end', async () => {
+test('a write error on the peer fails the task at its next chunk or at its end', async () => {
   const credit = new OutputCredit(100)
   credit.begin()
   await credit.take(200)
@@ -39,7 +39,7 @@ test('what the peer could not write fails the task at its next chunk, or at its 
   await expect(credit.drained()).rejects.toThrow('disk full')
 })
 
-test('late answers for an earlier task change nothing for the next one', async () => {
+test('late acknowledgements for an earlier task do not affect the next one', async () => {
   const credit = new OutputCredit(100)
   credit.begin()
   const earlier = credit.task
@@ -53,7 +53,7 @@ test('late answers for an earlier task change nothing for the next one', async (
   await drained
 })
 
-test('a task does not end before its peer has taken a piece without bytes', async () => {
+test('a task waits for the acknowledgement of an empty piece too', async () => {
   const credit = new OutputCredit(10)
   await credit.take(0)
   const drained = credit.drained()

@@ -38,7 +38,7 @@ function contentOf(sent: readonly PartPiece[]): Buffer {
 
 const isBytes = (piece: PartPiece): piece is Uint8Array => piece instanceof Uint8Array
 
-test('a small part is one message, and a large one is drafts alone', async () => {
+test('a small part is sent as one message, and a large one is written only to draft files', async () => {
   await using folder = await tempFolder('drafts')
   const small = writing(folder.path)
   expect((await fill(small.writer, 3)).equals(contentOf(small.sent))).toBe(true)
@@ -48,7 +48,7 @@ test('a small part is one message, and a large one is drafts alone', async () =>
   expect([large.sent.some(isBytes), readdirSync(folder.path)]).toEqual([false, ['0', '1', '2']])
 })
 
-test('without a place for drafts, or at the disk’s reserve, all bytes go to the peer', async () => {
+test('all bytes go to the peer if there is no draft directory or the disk is down to its reserve', async () => {
   await using folder = await tempFolder('drafts')
   for (const { writer, sent } of [writing(undefined), writing(folder.path, { reserveBytes: Infinity })]) {
     expect((await fill(writer, 10)).equals(contentOf(sent))).toBe(true)
@@ -57,7 +57,7 @@ test('without a place for drafts, or at the disk’s reserve, all bytes go to th
   expect(readdirSync(folder.path)).toEqual([])
 })
 
-test('when the disk refuses a draft, the rest goes to the peer', async () => {
+test('the remaining bytes go to the peer when a draft file cannot be written', async () => {
   await using folder = await tempFolder('drafts')
   mkdirSync(join(folder.path, '2'))
   const { writer, sent } = writing(folder.path)
@@ -65,7 +65,7 @@ test('when the disk refuses a draft, the rest goes to the peer', async () => {
   expect(Buffer.concat(sent.filter(isBytes)).length).toBe(3_000_000 - 2 * MIB)
 })
 
-test('of named files only the large ones are drafts, in their places', async () => {
+test('only large named files are written to drafts, and the order of files is preserved', async () => {
   await using folder = await tempFolder('drafts')
   const { writer, sent } = writing(folder.path, { isNamed: true })
   const [few, many] = [Buffer.alloc(5), Buffer.alloc(MIB + 1)]

@@ -49,7 +49,7 @@ class Bench {
     })
   }
 
-  /** As a task does it: asks for room, then hands over. */
+  /** Caches a partition as a task does: reserves space, then puts it. */
   async keep(
     name: string,
     bytes: number,
@@ -83,13 +83,13 @@ class Bench {
   }
 }
 
-test('a partition computed from what has changed since is not found, and is dropped when the new one reserves space', async () => {
+test('a partition with a stale version is a miss, and is dropped when the new version is cached', async () => {
   const bench = new Bench(10)
   const key = { fingerprint: 'a', partition: 0 }
   await bench.keep('a/0', 10, MEMORY, 's', 'old')
   expect(bench.cache.get({ ...key, version: 'new' })).toBeUndefined()
   expect(bench.cache.get({ ...key, version: 'old' })).toBeDefined()
-  // Who has no lineage to compute it by takes what there is.
+  // A reader without lineage cannot recompute, so it accepts any version.
   expect(bench.cache.get(key)).toBeDefined()
   expect(await bench.keep('a/0', 10, MEMORY, 's', 'new')).toBe(true)
   expect(bench.cache.get({ ...key, version: 'new' })).toBeDefined()
@@ -112,7 +112,7 @@ test('evicts the least recently used partitions, and no more than needed', async
   ])
 })
 
-test('an RDD never evicts its own partitions, or a pass over one that does not fit would find nothing', async () => {
+test('an RDD never evicts its own partitions, so a scan larger than the cache does not thrash', async () => {
   const bench = new Bench(30)
   for (const name of ['a/0', 'a/1', 'a/2']) await bench.keep(name, 10)
   expect(await bench.keep('a/3', 10)).toBe(false)
@@ -128,7 +128,7 @@ test('nothing is evicted if that would not free enough', async () => {
   expect(bench.names).toEqual(['a/0', 'b/0'])
 })
 
-test('what may be on disk goes there in place of being lost', async () => {
+test('an evicted partition moves to disk if its storage level allows it', async () => {
   const bench = new Bench(30)
   await bench.keep('a/0', 20, BOTH)
   await bench.keep('a/1', 10, MEMORY)
@@ -138,7 +138,7 @@ test('what may be on disk goes there in place of being lost', async () => {
   expect([bench.cache.memoryBytes, bench.cache.diskBytes]).toEqual([30, 20 + FRAME_HEAD_BYTES])
 })
 
-test('a disk that is full costs what cannot be moved there, but never what is pinned', async () => {
+test('an evicted partition is dropped if the disk is full, but a pinned one never is', async () => {
   const bench = new Bench(20)
   await bench.keep('a/0', 20, BOTH)
   bench.diskFails = true
@@ -150,7 +150,7 @@ test('a disk that is full costs what cannot be moved there, but never what is pi
   expect(pinned.names).toEqual(['a/0'])
 })
 
-test('the disk has its own budget, in which what is pinned stays', async () => {
+test('the disk has its own budget, and never evicts pinned partitions', async () => {
   const bench = new Bench(0, 30)
   await bench.keep('a/0', 10, { ...DISK, pinned: true })
   await bench.keep('b/0', 20, DISK)
@@ -160,7 +160,7 @@ test('the disk has its own budget, in which what is pinned stays', async () => {
   expect(await bench.keep('d/0', 25, DISK)).toBe(false)
 })
 
-test('a partition cached again counts once, and its file goes', async () => {
+test('a partition that is cached again is counted once, and its old file is deleted', async () => {
   const bench = new Bench(30)
   await bench.keep('a/0', 20, DISK)
   await bench.keep('a/0', 20)
@@ -178,7 +178,7 @@ test('dropping an RDD or a session frees exactly its partitions', async () => {
   expect([bench.cache.memoryBytes, bench.cache.diskBytes, bench.files.size]).toEqual([10, 0, 0])
 })
 
-test('what was granted to an attempt that came to nothing is free again', async () => {
+test('space reserved by an attempt that cached nothing is released', async () => {
   const bench = new Bench(30)
   const owner = {}
   const key = { fingerprint: 'a', partition: 0 }
@@ -192,7 +192,7 @@ test('what was granted to an attempt that came to nothing is free again', async 
   expect(bench.cache.memoryBytes).toBe(20)
 })
 
-test('a damaged file is as good as none', async () => {
+test('dropDamaged removes the partition and its file', async () => {
   const bench = new Bench(30)
   await bench.keep('a/0', 10, DISK)
   bench.cache.dropDamaged({ fingerprint: 'a', partition: 0 })

@@ -19,7 +19,7 @@ function files(reserveBytes = 0): SpillFiles {
   return new SpillFiles({ directory: join(root, 'spill'), prefix: 'worker-1', reserveBytes, peer: 'p' })
 }
 
-test('what was written is read back, by place; nothing is left when it is closed', async () => {
+test('a spill file can be read by offset, and is deleted on close', async () => {
   const file = files().open()
   const chunks = Array.from({ length: 50 }, (_, i) => new Uint8Array(1000 * i).fill(i))
   const starts = chunks.map(chunk => file.append(chunk))
@@ -33,7 +33,7 @@ test('what was written is read back, by place; nothing is left when it is closed
   expect(await readdir(join(root, 'spill'))).toEqual([])
 })
 
-test('an output file has its name, is there when it is sealed, and gone when it is not', async () => {
+test('a named output file survives close only if it was sealed', async () => {
   const made = files()
   const sealed = made.open('map.out')
   sealed.append(Uint8Array.of(1, 2, 3))
@@ -46,7 +46,7 @@ test('an output file has its name, is there when it is sealed, and gone when it 
   expect(await readdir(join(root, 'spill'))).toEqual(['map.out'])
 })
 
-test('a disk with no more than the reserve free is DISK_FULL before anything is written', () => {
+test('a write fails with DISK_FULL up front if free space is within the reserve', () => {
   const file = files(Number.MAX_SAFE_INTEGER).open()
   expect(() => file.append(Uint8Array.of(1))).toThrow(
     expect.objectContaining({ code: 'DISK_FULL', details: expect.objectContaining({ peer: 'p' }) }),
@@ -54,7 +54,7 @@ test('a disk with no more than the reserve free is DISK_FULL before anything is 
   file.close()
 })
 
-test('what the system says becomes a coded error', () => {
+test('ENOSPC maps to DISK_FULL, and EIO to DISK_FAILED', () => {
   const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
   expect(spillFailure('p', 'write', full)).toMatchObject({ code: 'DISK_FULL' })
   const broken = Object.assign(new Error('i/o error'), { code: 'EIO' })

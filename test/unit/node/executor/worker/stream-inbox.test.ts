@@ -19,7 +19,7 @@ function inbox() {
 
 const chunk = (length: number): StreamChunk => ({ bytes: new Uint8Array(length) })
 
-test('chunks are read in order, those that came before the reader and those after', async () => {
+test('chunks are read in order, whether they arrive before or after the read starts', async () => {
   const { streams, consumed, closed } = inbox()
   const id = streams.open()
   streams.push(id, chunk(3))
@@ -34,7 +34,7 @@ test('chunks are read in order, those that came before the reader and those afte
   expect(closed).toEqual([])
 })
 
-test('only what is read is credited, in steps', async () => {
+test('credit is returned in steps, and only for bytes that were read', async () => {
   const { streams, consumed } = inbox()
   const id = streams.open()
   for (let i = 0; i < 5; i++) streams.push(id, chunk(STREAM_CREDIT_BYTES / 16))
@@ -45,7 +45,7 @@ test('only what is read is credited, in steps', async () => {
   expect(consumed).toEqual([[id, STREAM_CREDIT_BYTES / 8]])
 })
 
-test('what came before an error is read first, then the error is thrown', async () => {
+test('chunks received before an error are read before the error is thrown', async () => {
   const { streams } = inbox()
   const id = streams.open()
   streams.push(id, chunk(1))
@@ -55,7 +55,7 @@ test('what came before an error is read first, then the error is thrown', async 
   await expect(reader.next()).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
 })
 
-test('a reader that stops early closes the stream, and what still comes is dropped', async () => {
+test('a reader that stops early closes the stream, and later chunks are dropped', async () => {
   const { streams, closed, consumed } = inbox()
   const id = streams.open()
   streams.push(id, chunk(1))
@@ -67,7 +67,7 @@ test('a reader that stops early closes the stream, and what still comes is dropp
   expect(consumed).toEqual([])
 })
 
-test('the end of the task cancels readers that wait, and closes what nobody has read', async () => {
+test('closeAll cancels waiting readers, and closes unread streams', async () => {
   const { streams, closed } = inbox()
   const [read, unread] = [streams.open(), streams.open()]
   const reading = gather(streams.read(read))

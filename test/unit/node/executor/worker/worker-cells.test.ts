@@ -8,7 +8,7 @@ import {
   workerCells,
 } from '../../../../../src/node/executor/worker/worker-cells.ts'
 
-test('tasks of a batch begin one after the other until it is closed, which says how many have', () => {
+test('tasks of a batch start in order until closeBatch, which returns how many started', () => {
   const cells = workerCells()
   expect(mayBegin(cells, 1, 1)).toBe(true)
   expect(mayBegin(cells, 1, 2)).toBe(true)
@@ -18,14 +18,14 @@ test('tasks of a batch begin one after the other until it is closed, which says 
   expect(mayBegin(cells, 2, 1)).toBe(true)
 })
 
-test('a batch that is closed before the worker has it never begins', () => {
+test('a batch closed before the worker receives it never starts', () => {
   const cells = workerCells()
   mayBegin(cells, 1, 1)
   expect(closeBatch(cells, 2)).toBe(0)
   expect(mayBegin(cells, 2, 1)).toBe(false)
 })
 
-test('several batches that were closed before the worker has seen the first of them never begin', () => {
+test('several batches closed before the worker receives the first never start', () => {
   const cells = workerCells()
   expect([closeBatch(cells, 1), closeBatch(cells, 2)]).toEqual([0, 0])
   expect([mayBegin(cells, 1, 1), mayBegin(cells, 2, 1), mayBegin(cells, 3, 1)]).toEqual([false, false, true])
@@ -41,7 +41,7 @@ test('batch numbers wrap around, and neighbours stay ordered', () => {
   expect([mayBegin(cells, 1, 1), closeBatch(cells, 1)]).toEqual([true, 1])
 })
 
-test('a stop that comes late stops no other task', () => {
+test('a stop request affects only the task that it names', () => {
   const cells = workerCells()
   stopTask(cells, 1, 2)
   expect([isStopped(cells, 1, 2), isStopped(cells, 2, 2), isStopped(cells, 1, 1)]).toEqual([
