@@ -33,8 +33,8 @@ function partitionsOf(random: Random, text: string): string[] {
 }
 
 /**
- * Any text: it has records or a CsvError, and the same records in the partitions that it is stored in. Where it has several of the
- * usual delimiters, whoever stores it cannot know which one is meant: then a partition may be refused, but is never misread.
+ * Text that parses as CSV gives the same records after it is split into partitions. If the text mixes several common
+ * delimiters, the splitter cannot know which is meant: a partition may then fail to parse, but is never misread.
  */
 export const csvCutting: FuzzTarget = {
   name: 'csv-cutting',
@@ -63,7 +63,7 @@ function recordsOrError(read: () => string[][]): string[][] | CsvError {
   }
 }
 
-/** Rows that were written with any delimiter, quote and cut are read as they were. */
+/** Rows survive a round trip with any delimiter, quote character and partition size. */
 export const csvRows: FuzzTarget = {
   name: 'csv-rows',
   play(random) {

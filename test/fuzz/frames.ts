@@ -44,7 +44,9 @@ interface Seen {
   hex: string
 }
 
-/** What arrives; the bytes of a body joined, in however many pieces they came. */
+/**
+ * Parses the chunks into frames. Consecutive data of one body is joined, so that chunking does not affect the result.
+ */
 function read(chunks: readonly Uint8Array[]): Seen[] {
   const seen: Seen[] = []
   const parser = new FrameParser(CHANNEL_LIMITS, {
@@ -66,7 +68,7 @@ function read(chunks: readonly Uint8Array[]): Seen[] {
   return seen
 }
 
-/** Frames are the same however they arrive; damaged ones are refused with a code. */
+/** Parsing does not depend on chunk boundaries, and corrupt input fails only with BAD_MESSAGE or TOO_LARGE. */
 export const frames: FuzzTarget = {
   name: 'frames',
   play(random) {

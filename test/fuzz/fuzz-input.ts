@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import { below, type Random } from '../../src/base/random.ts'
 
-/** What fuzzed parsers are fed: all of it follows from the seed. */
+/** Input generators for the fuzz targets. The seed determines all output. */
 
-/** A value of an arbitrary of fast-check. */
+/** Samples one value from a fast-check arbitrary. */
 export function drawn<T>(random: Random, arbitrary: fc.Arbitrary<T>): T {
   return fc.sample(arbitrary, { seed: below(random, 2 ** 31), numRuns: 1 })[0]!
 }
@@ -14,7 +14,7 @@ export function textOf(random: Random, units: readonly string[], lengthMax: numb
   )
 }
 
-/** The same bytes in chunks of any length, as they come from disks and networks. */
+/** Splits the bytes into chunks of random length, as disks and networks do. */
 export function inChunks(random: Random, bytes: Uint8Array): Uint8Array[] {
   const longest = 1 + below(random, random.next() < 0.5 ? 4 : 200)
   const chunks: Uint8Array[] = []
@@ -26,10 +26,10 @@ export function inChunks(random: Random, bytes: Uint8Array): Uint8Array[] {
   return chunks
 }
 
-/** Bytes at which lengths, signs and types turn over. */
+/** Boundary values for length, sign and type bytes. */
 const TURNING = [0, 1, 0x7f, 0x80, 0xbf, 0xc0, 0xdf, 0xff]
 
-/** Damages a few places: bytes are changed, left out, repeated, or cut off. */
+/** Corrupts up to four places by changing, deleting or repeating bytes, or by truncating. */
 export function damaged(random: Random, given: Uint8Array): Uint8Array {
   let bytes = Buffer.from(given)
   for (let times = 1 + below(random, 4); times > 0 && bytes.length > 0; times--) {

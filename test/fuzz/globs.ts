@@ -5,7 +5,7 @@ import { nameMatcher, expandBraces } from '../../src/base/glob.ts'
 import { textOf } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 
-/** A piece of a pattern, and what it means as a regular expression. */
+/** A glob fragment and the equivalent regular expression. */
 type Piece = readonly [pattern: string, expression: string]
 
 const PIECES: readonly Piece[] = [
@@ -44,7 +44,7 @@ function patternOf(random: Random, depth: number): Piece {
   return [pieces.map(([text]) => text).join(''), pieces.map(([, text]) => text).join('')]
 }
 
-/** Patterns match what they mean; any text is a pattern or INVALID_PATH, quickly. */
+/** A glob matches the same names as its regular expression. Random text compiles or fails with INVALID_PATH. */
 export const globs: FuzzTarget = {
   name: 'globs',
   play(random) {

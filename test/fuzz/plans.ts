@@ -13,7 +13,7 @@ import { SqlContext } from '../../src/sql/index.ts'
 
 let known: Promise<Uint8Array[]> | undefined
 
-/** Plans with every kind of node, as actions make them. */
+/** Runs actions with a variety of operators, and returns their encoded plans. */
 async function encodedPlans(): Promise<Uint8Array[]> {
   const plans: Uint8Array[] = []
   const files = new LocalFiles({ '/t': 'a\nb\n', '/c.csv': 'a,b\n1,2\n' })
@@ -46,10 +46,10 @@ async function encodedPlans(): Promise<Uint8Array[]> {
   return plans
 }
 
-/** Values that another version, or a peer that is out of its mind, may put in the place of any. */
+/** Unexpected values that another version or a faulty peer might send in any field. */
 const STRANGE: readonly unknown[] = [-1, 0, 1, 2, 5, 1.5, 2 ** 31, 2 ** 53, '', 'range', null, true, [], {}]
 
-/** Changes one value somewhere in plain data, takes it away, or puts its neighbour there. */
+/** Mutates one nested value: replaces it, deletes it, or overwrites it with a sibling. */
 function strange(random: Random, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || below(random, 12) === 0)
     return pick(random, STRANGE)
@@ -64,7 +64,7 @@ function strange(random: Random, value: unknown): unknown {
   return below(random, 10) === 0 ? rest : { ...value, [name]: changed }
 }
 
-/** Plans that peers get: what is none is refused with BAD_MESSAGE, and what is taken for one can be cut into stages. */
+/** A mutated plan is either rejected with BAD_MESSAGE, or can be split into stages and encoded again. */
 export const planCodec: FuzzTarget = {
   name: 'plans',
   async play(random) {

@@ -23,7 +23,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
 /** Longer than any parser needs for inputs of this size, also on a busy machine. */
 const ROUND_MS_MAX = 10_000
 
-/** @returns What went wrong; undefined when nothing did */
+/** Runs one round of a target. @returns The error, or undefined if the round passed */
 export async function playRound(target: FuzzTarget, seed: number): Promise<Error | undefined> {
   const startedMs = performance.now()
   try {

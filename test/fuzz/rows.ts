@@ -25,7 +25,7 @@ const ROWS = fc.oneof(
   }),
 )
 
-/** Object files, shuffles and results: damaged bytes give rows or BAD_MESSAGE, and nothing else. */
+/** The row codec of object files, shuffles and results: corrupt bytes either decode or fail with BAD_MESSAGE. */
 export const rowCodec: FuzzTarget = {
   name: 'rows',
   play(random) {
@@ -38,7 +38,7 @@ export const rowCodec: FuzzTarget = {
   },
 }
 
-/** JSON lines: what is written is read, and a damaged line is a value or a JsonLineError. */
+/** JSON lines survive a round trip, and a corrupt line either parses or fails with a JsonLineError. */
 export const jsonLines: FuzzTarget = {
   name: 'json-lines',
   play(random) {

@@ -14,7 +14,7 @@ function linesOf(text: string): string[] {
   return lines.map(line => line.replace(/\r$/, ''))
 }
 
-/** However a file is cut into partitions, each line is read once, in order. */
+/** Each line is read once and in order, for any number of partitions. */
 export const textLines: FuzzTarget = {
   name: 'text-lines',
   async play(random) {
@@ -25,7 +25,7 @@ export const textLines: FuzzTarget = {
   },
 }
 
-/** Partitions of a stored text end with lines, wherever chunks of it end. */
+/** The splitter ends partitions at line ends, regardless of how its input is chunked. */
 export const textCutting: FuzzTarget = {
   name: 'text-cutting',
   play(random) {

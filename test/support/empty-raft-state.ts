@@ -1,6 +1,6 @@
 import type { RaftState } from '../../src/gossip/raft/raft-types.ts'
 
-/** Everything of a log that was never written: a joiner, which stays a learner until a leader feeds it. */
+/** The Raft state of a new peer with an empty log. It stays a learner until a leader replicates to it. */
 export function emptyRaftState(): RaftState {
   return { hardState: { term: 0 }, entries: [] }
 }

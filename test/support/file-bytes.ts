@@ -1,4 +1,4 @@
-/** Text as what `put` takes. */
+/** Converts strings and byte arrays to the stream that `put` takes. */
 export async function* bytesOf(...parts: readonly (string | Uint8Array)[]): AsyncGenerator<Uint8Array> {
   for (const part of parts) yield typeof part === 'string' ? Buffer.from(part) : part
 }

@@ -1,4 +1,4 @@
-/** All that an async iterable gives, in order. */
+/** Collects an async iterable into an array. */
 export async function gather<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = []
   for await (const item of items) all.push(item)

@@ -15,7 +15,7 @@ import { waitFor } from './wait-for.ts'
 const BIN = process.env['POSTGRES_BIN'] ?? globSync('/usr/lib/postgresql/*/bin').findLast(hasServer)
 const START_TIMEOUT_MS = 120_000
 
-/** Whether the tests that need PostgreSQL run. If the tools are required, they run without it too, and fail. */
+/** Whether to run the PostgreSQL tests. With `requiresTools`, they run and fail if PostgreSQL is missing. */
 export const testsPostgres = requiresTools || (BIN !== undefined && hasServer(BIN))
 
 export interface PostgresServer {

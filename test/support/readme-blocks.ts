@@ -21,19 +21,19 @@ export function blocksOf(markdown: string): ReadmeBlock[] {
 const SHOWN = /^\s*→ (.*)$/
 
 export interface Program {
-  /** JavaScript; prints one line of JSON, `[shown, actual, line]`, for each result that the block shows. */
+  /** JavaScript that prints one line of JSON, `[shown, actual, line]`, for each documented result. */
   code: string
-  /** Results shown: `expression // → result`. */
+  /** The number of documented results, which have the form `expression // → result`. */
   shown: number
 }
 
 /**
- * A block as a program that checks itself: what `expression // → text` shows is compared with how Node would show the value.
- * @param library Imported instead of 'shoal'.
- * @throws when a shown result belongs to no expression.
+ * Turns a code block into a program that prints each `expression // → text` with its actual value, for comparison.
+ * @param library The module to import instead of 'shoal'.
+ * @throws if a `// →` comment does not follow an expression.
  */
 export function programOf({ code, line: firstLine }: ReadmeBlock, library: string): Program {
-  // Stripping leaves blanks, so that places stay the same.
+  // Types are replaced with spaces, so source positions do not change.
   const source = stripTypeScriptTypes(code)
   const comments: Comment[] = []
   const program = parse(source, {

@@ -4,16 +4,18 @@ import { beforeAll, expect } from 'vitest'
 import { pinSlowdown } from '../../src/base/time/overload.ts'
 import { hasManySeeds } from './seeds.ts'
 
-// By default, every run has the same cases. With many seeds they are new each time, and a failure prints its seed.
+// By default, every run has the same cases. With SHOAL_SEEDS=many they are new each time, and a failure prints its
+// seed.
 if (!hasManySeeds) fc.configureGlobal({ seed: 1 })
 
-// Tests of timeouts must not depend on the machine's load. The clients of real meshes adapt to it, as those of users do.
+// Unit tests of timeouts must not depend on machine load. In e2e and chaos tests, timeouts adapt to load as in
+// production.
 pinSlowdown(/test\/(?:e2e|chaos)\//.test(expect.getState().testPath ?? '') ? undefined : 1)
 
 // Node writes the compile cache at exit. Until then, in a fresh clone, every other process would compile the same modules again.
 beforeAll(() => flushCompileCache())
 
-// vitest compares bytes one by one, and lists a key for each. It still does so for those that differ, to show how.
+// A fast path for equal byte arrays, which vitest compares slowly. Unequal ones fall through, so that it prints a diff.
 expect.addEqualityTesters([
   (left, right) => {
     const areBytes = left instanceof Uint8Array && left.constructor === right?.constructor

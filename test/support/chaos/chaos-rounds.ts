@@ -27,9 +27,10 @@ export class ChaosRounds {
   readonly #scenarios: Scenario[] = []
 
   /**
-   * @param play One round; what it throws is a failure.
-   * @param heal Between rounds, after failures too; failing counts as a failure, and twice in a row ends the scenario.
-   * @returns what failed, each with how to repeat it.
+   * @param play Runs one round. An exception counts as a failure.
+   * @param heal Restores the mesh after every round. An exception counts as a failure, and two in a row end the
+   * scenario.
+   * @returns the failures, each with its round and seed.
    */
   async run(
     name: string,
@@ -73,7 +74,7 @@ export class ChaosRounds {
     return percentile(scenario?.timesMs.get(what) ?? [], share)
   }
 
-  /** Scenario, rounds, failures, and for each thing timed the median, the 95th percentile and the longest. */
+  /** The report: rounds and failures per scenario, and the p50, p95 and maximum of each recorded duration. */
   table(): string {
     const head = ['scenario', 'rounds', 'failures', 'time of', 'p50 ms', 'p95 ms', 'max ms']
     const rows = this.#scenarios.flatMap(({ name, rounds, failures, timesMs }) => {
@@ -94,13 +95,13 @@ export function figures(times: readonly number[]): string[] {
   return [0.5, 0.95, 1].map(share => percentile(times, share).toFixed(0))
 }
 
-/** Nearest rank. */
+/** Uses the nearest-rank method. */
 export function percentile(times: readonly number[], share: number): number {
   const sorted = [...times].sort((a, b) => a - b)
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN
 }
 
-/** FNV-1a: spreads names of rounds over seeds. */
+/** FNV-1a hash, which derives a seed from the name of a round. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5
   for (const char of text) hash = Math.imul(hash ^ char.charCodeAt(0), 0x01000193)

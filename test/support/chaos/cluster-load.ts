@@ -69,7 +69,7 @@ export class ClusterLoad implements AsyncDisposable {
     if (result.verdict !== 'linearizable') throw new Error(describeCheck(result))
   }
 
-  /** Also after a failure: its clients would go on. */
+  /** Stops the clients, which would otherwise keep running after a failed test. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop()
     this.recorder[Symbol.dispose]()
@@ -82,7 +82,7 @@ function historyFile(name: string): { file?: string } {
   return { file: join(HISTORIES, `${name.replaceAll('/', '-')}.jsonl`) }
 }
 
-/** Its own peer first, after each failure the next one. */
+/** Attaches to the peer at index `first`, and to the next peer on each retry. */
 function attachInTurn(cluster: LocalCluster, first: number): (signal: AbortSignal) => Promise<Attachment> {
   let turn = first
   return async signal => {

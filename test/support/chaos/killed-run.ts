@@ -14,20 +14,20 @@ const PROGRESS_MS = 300_000
 const DELAY_MAX_MS = 500
 
 export interface Submission {
-  /** It is deleted once the program is submitted. */
+  /** The program's folder, which is deleted after submission. */
   folder: string
   file: string
   args: string[]
   env?: Record<string, string>
-  /** Each kill follows one of the steps from 1 to this. */
+  /** The number of steps. Each kill follows a random one of them. */
   steps: number
   /** The step that an attempt has reached, from the lines that it has printed. */
   stepOf(lines: string[]): number
 }
 
 /**
- * Submits a program, kills its peer and the leader in a random order, and waits until the run has succeeded.
- * It fails if the program writes to stderr, or restarts although its peer lives.
+ * Submits a program, kills its peer and the leader in a random order, and waits until the run has succeeded. Fails if
+ * the program writes to stderr, or restarts although its peer is alive.
  * @returns the lines that each attempt has printed
  */
 export async function runWithKills(
@@ -55,7 +55,7 @@ export async function runWithKills(
     const killedMs = performance.now()
     await victim.kill()
     console.log(`killed the ${role} ${victim.name} after step ${await reached()} on ${host.name}`)
-    // A killed leader stays down for now: the program would be done before it is back.
+    // Leave a killed leader down for now: the program would finish while the leader restarts.
     if (victim !== host) continue
     attempt++
     const hasQuorum = cluster.running().length > cluster.peers.length / 2
@@ -77,7 +77,7 @@ export async function runWithKills(
   return lines
 }
 
-/** Removes all files, and ends what a failed round has left running. */
+/** Removes all files, and cancels the runs that a failed round has left behind. */
 export async function resetMesh(cluster: LocalCluster): Promise<void> {
   await cluster.heal()
   await using mesh = await cluster.connect()
@@ -92,8 +92,9 @@ export async function resetMesh(cluster: LocalCluster): Promise<void> {
 }
 
 /**
- * The mesh stores output with a delay, and loses the end of a killed attempt's. So this entry file also writes each line to
- * a local file. It waits after the program's work, so that a fast run cannot end before the second kill.
+ * The source of an entry file that wraps the program. It copies each printed line to a local file, because the mesh
+ * stores output with a delay and loses the last lines of a killed attempt. It then waits for a `release` file, so that
+ * a fast run cannot end before the second kill.
  */
 function entryFile(file: string, control: string): string {
   return `
@@ -149,13 +150,13 @@ class WatchedRun {
     return await Array.fromAsync(this.#mesh.runOutput(this.#id))
   }
 
-  /** What the entry file has recorded of an attempt. */
+  /** The lines that the entry file has recorded for an attempt. */
   async lines(attempt: number): Promise<string[]> {
     const text = await readFile(join(this.#control, String(attempt)), 'utf8').catch(() => '')
     return text.split('\n').slice(0, -1)
   }
 
-  /** Fails with the run's attempts and output if the run ends first, or on timeout. */
+  /** Waits for the condition. Fails with the run's attempts and output if the run ends first, or on timeout. */
   async until(what: string, condition: () => Promise<boolean>): Promise<void> {
     const hasEnded = async (): Promise<boolean> => (await this.listing()).status !== 'running'
     const waiting = waitFor(what, async () => (await condition()) || (await hasEnded()), PROGRESS_MS)

@@ -31,19 +31,19 @@ export class KnownFiles {
     this.#hashes.set(path, hashOf(bytes))
   }
 
-  /** True when the file reads as it was written. */
+  /** Whether the file still has the content that was written. */
   async isIntact(mesh: Mesh, path: string): Promise<boolean> {
     return hashOf(await gatherBytes(mesh.fs.get(path))) === this.#hashes.get(path)
   }
 
-  /** @throws when one cannot be read, or reads as something else. */
+  /** @throws if a file is unreadable or has the wrong content. */
   async check(mesh: Mesh, paths: readonly string[] = this.paths): Promise<void> {
     for (const path of paths) {
       if (!(await this.isIntact(mesh, path))) throw new Error(`${path} reads as what was never written`)
     }
   }
 
-  /** Random words, so that all files differ. */
+  /** Random content, so that all files differ. */
   #bytes(sizeBytes: number): Buffer {
     const bytes = Buffer.alloc(sizeBytes + 4)
     for (let at = 0; at < sizeBytes; at += 4) bytes.writeUInt32LE(below(this.#random, 2 ** 32), at)

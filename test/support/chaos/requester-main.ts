@@ -1,15 +1,15 @@
 import { attach } from '../../../src/node/index.ts'
 
-/** What the process is given in its first argument. */
+/** The first argument of the process, as JSON. */
 export interface RequesterSettings {
   addresses: readonly string[]
   meshKeyHex: string
-  /** Of its job, which never ends. */
+  /** The name of the job, which never ends. */
   jobName: string
   tasks: number
 }
 
-/** A client as a process of its own, for tests that kill it. Says `begun` over IPC; ends with its parent. */
+/** A client process for tests that kill it. Sends `begun` over IPC when tasks run, and exits with its parent. */
 const { addresses, meshKeyHex, jobName, tasks } = JSON.parse(process.argv[2] ?? '{}') as RequesterSettings
 
 process.once('disconnect', () => process.exit(0))

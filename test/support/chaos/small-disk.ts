@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs'
 /** A small mounted file system, which tests can really fill. Needs root. */
 export class SmallDisk implements Disposable {
   readonly path: string
-  /** Also when the tests are interrupted: nothing stays mounted. */
+  /** An exit handler, so that an interrupted test run leaves nothing mounted. */
   readonly #unmountNow = (): void => this[Symbol.dispose]()
 
   private constructor(path: string) {
@@ -16,7 +16,7 @@ export class SmallDisk implements Disposable {
     return process.platform === 'linux' && process.getuid?.() === 0
   }
 
-  /** @param path not there yet. */
+  /** @param path The mount point, which must not exist yet. */
   static mount(path: string, sizeBytes: number): SmallDisk {
     mkdirSync(path)
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${sizeBytes}`, 'shoal-test', path])
@@ -26,7 +26,7 @@ export class SmallDisk implements Disposable {
   [Symbol.dispose](): void {
     process.off('exit', this.#unmountNow)
     try {
-      // Lazily: a process that was just killed may still have it open.
+      // Unmount lazily, because a process that was just killed may still have files open.
       execFileSync('umount', ['--lazy', this.path], { stdio: 'ignore' })
     } catch {
       // Unmounted already.

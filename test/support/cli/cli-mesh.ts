@@ -22,14 +22,14 @@ export class CliMesh implements AsyncDisposable {
     process.once('exit', this.#end)
   }
 
-  /** @throws what `shoal up` says when it fails */
+  /** Runs `shoal up`. @throws with its stderr if it fails */
   async up(...args: readonly string[]): Promise<string> {
     const ran = await shoal(['up', ...args], { cwd: this.cwd })
     if (ran.code !== 0) throw new Error(`shoal up ended with ${ran.code}: ${ran.stderr}`)
     return ran.stdout
   }
 
-  /** A command that needs no process of its own (see `WarmShoal`). */
+  /** Runs a command in a shared process (see `WarmShoal`). */
   async run(...args: readonly string[]): Promise<CommandResult> {
     return await this.#warm.run(args, this.cwd)
   }
@@ -44,14 +44,14 @@ export class CliMesh implements AsyncDisposable {
     return await shoal(args, { cwd: this.cwd, input })
   }
 
-  /** @throws when it fails */
+  /** Runs a command with `--json`, and parses its output. @throws if the command fails */
   async json<T>(...args: readonly string[]): Promise<T> {
     const ran = await this.run(...args, '--json')
     if (ran.code !== 0) throw new Error(`shoal ${args.join(' ')} ended with ${ran.code}: ${ran.stderr}`)
     return JSON.parse(ran.stdout) as T
   }
 
-  /** The processes that hold the data directories, by the names of their peers. */
+  /** The pid of each running peer by name, read from the lock files in the data directories. */
   pids(): Map<string, number> {
     const peers = join(this.cwd, '.shoal', 'peers')
     const found = new Map<string, number>()
@@ -71,7 +71,7 @@ export class CliMesh implements AsyncDisposable {
     try {
       if (pid !== undefined) process.kill(pid, 'SIGKILL')
     } catch {
-      // It has ended since.
+      // The process has already exited.
     }
   }
 

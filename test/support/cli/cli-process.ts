@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 
 export const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
-/** Has Node load the program as quickly as the command line does. */
+/** The Node flag for the faster module resolution that the `shoal` command uses. */
 export const QUICK_IMPORTS = `--import=${new URL('../../../bin/quick-imports.js', import.meta.url).href}`
 /** A command that takes longer is considered hung. */
 const TIMEOUT_MS = 90_000
 
 export interface CommandResult {
-  /** null when a signal ended it. */
+  /** null if a signal killed the process. */
   code: number | null
   stdout: string
   stderr: string
@@ -20,9 +20,9 @@ export interface CommandOptions {
   cwd: string
   env?: Record<string, string | undefined>
   input?: string | Uint8Array
-  /** The command of another build. @default that of this checkout */
+  /** The path of another build's `shoal` script. @default this checkout's */
   program?: string
-  /** For a command that is meant to take long. */
+  /** Overrides the default timeout, for slow commands. */
   timeoutMs?: number
 }
 

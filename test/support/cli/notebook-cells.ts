@@ -1,7 +1,7 @@
 import type { Exchange, KernelClient } from '../../../scripts/lecture/kernel-client.ts'
 import { outputsOf, plainText } from '../../../scripts/lecture/notebook-file.ts'
 
-/** What a console would show of a cell so far. */
+/** The output of a cell so far, as plain text. */
 export function textOf({ messages }: Exchange): string {
   return plainText(outputsOf(messages))
 }
@@ -13,7 +13,7 @@ export async function begin(kernel: KernelClient, code: string): Promise<Exchang
   return cell
 }
 
-/** The code of a job that sums up 0 to 11. Its tasks from the fifth on print "begun", and wait until the file is there. */
+/** The code of a job that sums 0 to 11. All but the first four tasks print "begun" and wait until the file exists. */
 export function heldJob(file: string): string {
   return `import { existsSync } from 'node:fs'
 await mesh.range(0, 12, 1, 12).mapAsync(async x => {

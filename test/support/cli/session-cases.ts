@@ -1,4 +1,4 @@
-/** A line, and what it shows: nothing, a value as `inspect` writes it, or an error. */
+/** An input line and its expected output: none, a value as `inspect` formats it, or an error pattern. */
 type Step = [line: string, shown?: string | RegExp]
 
 const write = (file: string, text: string): Step => [`put('${file}', ${JSON.stringify(text)})`]
@@ -72,5 +72,5 @@ const EDITS: Step[] = [
   [`import { late } from './late.js'; late`, `'there'`],
 ]
 
-/** What the REPL and a notebook must both make of one session on a mesh. The steps build on each other. */
+/** One session on a mesh, which must give the same output in the REPL and a notebook. Steps depend on earlier ones. */
 export const SESSION_STEPS: Step[] = [...OWN_NAMES, ...IMPORTS, ...EDITS]

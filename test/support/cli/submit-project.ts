@@ -26,7 +26,7 @@ export class SubmitProject extends PackageFolder {
     return await shoal(args, { cwd: this.directory, env: { ...env, ...more } })
   }
 
-  /** @returns what it prints: the id of the run */
+  /** Runs `shoal submit`. @returns the id of the run */
   async submit(...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await this.shoal(['submit', ...args])
     if (code !== 0) throw new Error(stderr)

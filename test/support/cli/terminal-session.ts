@@ -6,7 +6,7 @@ import { waitFor } from '../wait-for.ts'
 /** Keys as terminals send them. */
 export const KEYS = { enter: '\r', ctrlC: '\x03', ctrlD: '\x04', tab: '\t', up: '\x1b[A' } as const
 
-/** A command in a pseudo-terminal: what a person at a keyboard sees and does. */
+/** Runs a `shoal` command in a pseudo-terminal, so that tests can type input and read the screen. */
 export class TerminalSession implements AsyncDisposable {
   readonly #pty: IPty
   #output = ''
@@ -29,7 +29,7 @@ export class TerminalSession implements AsyncDisposable {
     return this.#pty.pid
   }
 
-  /** All that was written to the terminal, with its control characters. */
+  /** The raw terminal output, including control characters. */
   get written(): string {
     return this.#output
   }
@@ -43,7 +43,10 @@ export class TerminalSession implements AsyncDisposable {
     this.press(line + KEYS.enter)
   }
 
-  /** Waits for text that was not expected before. @returns what was shown up to its end, without control characters */
+  /**
+   * Waits until the unconsumed output matches the pattern.
+   * @returns that output up to the end of the match, without control characters
+   */
   async expect(pattern: RegExp): Promise<string> {
     const find = (): { shown: string; end: number } | undefined => {
       const shown = this.#shown()

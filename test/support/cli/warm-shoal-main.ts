@@ -5,10 +5,11 @@ import type { CommandResponse, CommandRequest } from './warm-shoal.ts'
 
 /** Runs commands one at a time in this process, each with its own output, exit code and working directory. */
 
-/** A command listens to these until its process ends. */
+/** Commands never remove their listeners for these events. */
 const LEFT_BEHIND = ['uncaughtException', 'warning', 'SIGINT', 'SIGTERM']
 
-// `fs put` tunes the garbage collector. With other flags, V8 would reject the cached code of all that later commands import.
+// Ignore the garbage collector flags that `fs put` sets. Changed flags would make V8 reject the compile cache for all
+// modules that later commands import.
 const { setFlagsFromString } = v8
 v8.setFlagsFromString = flag => {
   if (!flag.includes('semi-space')) setFlagsFromString(flag)

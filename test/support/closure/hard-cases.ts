@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { LocalCluster } from '../cluster/local-cluster.ts'
 import type { OwnProject } from './own-project.ts'
 
-/** Programs that were written to break the rules for own modules (docs/concepts/closures.md). `main` is the entry file. */
+/** Programs that test the edge cases of "Your own modules" in docs/concepts/closures.md. `main` is the entry file. */
 
 const DAYJS = `import dayjs from 'dayjs'\nimport format from 'dayjs/plugin/customParseFormat.js'\n`
 const DAY = "dayjs(`0${n}/11/2026`, 'DD/MM/YYYY').format('YYYY-MM-DD')"
@@ -72,7 +72,7 @@ const HARD_CASES: Record<string, Record<string, string>> = {
     lib: `import { LRUCache } from 'lru-cache'\nexport const cache = new LRUCache({ max: 9 }), f = n => cache.get(n)`,
     main: `import { f, cache } from './lib.ts'\nawait Promise.all([1].map(async n => cache.set(n, 5)))\nawait check(n => f(n))`,
   },
-  // Settings
+  // Modules that configure a package
   'setup-module': { setup: `${DAYJS}dayjs.extend(format)`, lib, main: `import './setup.ts'\n${main}` },
   'setup-function': {
     lib: `${DAYJS}function setUp() { if (dayjs) dayjs.extend(format) }\nsetUp()\nexport const f = n => ${DAY}`,
@@ -110,7 +110,7 @@ const HARD_CASES: Record<string, Record<string, string>> = {
   'named-variable': {
     main: `process.env.TAX_RATE = '19'\nawait check(n => n * process.env.TAX_RATE, { TAX_RATE: '19' })`,
   },
-  // Top levels that must not run again
+  // Top-level code that must not run again on workers
   'server-beside-function': {
     lib: `${SERVER}import dayjs from 'dayjs'\ncreateServer((_, out) => { out.end(dayjs().format()) }).listen(0, '127.0.0.1')\nexport const f = n => dayjs(n).valueOf()`,
     main,
@@ -198,7 +198,7 @@ const HARD_CASES: Record<string, Record<string, string>> = {
 }
 
 export interface Verdict {
-  /** `noisy` is right with a warning, `warned` is wrong with one. */
+  /** `noisy` is a correct result with a warning, and `warned` is a wrong result with a warning. */
   outcome: 'right' | 'noisy' | 'warned' | 'refused' | 'wrong'
   /** The error, or the warnings. */
   text: string
@@ -225,14 +225,14 @@ export async function check(fn, envVars, modules = 'auto') {
   }
 }`
 
-/** Runs the cases in one process, on a mesh or else locally. */
+/** Runs the cases in one process, on the cluster if one is given and otherwise locally. */
 export async function runHardCases(
   project: OwnProject,
   runner: 'node' | 'tsx',
   cluster?: LocalCluster,
   only?: string[],
 ): Promise<Record<string, Verdict>> {
-  // A call of everywhere() counts for the rest of a process.
+  // everywhere() affects the rest of the process, so the case that calls it runs last.
   const names = (only ?? Object.keys(HARD_CASES)).toSorted(
     (a, b) => Number(a.endsWith('everywhere')) - Number(b.endsWith('everywhere')),
   )
@@ -240,7 +240,7 @@ export async function runHardCases(
   const withDayjs = names.filter(name => JSON.stringify(HARD_CASES[name]).includes('dayjs'))
   for (const name of withDayjs) project.copyDayjs(name)
   for (const [index, name] of names.entries()) {
-    // A context gives each warning once, so no two cases have the same lines.
+    // A context reports each warning only once, so give every case different line numbers.
     const gap = '\n'.repeat(10 * index)
     for (const [file, text] of Object.entries(HARD_CASES[name]!)) {
       const head = file === 'main' ? `import { check, everywhere } from '../check.ts'; ` : ''

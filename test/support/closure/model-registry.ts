@@ -1,4 +1,4 @@
-/** A module whose constant cannot be copied, so that workers run it and get the program's values of its variables. */
+/** `registry` cannot be serialized, so workers run this module and receive the current values of its variables. */
 
 export const settings = { factor: 2 }
 const words = new Map<number, string>()

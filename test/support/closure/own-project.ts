@@ -20,7 +20,7 @@ const COMMANDS = {
   shoal: [join(ROOT, 'bin/shoal.js')],
 }
 
-/** A user's project, with links to Shoal and to the packages that the idioms import. */
+/** A user's project, with symlinks to Shoal and to the packages that the programs in test/fixtures/idioms import. */
 export class OwnProject extends PackageFolder {
   constructor() {
     super()
@@ -29,7 +29,7 @@ export class OwnProject extends PackageFolder {
     symlinkSync(ROOT, join(this.directory, 'node_modules/shoal'))
     for (const name of PACKAGES.split(' ')) this.linkPackage(name)
     cpSync(join(ROOT, 'test/fixtures/idioms'), join(this.directory, 'idioms'), { recursive: true })
-    // As for an installed Shoal: vitest leaves it to Node.
+    // Make vitest load Shoal through Node, as it does for an installed package.
     const external = JSON.stringify(`^${ROOT}(src|bin)/`)
     this.write(
       'vitest.config.js',
@@ -46,13 +46,13 @@ export class OwnProject extends PackageFolder {
     symlinkSync(join(this.directory, target), join(this.directory, path))
   }
 
-  /** Gives the programs in a folder a dayjs of their own, so that their settings do not mix. */
+  /** Installs a separate copy of dayjs in a folder, so that its configuration does not affect other programs. */
   copyDayjs(folder: string): void {
     for (const file of ['package.json', 'dayjs.min.js', 'plugin/customParseFormat.js', 'locale/de.js'])
       cpSync(join(ROOT, 'node_modules/dayjs', file), join(this.directory, folder, 'node_modules/dayjs', file))
   }
 
-  /** Runs a program, and gives the values that it has printed as lines of "REPORT json". */
+  /** Runs a program, and returns the values of the "REPORT json" lines that it prints. */
   async run(
     runner: keyof typeof COMMANDS,
     args: string[],

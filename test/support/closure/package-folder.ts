@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** A folder with packages installed in it, and programs that import them; removed when disposed of. */
+/** A temporary folder with installed packages and programs that import them. It is removed on disposal. */
 export class PackageFolder implements Disposable {
   readonly directory = mkdtempSync(join(tmpdir(), 'shoal-packages-'))
 
@@ -11,7 +11,7 @@ export class PackageFolder implements Disposable {
     return pathToFileURL(this.directory).href
   }
 
-  /** @param files by their path in the package; package.json is made from `manifest` */
+  /** @param files Contents by path within the package. package.json is generated from `manifest`. */
   install(name: string, manifest: object, files: Readonly<Record<string, string>>): void {
     const root = join('node_modules', name)
     this.write(join(root, 'package.json'), JSON.stringify({ name, version: '1.0.0', ...manifest }))
@@ -25,7 +25,7 @@ export class PackageFolder implements Disposable {
     return file
   }
 
-  /** What a program in the folder exports. */
+  /** Writes a module to the folder, imports it, and returns its exports. */
   async program<T>(path: string, text: string): Promise<T> {
     return (await import(pathToFileURL(this.write(path, text)).href)) as T
   }

@@ -17,14 +17,14 @@ export type ClusterSettings = Partial<
 > & {
   /** Peers connect through proxies, so that `cluster.links` can inject network faults. */
   throughProxies?: boolean
-  /** Each peer runs in one of these. */
+  /** Network namespaces, one for each peer. */
   namespaces?: Namespaces
 }
 
 /** Writing the default reserve would be most of a test's disk I/O. */
 const SMALL_RESERVE = { reserveBytes: 1024 * 1024 }
 
-/** Each namespace has its own ports. */
+/** All peers can use the same port, because each has its own network namespace. */
 const NAMESPACE_PORT = 4_001
 
 /** Peers as processes on this machine, in a temporary folder that is removed on disposal. */
@@ -40,7 +40,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly #clients = new Set<Mesh>()
   #key: Uint8Array | undefined
 
-  /** When the tests are interrupted; the peers have been killed by then. */
+  /** An exit handler for interrupted test runs. The peers have been killed by then. */
   readonly #removeNow = (): void => rmSync(this.directory, { recursive: true, force: true })
 
   private constructor({ throughProxies = false, namespaces, ...settings }: ClusterSettings) {
@@ -91,7 +91,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.#key
   }
 
-  /** One more peer: the first creates the mesh, the others join it. */
+  /** Starts another peer. The first one creates the mesh, and the others join it. */
   async add(settings: ClusterSettings & { meshKeyHex?: string } = {}): Promise<PeerProcess> {
     const peer = this.prepare(settings)
     if (this.#throughProxies) peer.listenAt(await this.#proxied(peer.name))
@@ -100,7 +100,7 @@ export class LocalCluster implements AsyncDisposable {
     return peer
   }
 
-  /** The same, not started yet. */
+  /** Like `add`, but does not start the peer. */
   prepare(settings: ClusterSettings & { meshKeyHex?: string; join?: string[] } = {}): PeerProcess {
     const name = `p${this.peers.length + 1}`
     const joining =
@@ -134,8 +134,8 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Every peer has a loopback address of its own, from which it dials too: so a proxy knows whose connection it has. Its
-   * proxy has the same port at another address.
+   * Every peer listens on and dials from its own loopback address, so that a proxy can identify the source of a
+   * connection. The peer's proxy uses the same port on another address.
    */
   async #proxied(name: string): Promise<PeerEndpoint> {
     const [host, front] = [`127.0.1.${name.slice(1)}`, `127.0.2.${name.slice(1)}`]
@@ -159,7 +159,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.peers.filter(peer => peer.isRunning)
   }
 
-  /** Attaches as a client to this peer, to the first of several that answers, or to any that runs. */
+  /** Attaches a client to the first of the given peers that responds, or by default to any running peer. */
   async connect(...chosen: readonly (PeerProcess | undefined)[]): Promise<Mesh> {
     return await this.connectWith({}, ...chosen)
   }
@@ -181,7 +181,7 @@ export class LocalCluster implements AsyncDisposable {
     return mesh
   }
 
-  /** Clients attached to the first peers that run, one each. */
+  /** One client on each of the first `count` running peers. */
   async clients(count: number): Promise<Mesh[]> {
     return await Promise.all(
       this.running()
@@ -201,7 +201,7 @@ export class LocalCluster implements AsyncDisposable {
     })
   }
 
-  /** Running peers that do not lead. */
+  /** All running peers except the leader. */
   async followers(): Promise<PeerProcess[]> {
     const leader = await this.leader()
     return this.running().filter(peer => peer !== leader)
@@ -223,7 +223,7 @@ export class LocalCluster implements AsyncDisposable {
     if (crashes.length > 0) throw new Error(crashes.join('\n'))
   }
 
-  /** Every running peer agrees on leader, members and voters, and all of them are up and alive. */
+  /** Waits until all running peers agree on the leader, have enough voters, and see each other as up and alive. */
   async ready(timeoutMs = 90_000): Promise<void> {
     await waitFor(
       'the mesh to agree',

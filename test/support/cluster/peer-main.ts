@@ -6,8 +6,8 @@ import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './pe
 import { enableFaultInjection, failSyncs, setClock } from './process-faults.ts'
 
 /**
- * One peer as a process of its own, for tests: settings in the first argument, log on standard error, reports over the
- * IPC channel. It ends with its parent, however that ended.
+ * A peer process for tests. It takes its settings from the first argument, logs to stderr and reports over IPC. It
+ * exits when its parent exits or is killed.
  */
 const { meshKeyHex, logLevel, clockOffsetMs, slowdown, ...options } = JSON.parse(
   process.argv[2] ?? '{}',
@@ -42,7 +42,7 @@ async function serve(): Promise<Peer> {
   })
   void peer.drained.then(() => peer.stop()).then(() => process.exit(0))
   void peer.failed.then(fail)
-  // Most of these peers are killed, and would never write what they have compiled.
+  // Most test peers are killed, so Node would never write their compile cache.
   flushCompileCache()
   report({ type: 'serving', id: peer.id, addresses: peer.addresses() })
   return peer

@@ -9,7 +9,7 @@ import { QUICK_IMPORTS } from '../cli/cli-process.ts'
 import type { FaultCommand, PeerReport, PeerSettings, StatusRequest } from './peer-settings.ts'
 
 const MAIN = fileURLToPath(new URL('./peer-main.ts', import.meta.url))
-/** A cold start on a busy machine; a healthy one takes a second or two. */
+/** Allows for a cold start on a busy machine. A normal start takes a second or two. */
 const START_TIMEOUT_MS = 60_000
 const END_TIMEOUT_MS = 30_000
 const STATUS_TIMEOUT_MS = 5_000
@@ -20,7 +20,7 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL')
 })
 
-/** A peer could not start, with the code it gave. */
+/** A peer failed to start. `code` is its error code or exit status. */
 export class PeerStartError extends Error {
   readonly code: string
 
@@ -59,7 +59,7 @@ export class PeerProcess {
     this.logFile = logFile
   }
 
-  /** From the next start on. */
+  /** Takes effect at the next start. */
   listenAt(place: PeerEndpoint): void {
     this.#place = place
   }
@@ -81,12 +81,12 @@ export class PeerProcess {
     return this.#child?.pid ?? 0
   }
 
-  /** Neither killed nor stopped; a paused process runs. */
+  /** Whether the process exists. A paused process counts as running. */
   get isRunning(): boolean {
     return this.#child !== undefined
   }
 
-  /** Resolves when it listens. @throws PeerStartError with the code it ended with. */
+  /** Resolves when the peer is listening. @throws PeerStartError if it fails or exits first. */
   async start(timeoutMs = START_TIMEOUT_MS): Promise<void> {
     if (this.#child !== undefined) throw new Error(`${this.name} runs already`)
     const log = openSync(this.logFile, 'a')
@@ -127,7 +127,7 @@ export class PeerProcess {
     await raceAbort(serving.promise, deadline)
   }
 
-  /** The port of the first start again, so that the others' addresses stay right. */
+  /** Reuses the port of the first start, so that other peers can still reach this one. */
   #listen(): PeerEndpoint {
     if (this.#place !== undefined) return this.#place
     const [address] = this.#addresses
@@ -156,7 +156,7 @@ export class PeerProcess {
     return code
   }
 
-  /** Resolves when the peer, which was told to leave the mesh, has done so and ended. */
+  /** Waits until a draining peer has left the mesh and exited. */
   async drained(timeoutMs = 120_000): Promise<void> {
     const child = this.#child
     if (child === undefined) return
@@ -179,7 +179,7 @@ export class PeerProcess {
     this.#paused = true
   }
 
-  /** SIGCONT. */
+  /** Sends SIGCONT. */
   resume(): void {
     this.#child?.kill('SIGCONT')
     this.#paused = false
@@ -205,7 +205,7 @@ export class PeerProcess {
     this.#child?.send(order)
   }
 
-  /** As the peer itself sees it. @throws when it does not run or does not answer soon. */
+  /** The status that the peer reports. @throws if it is not running, is paused, or times out. */
   async status(): Promise<PeerStatus> {
     const child = this.#child
     if (child === undefined || this.#paused) throw new Error(`${this.name} does not run`)

@@ -1,6 +1,6 @@
 import type { PeerOptions, PeerStatus } from '../../../src/node/index.ts'
 
-/** What a peer process is started with: the options of `createPeer` that are plain data. */
+/** The settings of a peer process: the serializable options of `createPeer`, and some test options. */
 export interface PeerSettings extends Omit<PeerOptions, 'log' | 'signal' | 'meshKey'> {
   name: string
   meshKeyHex?: string

@@ -22,7 +22,7 @@ export interface SharedPeer {
   logFile: string
 }
 
-/** The one line of JSON that a test file receives when its turn comes. */
+/** The line of JSON that a test file receives when it gets the lease. */
 export type LeaseReply = { peers: SharedPeer[] } | { error: string }
 
 const PEERS = 3
@@ -74,7 +74,7 @@ class ClusterLeases {
       console.warn('replacing the shared cluster, which could not be reset:', error)
       await this.#stop()
     }
-    // Runs that need no cluster do not load the program into this process.
+    // Imported lazily, so that test runs without a cluster do not load Shoal into this process.
     const { LocalCluster } = await import('./local-cluster.ts')
     this.#cluster ??= await LocalCluster.start(PEERS)
     return {

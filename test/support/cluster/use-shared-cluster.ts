@@ -11,7 +11,7 @@ import type { LeaseReply, SharedPeer } from './shared-cluster-setup.ts'
 const LEASE_TIMEOUT_MS = 900_000
 const LOG_LINES = 60
 
-/** The part of `LocalCluster` that leaves the peers running. */
+/** The subset of the `LocalCluster` API that does not stop or kill peers. */
 export class SharedCluster implements AsyncDisposable {
   readonly peers: readonly SharedPeer[]
   /** An empty folder for this test file. */
@@ -64,8 +64,9 @@ export class SharedCluster implements AsyncDisposable {
 }
 
 /**
- * Three peers with one worker each, for a file that kills no peer and needs no settings. The file has exclusive use of them,
- * and finds no files and no running jobs. The job history and the workers are those of earlier files.
+ * Three peers with one worker each, for a test file that kills no peer and needs no settings. The file has exclusive
+ * use of the cluster, which starts without files or running jobs. The job history and the workers carry over from
+ * earlier test files.
  */
 export function useSharedCluster(): () => SharedCluster {
   let lease: Socket | undefined

@@ -48,21 +48,21 @@ export interface MeshPeer {
   id: PeerId
   transport: Transport
   store: WatchedStore
-  /** Under the store: makes its disk fail. */
+  /** The store's file system, for injecting disk faults. */
   fs: FaultyFs
   service: FileService
   ports: FileServicePorts
 }
 
-/** A real store on disk whose use a test can watch. */
+/** A real block store on disk that counts reads, and can stall or delay them. */
 export class WatchedStore implements BlockStore {
   readonly disk: DiskBlockStore
   reads = 0
-  /** Reads hang from now on, as on a disk that does not answer. */
+  /** While true, new reads hang, as on an unresponsive disk. */
   stalled = false
-  /** Of those: how many the reader gave up. */
+  /** The number of stalled reads that were aborted. */
   cancelled = 0
-  /** Reads begin after this. */
+  /** If set, reads wait for this promise. */
   held: Promise<void> | undefined
 
   constructor(disk: DiskBlockStore) {
@@ -153,8 +153,8 @@ export class WatchedStore implements BlockStore {
 }
 
 /**
- * Peers with real stores over the in-memory network, and one copy of the replicated state to which every proposal is applied
- * at once: what the log gives, without the log.
+ * Peers with real block stores on an in-memory network. Instead of using Raft, they share one copy of the replicated
+ * state, to which every proposal is applied immediately.
  */
 export class DhtMesh implements AsyncDisposable {
   readonly network = new MemoryNetwork()
@@ -163,7 +163,7 @@ export class DhtMesh implements AsyncDisposable {
   readonly peers = new Map<string, MeshPeer>()
   readonly applied: DhtCommand[] = []
   readonly listeners: ((command: DhtCommand) => void)[] = []
-  /** Without it proposals and barriers fail with NO_QUORUM. */
+  /** While false, proposals and read barriers fail with NO_QUORUM. */
   quorum = true
   /** Added to the monotonic clock and to log time. */
   aheadMs = 0
@@ -223,7 +223,7 @@ export class DhtMesh implements AsyncDisposable {
     return peer
   }
 
-  /** As the log does: packed, unpacked, applied in order. */
+  /** Applies a command as the Raft log would: in order, and after a round trip through the wire format. */
   apply(command: DhtCommand): DhtResult {
     this.#needQuorum()
     const decoded = unpack(pack(command)) as DhtCommand
@@ -241,7 +241,7 @@ export class DhtMesh implements AsyncDisposable {
     return [...this.peers.values()].map(({ id, name }) => ({ peerId: id, host: name, zone: '', weight: 1 }))
   }
 
-  /** Three owners for each slot, as seeding does. */
+  /** Assigns three owners to each slot, as in a new mesh. */
   assignSlots(): void {
     const changes = Array.from({ length: SLOTS }, (_, slot) => ({
       slot,
@@ -257,7 +257,7 @@ export class DhtMesh implements AsyncDisposable {
     return peer
   }
 
-  /** SIGKILL; with `noticed: false` the others go on believing that it is alive. */
+  /** Simulates SIGKILL. With `noticed: false`, the other peers still consider the peer alive. */
   kill(name: string, { noticed = true } = {}): void {
     this.network.kill(name)
     this.#killed.add(this.peer(name).transport)
@@ -268,12 +268,12 @@ export class DhtMesh implements AsyncDisposable {
     return this.#dead.has(asPeerId(name))
   }
 
-  /** A client attached to a peer; to the first living one when that peer is dead. */
+  /** A client attached to a peer. If that peer is dead, the client uses the first live one. */
   client(name: string): FileClient {
     return new FileClient(this.port(name), { random: seededRandom(1000 + this.#clients) })
   }
 
-  /** The way of a client of its own into the mesh. */
+  /** The connection of a new client to the mesh, with the same failover as `client`. */
   port(name: string): FileClientPort {
     const transport = this.network.join(`client-${this.#clients++}`, 'client')
     return {
@@ -284,7 +284,7 @@ export class DhtMesh implements AsyncDisposable {
     }
   }
 
-  /** Damages the stored bytes of one replica behind the store's back. */
+  /** Flips one byte of a replica on disk, bypassing the store. */
   async flip(name: string, blockId: BlockId, offset = 0): Promise<void> {
     const file = await open(this.peer(name).store.pathOf(blockId), 'r+')
     const byte = new Uint8Array(1)
@@ -307,7 +307,7 @@ export class DhtMesh implements AsyncDisposable {
   }
 }
 
-/** Waits until the claim holds; fails after the deadline, naming it. */
+/** Polls until `holds` returns true. On timeout, throws an error that includes `claim`. */
 export async function eventually(
   claim: string,
   holds: () => boolean | Promise<boolean>,
@@ -326,7 +326,7 @@ export async function bytesOf(source: AsyncIterable<Uint8Array>): Promise<Buffer
   return Buffer.concat(chunks)
 }
 
-/** The bytes in chunks of this size. */
+/** Yields the bytes in chunks of `chunkBytes`. */
 export async function* chunked(bytes: Uint8Array, chunkBytes = 16 * 1024): AsyncGenerator<Uint8Array, void> {
   for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
 }

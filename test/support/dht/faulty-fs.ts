@@ -4,20 +4,20 @@ import { WRITE_THROUGH, type OpenFlags, type StoreFile } from '../../../src/dht/
 
 export type FsOperation = Exclude<keyof StoreFs | keyof StoreFile, symbol>
 
-/** True when this operation on this path is to fail. */
+/** Returns true if the operation should fail for this path. */
 export type FaultRule = (operation: FsOperation, path: string) => boolean
 
 /**
- * The real file system with fault injection. Rules can be added and removed at any time. Syncs are only recorded: no
- * test cuts the power, and they would take most of its time.
+ * The real file system with fault injection. Rules can be added and removed at any time. Syncs are recorded but
+ * skipped, because they are slow and no test simulates power loss.
  */
 export class FaultyFs implements StoreFs {
-  /** Operations so far, with the names of their files. */
+  /** The operations so far, with their paths. */
   readonly calls: { operation: FsOperation; path: string }[] = []
   readonly #rules = new Map<FaultRule, string>()
   #freeBytes: number | undefined
 
-  /** From now on `rule`'s operations reject with `code`; returns how to end that. */
+  /** Makes the operations that match `rule` fail with `code`. Returns a function that removes the rule. */
   fail(code: 'EIO' | 'ENOSPC' | 'EROFS', rule: FaultRule): () => void {
     this.#rules.set(rule, code)
     return () => this.#rules.delete(rule)

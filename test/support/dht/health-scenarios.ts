@@ -11,17 +11,17 @@ import type { BlockId } from '../../../src/base/index.ts'
 import { bytesOf, chunked, DhtMesh, type MeshPeer } from './dht-mesh.ts'
 
 /**
- * One promise of the block store's keepers each: resolves with how it was broken, or with nothing. Tests run them with the real
- * parts, and with parts that have a bug planted, which they must find.
+ * Each scenario checks one guarantee of block maintenance, and returns the violations that it finds. Tests run the
+ * scenarios with the real components, and with deliberately broken ones, which the scenarios must detect.
  */
 export interface HealthParts {
   Repairer: typeof ReplicaRepairer
   Audit: typeof SlotAudit
   Scrub: typeof Scrubber
   Hedges: typeof HedgePolicy
-  /** What the collector is told of a block. */
+  /** Whether the orphan collector may treat a replica as unneeded. */
   isSurplus(peer: MeshPeer, blockId: BlockId): boolean
-  /** How a peer reads its own disk. */
+  /** Reads a block from the peer's own disk. */
   readLocal(peer: MeshPeer, block: BlockStatus, start: number): Promise<Uint8Array>
 }
 
@@ -136,7 +136,7 @@ export function repairerOf(parts: HealthParts, peer: MeshPeer, options: FileOpti
   )
 }
 
-/** Three peers, each with a copy of one block. */
+/** Runs a scenario on three peers that each have a replica of a one-block file. */
 async function withFile(
   scenario: (mesh: DhtMesh, block: BlockStatus, bytes: Buffer) => Promise<string[]>,
 ): Promise<string[]> {
@@ -148,7 +148,7 @@ async function withFile(
   return await scenario(mesh, block, bytes)
 }
 
-/** Bytes that repeat with no period of the chunk size. */
+/** Deterministic bytes in a non-trivial pattern, so that a read at the wrong offset is likely to be noticed. */
 export function patterned(length: number, seed = 0): Buffer {
   const bytes = Buffer.alloc(length)
   for (let at = 0; at < length; at++) bytes[at] = (at * 31 + (at >>> 8) + seed) & 0xff

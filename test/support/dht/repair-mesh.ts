@@ -12,11 +12,14 @@ import {
 } from '../../../src/dht/repair/repair.machine.ts'
 
 export const SLOTS = 32
-/** Effects that follow from each other at one point of time: more than any scenario needs. */
+/** The limit on effects in one tick, well above what any scenario needs. */
 const EFFECTS_MAX = 1_500
 const SHA = 'ab'.repeat(32)
 
-/** A mesh of peers that do at once, or in random order, what the machine asks, on the real table and namespace. */
+/**
+ * Simulated peers that perform the effects of the repair state machine, in any order that the test chooses. The slot
+ * table and the namespace are real.
+ */
 export class RepairMesh {
   readonly slots = new SlotTable(SLOTS)
   readonly namespace = new Namespace({ slotCount: SLOTS })
@@ -26,13 +29,13 @@ export class RepairMesh {
   nowMs = 0
   readonly commands: string[] = []
   copies = 0
-  /** Times that a peer read its copy because another's was to go. */
+  /** How often a peer verified its replica before another replica was deleted. */
   checks = 0
-  /** Copies that are not what was written, and nobody has noticed: block and peer. */
+  /** Replicas with undetected corruption, as "block peer". */
   readonly #rotten = new Set<string>()
-  /** Copies made since the peer was last told to delete its copy: such an order comes too late. */
+  /** Replicas copied after the last request to delete them. The peer ignores such a stale request. */
   readonly #vouched = new Set<string>()
-  /** Copies that fail, by target. */
+  /** Copying to these peers fails. */
   broken = new Set<PeerId>()
   readonly #options: Partial<RepairOptions>
   readonly #machine: typeof Repair
@@ -50,7 +53,7 @@ export class RepairMesh {
     return new this.#machine(this.#options, { slots: this.slots, blocks: this.namespace })
   }
 
-  /** The leader died: a new machine, which has only the replicated state; what was under way is lost. */
+  /** Simulates a leader change: a new state machine starts from the replicated state, and pending effects are lost. */
   changeLeader(): void {
     this.repair = this.#newLeader()
     this.#queue = []
@@ -80,7 +83,7 @@ export class RepairMesh {
     return this.members.filter(each => each.state === 'alive').map(each => each.peerId)
   }
 
-  /** Writes a file of some blocks to the living writers of their slots, as a put would. */
+  /** Writes a file with this many blocks to the live writers of their slots, as a put would. */
   put(blocks: number): void {
     const fileId = asFileId((this.#files++).toString(16).padStart(32, '0'))
     const context = { index: ++this.#index, term: 1, timeMs: this.nowMs }
@@ -101,7 +104,7 @@ export class RepairMesh {
     })
   }
 
-  /** A copy turns bad, and nobody knows. */
+  /** Silently corrupts a replica. */
   rot(blockId: BlockId, peer: PeerId): void {
     this.#rotten.add(`${blockId} ${peer}`)
   }
@@ -118,7 +121,7 @@ export class RepairMesh {
     this.step({ type: 'blocks-changed', slots: this.namespace.slotsWithData() })
   }
 
-  /** Its disk is empty, and the log has been told so. */
+  /** Empties the peer's disk, and reports the lost replicas to the namespace. */
   loseCopies(peer: PeerId): void {
     this.disks.get(peer)!.clear()
     for (const slot of this.namespace.slotsWithData()) {
@@ -131,7 +134,7 @@ export class RepairMesh {
     }
   }
 
-  /** Performs one waiting effect. */
+  /** Performs the queued effect at `position`. Returns false if there is none. */
   perform(position = 0): boolean {
     const [effect] = this.#queue.splice(position, 1)
     if (effect === undefined) return false
@@ -174,9 +177,9 @@ export class RepairMesh {
         break
       }
       case 'drop':
-        // Only a retired peer deletes: until then its copies are kept, whatever the others hold.
+        // A peer must not delete replicas while it is still retiring, however many other replicas exist.
         expect(this.slots.row(effect.slot).retiring).not.toContain(effect.peer)
-        // The whole point: whatever is deleted is elsewhere, often enough.
+        // The main safety property: enough replicas remain after every deletion.
         if (!this.#vouched.has(`${effect.blockId} ${effect.peer}`)) {
           this.disks.get(effect.peer)!.delete(effect.blockId)
           this.expectEnoughCopies(effect.blockId)
@@ -187,13 +190,16 @@ export class RepairMesh {
     return true
   }
 
-  /** What the table cannot know: whether the disks have what a promote or a retire takes for granted. */
+  /**
+   * Asserts that the disks have the replicas that a promote or retire command assumes. The slot table cannot check
+   * this.
+   */
   #expectSafe({ type, batch }: SlotCommand): void {
     if (type !== 'slot-move-promote' && type !== 'slot-move-retire') return
     for (const [slot = -1, epoch] of batch.rows) {
       const row = this.slots.row(slot)
       if (row.epoch !== epoch) continue
-      // A dead name that nobody can replace stands for no copy.
+      // A dead owner needs no replica if no live peer can replace it.
       const isNameOnly = (peer: PeerId): boolean =>
         !this.alive().includes(peer) && this.#owning().length < row.pending.length
       const added = row.pending.filter(peer => !row.owners.includes(peer) && !isNameOnly(peer))
@@ -210,7 +216,7 @@ export class RepairMesh {
     return this.members.filter(each => each.state === 'alive' && each.weight > 0)
   }
 
-  /** Copies of each block on living disks, the fewest. */
+  /** The lowest number of replicas that any block has on live peers. */
   fewestCopies(): number {
     const counts = this.namespace
       .slotsWithData()
@@ -223,7 +229,7 @@ export class RepairMesh {
   }
 
   expectEnoughCopies(blockId: BlockId): void {
-    // Also on the disks of peers that died after it was decided.
+    // Dead peers count too, because they may have died after the deletion was planned.
     const holders = [...this.disks].flatMap(([peer, disk]) => (disk.has(blockId) ? [peer] : []))
     const wanted = this.namespace.blockOf(blockId)?.replication ?? 3
     expect(holders.length).toBeGreaterThanOrEqual(Math.min(3, wanted, this.#owning().length))
@@ -233,17 +239,17 @@ export class RepairMesh {
     ).toBe(true)
   }
 
-  /** Lets everything happen until nothing happens for a while. */
+  /** Advances the simulated clock by `maxMs`, and performs all effects after each tick. */
   settle(maxMs = 60_000): void {
     for (const endMs = this.nowMs + maxMs; this.nowMs < endMs; this.nowMs += 100) {
       this.step({ type: 'tick' })
       let performed = 0
-      // Else a planner that does and undoes the same thing would go on for ever.
+      // Without a limit, a planner that keeps undoing its own work would loop forever.
       while (this.perform()) if (++performed >= EFFECTS_MAX) throw new Error('effects without an end')
     }
   }
 
-  /** Copies that were asked for and have not ended. */
+  /** The copy effects that are still pending. */
   copying(): Extract<RepairEffect, { type: 'copy' }>[] {
     return this.#queue.filter(effect => effect.type === 'copy')
   }
@@ -253,8 +259,8 @@ export class RepairMesh {
   }
 
   /**
-   * Every slot is owned by living peers only, and every block held by its owners and nobody else. Only whoever was away when
-   * it was told to delete may have garbage, and whoever was told by a leader that died before: only then `garbage`.
+   * Asserts that no slot is moving, and that every block is stored on exactly the owners of its slot. `garbage` allows
+   * leftover replicas on other peers, as when a peer was down for a deletion or the leader died before it.
    */
   expectHealthy({ garbage = false } = {}): void {
     const alive = this.alive()
@@ -288,7 +294,7 @@ export const member = (id: number): RepairMember => ({
 })
 export const members = (count: number): RepairMember[] => Array.from({ length: count }, (_, id) => member(id))
 
-/** Five peers with data, at rest. */
+/** Five peers with data and no pending repairs. */
 export function settledMesh(
   options: Partial<RepairOptions> = {},
   machine: typeof Repair = Repair,

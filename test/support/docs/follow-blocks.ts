@@ -10,7 +10,7 @@ const ROOT = join(import.meta.dirname, '../../..')
 const TIMEOUT_MS = 200_000
 /** A first line such as `// report.ts`, `# prices.csv` or `-- load.sql`. */
 const FILE_NAME = /^(?:\/\/|#|--) ([\w./-]+\.\w+)\n/
-/** What `programOf` prints for a result that a block shows. */
+/** Matches the line that a program from `programOf` prints for each documented result. */
 const RESULT = /^\[".*",".*",\d+\]$/
 
 /** Whether a block is a whole program, not an excerpt or a file that a command uses. */
@@ -36,9 +36,9 @@ export async function createProject(folder: string): Promise<void> {
 }
 
 /**
- * Follows the blocks of a page in one shell, as a reader would: saves files, and runs programs and `sh` blocks. A `text`
- * block is the output of the block before it, in which `…` matches anything.
- * @returns all that was printed
+ * Executes the code blocks of a page in one shell, as a reader would: saves files, and runs programs and `sh` blocks. A
+ * `text` block is the expected output of the previous block, and `…` in it matches anything.
+ * @returns the combined stdout
  */
 export async function followBlocks(
   blocks: readonly ReadmeBlock[],

@@ -2,7 +2,7 @@ import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FsShell;
 import org.apache.hadoop.util.ToolRunner;
 
-/** Runs commands of `hadoop fs` in one JVM. Each argument is one, with tabs between its words. */
+/** Runs `hadoop fs` commands in one JVM. Each argument is a command, with tabs between its words. */
 public class Shell {
   public static void main(String[] commands) throws Exception {
     System.setErr(System.out);

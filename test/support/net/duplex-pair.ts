@@ -1,13 +1,13 @@
 import type { DuplexPort } from '../../../src/net/rpc/frame-writer.ts'
 
 export interface DuplexPairOptions {
-  /** Bytes queued before `send` says false. @default 1 MiB */
+  /** The number of queued bytes at which `send` returns false. @default 1 MiB */
   highWaterBytes?: number
-  /** Cuts what arrives into pieces of at most this. @default whole chunks */
+  /** Splits delivered data into chunks of at most this size. @default no splitting */
   chunkBytesMax?: number
 }
 
-/** One end of an in-memory byte stream; what is sent arrives in a later turn, in order. */
+/** One end of an in-memory byte stream. Data arrives in order, in a later turn of the event loop. */
 export class MemoryPort implements DuplexPort {
   readonly #options: Required<DuplexPairOptions>
   #peer: MemoryPort | undefined
@@ -20,7 +20,7 @@ export class MemoryPort implements DuplexPort {
   frozen = false
   /** Greatest `queuedBytes` seen. */
   queuedBytesMax = 0
-  /** All bytes that were sent. */
+  /** The total number of bytes sent. */
   sentBytes = 0
   #onBytes: (bytes: Uint8Array) => void = () => {}
   #onDrain: () => void = () => {}
@@ -80,7 +80,7 @@ export class MemoryPort implements DuplexPort {
     this.#end(error, undefined)
   }
 
-  /** As SIGKILL of the process at this end: the other sees a clean end of stream. */
+  /** Simulates SIGKILL at this end: queued data is lost, and the other end sees a clean end of stream. */
   cut(): void {
     this.#queue = []
     this.#end(undefined, undefined)
@@ -119,7 +119,7 @@ export class MemoryPort implements DuplexPort {
     for (const bytes of queue) {
       for (let at = 0; at < bytes.byteLength; at += this.#options.chunkBytesMax) {
         if (this.#peer!.#closed) return
-        // A copy, as a socket would make: what is changed after `send` must not arrive changed by luck.
+        // Deliver a copy, as a socket would, so that the two ends never share a buffer.
         this.#peer!.#onBytes(bytes.slice(at, at + this.#options.chunkBytesMax))
       }
     }

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 
-/** A free port of loopback, for a server that cannot report one that the system chose for it. */
+/** A free loopback port, for a server that cannot listen on port 0 and report the result. */
 export async function freePort(): Promise<number> {
   await using server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')

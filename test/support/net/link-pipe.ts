@@ -2,9 +2,9 @@ import type { Socket } from 'node:net'
 import type { Random } from '../../../src/base/index.ts'
 import type { LinkFault } from './link-table.ts'
 
-/** Bytes in the pipe at most. Then the sender has to wait, as for a full buffer in a router. */
+/** The queue size at which the pipe applies backpressure to the sender. */
 const QUEUE_BYTES_MAX = 1 << 20
-/** Bytes that a limited rate lets pass at once. */
+/** The size of each write when the rate is limited. */
 const PIECE_BYTES = 16 * 1024
 
 interface Piece {
@@ -14,7 +14,7 @@ interface Piece {
   dueMs: number
 }
 
-/** One direction of one connection. It reads from one socket, and writes to the other when the fault allows it. */
+/** One direction of a proxied connection. Copies from one socket to the other, with the link's faults applied. */
 export class LinkPipe {
   readonly #source: Socket
   readonly #sink: Socket
@@ -22,7 +22,7 @@ export class LinkPipe {
   readonly #queue: Piece[] = []
   #queuedBytes = 0
   #lastDueMs = 0
-  /** When the rate allows the next byte. */
+  /** The earliest time at which the rate limit allows the next write. */
   #freeMs = 0
   #fault: LinkFault
   #timer: NodeJS.Timeout | undefined

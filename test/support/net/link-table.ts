@@ -1,4 +1,4 @@
-/** The faults of the link from one end to another. The way back has faults of its own. */
+/** The faults of one direction of a link. */
 export interface LinkFault {
   /** Delay in milliseconds. The order is kept. @default 0 */
   delayMs?: number
@@ -14,7 +14,7 @@ export interface LinkFault {
 
 const NONE: LinkFault = {}
 
-/** The faults of all links between named ends. */
+/** The faults of all links between named endpoints. */
 export class LinkTable {
   readonly #faults = new Map<string, Map<string, LinkFault>>()
   readonly #sentBytes = new Map<string, number>()
@@ -30,7 +30,7 @@ export class LinkTable {
     this.#changed()
   }
 
-  /** Replaces the faults of both directions between each of some ends and each of others. */
+  /** Replaces the faults in both directions between every endpoint in `some` and every endpoint in `others`. */
   between(some: readonly string[], others: readonly string[], fault: LinkFault): void {
     for (const a of some) {
       for (const b of others) {
@@ -41,7 +41,7 @@ export class LinkTable {
     this.#changed()
   }
 
-  /** The bytes that one end has sent to another so far, or to all others. */
+  /** The number of bytes sent so far from one endpoint to another, or to all others if `to` is omitted. */
   sentBytes(from: string, to?: string): number {
     if (to !== undefined) return this.#sentBytes.get(`${from}>${to}`) ?? 0
     const ways = [...this.#sentBytes].filter(([way]) => way.startsWith(`${from}>`))
@@ -58,7 +58,7 @@ export class LinkTable {
     this.#changed()
   }
 
-  /** Calls the listener after each change. @returns a function that ends that */
+  /** Calls the listener after each change. @returns a function that unsubscribes it */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

@@ -11,7 +11,7 @@ export class LinkedTransports implements AsyncDisposable {
   readonly links = new LinkTable()
   readonly secret = randomBytes(32)
   readonly #stack = new AsyncDisposableStack()
-  /** Address from which an end dials → its name. */
+  /** The names of the transports, by source address. */
   readonly #names = new Map<string, string>()
   readonly #proxies = new Map<string, TcpProxy>()
   readonly #options: Partial<PeerTransportOptions>
@@ -49,7 +49,7 @@ export class LinkedTransports implements AsyncDisposable {
     return this.#stack.use(proxy)
   }
 
-  /** Number of TCP connections that others have dialled to this end. */
+  /** The number of open inbound TCP connections of this transport. */
   connectionsTo(name: string): number {
     return this.#proxies.get(name)!.connections
   }

@@ -13,22 +13,22 @@ import { localCall } from '../../../src/net/rpc/local-call.ts'
 import { connectionLost } from '../../../src/net/rpc/rpc-errors.ts'
 
 export interface MemoryNetworkOptions {
-  /** Bytes of a body under way before its source waits. @default 2 MiB, as on the wire */
+  /** The flow control window of a body. @default 2 MiB, as in the real transport */
   windowBytes?: number
-  /** A body that nobody reads or feeds for this long fails. @default 30_000 */
+  /** A body fails if it is neither read nor written for this long. @default 30_000 */
   bodyIdleTimeoutMs?: number
 }
 
-/** The calls in flight between two peers; `lost` aborts them all. */
+/** A connection between two peers. `pending` has a callback that aborts each call in flight. */
 interface Link {
   ends: readonly [PeerId, PeerId]
   pending: Set<() => void>
 }
 
 /**
- * Peers in one process with the semantics of the real transport: heads are packed and checked on both sides, bodies
- * stream inside a window, a killed or cut off peer makes pending calls and bodies throw CONNECTION_LOST.
- * Everything arrives in a later turn of the event loop, and what one peer sends another arrives in order.
+ * An in-process network with the semantics of the real transport. Message heads are serialized and validated, and
+ * bodies stream with flow control. When a peer is killed or partitioned, pending calls and bodies throw
+ * CONNECTION_LOST. Messages arrive in a later turn of the event loop, in order for each pair of peers.
  */
 export class MemoryNetwork {
   readonly windowBytes: number
@@ -42,7 +42,7 @@ export class MemoryNetwork {
     this.bodyIdleTimeoutMs = options.bodyIdleTimeoutMs ?? 30_000
   }
 
-  /** A transport for this name; joining again after `kill` is a restarted process with no handlers. */
+  /** Creates a transport with this name. Joining again after `kill` simulates a restart, with no handlers. */
   join(name: string, role: 'peer' | 'client' = 'peer'): MemoryTransport {
     const id = asPeerId(name)
     if (this.#transports.has(id)) throw new Error(`${name} is already in the network: kill it first`)
@@ -75,14 +75,14 @@ export class MemoryNetwork {
     this.#blocked.clear()
   }
 
-  /** @internal The running transport that `from` can reach under this id; itself too. */
+  /** @internal The transport with id `to`, if `from` can reach it. A transport can reach itself. */
   reach(from: MemoryTransport, to: PeerId): MemoryTransport | undefined {
-    // A transport left over from before a `kill` is a dead process, even when its name is back.
+    // A killed transport stays dead, even if a new one has joined with the same name.
     if (this.#transports.get(from.self) !== from) return undefined
     return this.#blocked.has(keyOf(from.self, to)) ? undefined : this.#transports.get(to)
   }
 
-  /** @internal The connection between the two, made when there is none; UNREACHABLE when it cannot be. */
+  /** @internal Returns or opens the connection between the two. Throws UNREACHABLE if that is impossible. */
   link(from: MemoryTransport, to: PeerId): Link {
     if (this.reach(from, to) === undefined) {
       throw new ShoalError('UNREACHABLE', { peer: to }, `${from.self} cannot reach ${to}`)
@@ -207,12 +207,12 @@ export class MemoryTransport implements Transport {
     this.#watchers.push(listener)
   }
 
-  /** Nothing is measured in memory. */
+  /** In-memory links have no measurements. */
   linkTo(_peer: PeerId): Link | undefined {
     return {}
   }
 
-  /** Names are addresses here. */
+  /** Does nothing, because in-memory peers are addressed by name. */
   addAddresses(): void {}
 
   /** @internal */

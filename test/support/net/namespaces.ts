@@ -1,20 +1,20 @@
 import { execFileSync } from 'node:child_process'
 
-/** Its peers' addresses: 10.213.N.1, 10.213.N.2 …, this side 10.213.N.254; N tells runs at the same time apart. */
+/** Peers get 10.213.N.1, 10.213.N.2 and so on, and the host gets 10.213.N.254. N separates concurrent test runs. */
 const NET = '10.213'
 const HOST_PART = 254
 
 /**
- * Network namespaces on one bridge, one for each peer: a network of the kernel's own, in which packets from one peer to
- * another can be dropped, one direction at a time. The ends of a connection notice nothing but silence. Needs root and
- * `ip`; the receiving end drops by a routing rule, which every kernel with namespaces has.
+ * One network namespace per peer, on a common bridge. Packets between two peers can be dropped silently, in either
+ * direction. The receiver drops them with a routing rule, which works on every kernel with namespaces. Needs root and
+ * `ip`.
  */
 export class Namespaces implements Disposable {
   readonly #names: string[] = []
   readonly #bridge: string
   readonly #subnet: string
   readonly #dropped = new Map<string, string>()
-  /** Also when the tests are interrupted: nothing stays behind. */
+  /** An exit handler, so that an interrupted test run leaves no namespaces behind. */
   readonly #removeNow = (): void => this[Symbol.dispose]()
 
   private constructor(id: number) {
@@ -46,7 +46,7 @@ export class Namespaces implements Disposable {
     }
   }
 
-  /** Name of the n-th, from 0, for `ip netns exec`. */
+  /** The name of the namespace at a zero-based index, for `ip netns exec`. */
   name(index: number): string {
     return this.#names[index]!
   }
@@ -55,7 +55,7 @@ export class Namespaces implements Disposable {
     return `${this.#subnet}.${index + 1}`
   }
 
-  /** From now on nothing that the one sends reaches the other. */
+  /** Drops all packets from one namespace to another, until `heal`. */
   drop(from: number, to: number): void {
     const key = `${from} ${to}`
     if (this.#dropped.has(key)) return
@@ -64,7 +64,7 @@ export class Namespaces implements Disposable {
     this.#dropped.set(key, `-n ${this.name(to)} rule del ${rule}`)
   }
 
-  /** Both directions between each of some and each of others. */
+  /** Drops packets in both directions between the two groups. */
   partition(some: readonly number[], others: readonly number[]): void {
     for (const a of some) {
       for (const b of others) {
@@ -82,7 +82,7 @@ export class Namespaces implements Disposable {
   [Symbol.dispose](): void {
     process.off('exit', this.#removeNow)
     for (const [i, name] of this.#names.splice(0).entries()) {
-      // Before the namespace, which the kernel keeps for as long as a socket in it lingers.
+      // Delete the link explicitly, because the kernel keeps a deleted namespace while it has lingering sockets.
       quietly(`link del ${this.#bridge}v${i}`)
       quietly(`netns del ${name}`)
     }
@@ -103,7 +103,7 @@ export class Namespaces implements Disposable {
       ip(`-n ${name} addr add ${this.address(i)}/24 dev ${inner}`)
       ip(`-n ${name} link set ${inner} up`)
       ip(`-n ${name} link set lo up`)
-      // The rule that finds local addresses comes first by default: before it nothing could be dropped.
+      // By default the rule for local addresses comes first. Move it back, so that drop rules take precedence.
       ip(`-n ${name} rule add pref 100 table local`)
       ip(`-n ${name} rule del pref 0`)
     }
@@ -118,6 +118,6 @@ function quietly(command: string): void {
   try {
     ip(command)
   } catch {
-    // Gone already, or never there.
+    // Already deleted, or never created.
   }
 }

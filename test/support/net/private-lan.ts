@@ -2,8 +2,8 @@ import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_pr
 import { once } from 'node:events'
 
 /**
- * Hosts on a switch that leads nowhere else: network namespaces in a user namespace, which needs no root. They have no
- * default route. Each is held by a process that ends with this one.
+ * An isolated LAN, built from network namespaces inside a user namespace, so it needs no root. The hosts have no
+ * default route. Each is kept alive by a child process that exits with this process.
  */
 export class PrivateLan implements Disposable {
   readonly #holders: ChildProcess[] = []
@@ -27,18 +27,18 @@ export class PrivateLan implements Disposable {
     return lan
   }
 
-  /** The words before a command that is to run on a host. */
+  /** The command prefix that runs a program on a host. */
   on(host: number): string[] {
     return ['nsenter', '-t', String(this.#holders[host]!.pid), '-U', '-n', '--preserve-credentials']
   }
 
-  /** Replaces the address of a host, in a network of 256. */
+  /** Replaces the address of a host, in a /24 subnet. */
   setAddress(host: number, address: string): void {
     this.#ip(host, '-4 address flush dev eth0')
     this.#ip(host, `address add ${address}/24 dev eth0`)
   }
 
-  /** Runs a command on a host. @returns what it prints */
+  /** Runs a command on a host. @returns its stdout */
   run(host: number, command: readonly string[]): string {
     const [program, ...words] = [...this.on(host), ...command]
     return execFileSync(program!, words, { encoding: 'utf8', timeout: 10_000 })

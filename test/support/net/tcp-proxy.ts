@@ -9,11 +9,11 @@ export interface TcpProxyOptions {
   /** Address on which the proxy listens; port 0 for any free one. */
   host: string
   port?: number
-  /** The address behind the proxy. Asked for each connection. */
+  /** Returns the address to forward to. Called for each connection. */
   target: () => { host: string; port: number }
-  /** Name of the end behind the proxy, as faults know it. */
+  /** The name of the target in the fault table. */
   name: string
-  /** Name of the dialling end, from its address. Unknown ends have no name, and no faults. */
+  /** Maps a source address to its name in the fault table. Connections from unknown addresses get no faults. */
   nameOf: (address: string) => string | undefined
   /** Shared by all proxies of a mesh. */
   faults: LinkTable
@@ -28,8 +28,8 @@ interface Crossing {
 }
 
 /**
- * A TCP proxy in front of one peer. It makes the network worse than it is: delay, jitter, stall, rate and cut, each
- * in one direction between two named ends. Faults may change at any time, also for open connections.
+ * A TCP proxy in front of one peer. It injects delay, jitter, stalls, rate limits and resets, per direction between two
+ * named endpoints. Changed faults also apply to open connections.
  */
 export class TcpProxy implements AsyncDisposable {
   readonly #options: TcpProxyOptions
@@ -72,7 +72,7 @@ export class TcpProxy implements AsyncDisposable {
 
   #cross(near: Socket): void {
     const { nameOf, name, faults, target, random = systemRandom } = this.#options
-    // An unknown end gets a name that no fault can have.
+    // An unknown source gets the empty name, which no fault uses.
     const from = nameOf(near.remoteAddress ?? '') ?? ''
     if (isCut(faults.of(from, name)) || isCut(faults.of(name, from))) {
       near.resetAndDestroy()
@@ -88,7 +88,7 @@ export class TcpProxy implements AsyncDisposable {
     const crossing = { from, near, far, pipes }
     this.#crossings.add(crossing)
     for (const socket of [near, far]) {
-      // An error at one end closes both. There is nobody to report it to.
+      // An error on either socket closes both, and is otherwise ignored.
       socket.on('error', () => this.#end(crossing))
       socket.on('close', () => {
         if (near.closed && far.closed) this.#end(crossing)

@@ -3,12 +3,12 @@ import { z } from 'zod'
 import { hasCode, message, ShoalError } from '../../../src/base/index.ts'
 import type { PeerId, Transport } from '../../../src/base/index.ts'
 
-/** Two peers and one client that can all reach each other, of one implementation of the transport. */
+/** Two peers and a client that use the transport under test, and can all reach each other. */
 export interface TransportPair {
   a: Transport
   b: Transport
   client: Pick<Transport, 'self' | 'call' | 'handle'>
-  /** Ends `b` as SIGKILL would. */
+  /** Stops `b` abruptly, like SIGKILL. */
   killB(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
@@ -57,7 +57,7 @@ async function countBytes(body: AsyncIterable<Uint8Array>): Promise<number> {
   return bytes
 }
 
-/** The error a promise rejects with; fails the test when it does not reject with one of ours. */
+/** Returns the ShoalError that the promise rejects with. Any other outcome fails the test. */
 async function refusalOf(promise: Promise<unknown>): Promise<ShoalError> {
   try {
     await promise
@@ -78,10 +78,10 @@ async function until(condition: () => boolean, timeoutMs = 5_000): Promise<void>
   }
 }
 
-/** The contract of a transport, which the in-memory one and the libp2p one both pass. */
+/** The contract tests that both the in-memory transport and the libp2p transport must pass. */
 export function transportContract(name: string, open: () => Promise<TransportPair>): void {
   describe(`${name}: transport contract`, () => {
-    test('a call is answered, and the handler knows who asked', async () => {
+    test("a call returns the reply, and the handler receives the caller's identity", async () => {
       await using pair = await open()
       pair.b.handle(echo, ({ head, from, fromClient }) => ({ text: head.text, from, fromClient }))
       const reply = await pair.a.call(pair.b.self, echo, { text: 'hello' })
@@ -100,7 +100,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(reply.head).toEqual({ text: 'back', from: pair.b.self, fromClient: false })
     })
 
-    test('a call to oneself goes through the same checks', async () => {
+    test("a peer's call to itself is validated like a remote call", async () => {
       await using pair = await open()
       pair.a.handle(echo, ({ head, from, fromClient }) => ({ text: head.text, from, fromClient }))
       const reply = await pair.a.call(pair.a.self, echo, { text: 'me' })
@@ -110,7 +110,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(refusal.code).toBe('BAD_MESSAGE')
     })
 
-    test('a head that does not fit is refused before the handler sees it', async () => {
+    test('a request that violates its schema is rejected before the handler runs', async () => {
       await using pair = await open()
       let handled = 0
       pair.b.handle(echo, ({ head, from, fromClient }) => {
@@ -124,7 +124,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       await pair.a.call(pair.b.self, echo, { text: 'still talking' })
     })
 
-    test('a reply that does not fit is refused at the caller', async () => {
+    test('a reply that violates its schema is rejected by the caller', async () => {
       await using pair = await open()
       // @ts-expect-error the reply is wrong on purpose
       pair.b.handle(sink, () => ({ bytes: 'many' }))
@@ -143,13 +143,13 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(seen).toEqual({ n: 1 })
     })
 
-    test('an unknown type is refused', async () => {
+    test('an unknown message type is rejected', async () => {
       await using pair = await open()
       const refusal = await refusalOf(pair.a.call(pair.b.self, sink, {}))
       expect(refusal.code).toBe('UNKNOWN_MESSAGE')
     })
 
-    test('a client may not send what is for peers', async () => {
+    test('a peer-only message from a client is rejected', async () => {
       await using pair = await open()
       pair.b.handle(peersOnly, () => ({}))
       await pair.a.call(pair.b.self, peersOnly, {})
@@ -157,7 +157,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(refusal.code).toBe('NOT_ADMITTED')
     })
 
-    test("a handler's coded error crosses with its details, any other as INTERNAL", async () => {
+    test("a handler's ShoalError reaches the caller with its details, and other errors become INTERNAL", async () => {
       await using pair = await open()
       pair.b.handle(sink, () => {
         throw new ShoalError('NOT_FOUND', { path: '/x' }, 'no /x')
@@ -170,7 +170,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(plain.message).toContain('slip')
     })
 
-    test('a one-way message arrives, in order', async () => {
+    test('one-way messages arrive in order', async () => {
       await using pair = await open()
       const seen: number[] = []
       pair.b.handle(note, ({ head }) => {
@@ -181,7 +181,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(seen).toEqual(Array.from({ length: 50 }, (_, n) => n))
     })
 
-    test('bodies stream both ways at once, whole', async () => {
+    test('request and reply bodies stream concurrently and arrive intact', async () => {
       await using pair = await open()
       pair.b.handle(source, ({ body }) => Promise.resolve({ head: {}, body }))
       let next = 0
@@ -202,7 +202,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect(position).toBe(10_000_000)
     })
 
-    test('a slow reader holds the source back', async () => {
+    test('a slow reader applies backpressure to the source of a body', async () => {
       await using pair = await open()
       let made = 0
       pair.b.handle(source, ({ head }) =>
@@ -222,7 +222,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
         before = made
         return still
       })
-      // Window and buffers under way: a few MiB of the 30 MB.
+      // Only a few MiB of the 30 MB fit in the flow control window and the buffers.
       expect(made).toBeLessThan(100)
       let bytes = 0
       for (let step = await iterator.next(); step.done !== true; step = await iterator.next()) {
@@ -257,7 +257,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect((await refusalOf(countBytes(reply.body))).code).toBe('NOT_FOUND')
     })
 
-    test('leaving the body early stops its source', async () => {
+    test('breaking out of a reply body stops its source', async () => {
       await using pair = await open()
       let stopped = false
       pair.b.handle(source, () =>
@@ -305,7 +305,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       await using pair = await open()
       let aborted = false
       pair.b.handle(sink, () => ({ bytes: 0 }))
-      // Connected first: a dial may take longer than the deadline below.
+      // Connect first, because dialling may take longer than the timeout below.
       await pair.a.call(pair.b.self, sink, {})
       pair.b.handle(note, async ({ signal }) => {
         await new Promise(resolve => {
@@ -318,7 +318,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       await until(() => aborted)
     })
 
-    test('a killed peer makes calls and bodies under way throw CONNECTION_LOST', async () => {
+    test('calls and bodies in flight throw CONNECTION_LOST when the remote peer is killed', async () => {
       await using pair = await open()
       const states: string[] = []
       pair.a.onConnection((peer, state) => {
@@ -349,7 +349,7 @@ export function transportContract(name: string, open: () => Promise<TransportPai
       expect((await refusalOf(pair.a.call(pair.b.self, note, { n: 2 }))).code).toBe('UNREACHABLE')
     })
 
-    test('gossip reaches the other peers under its author, not its author', async () => {
+    test("gossip reaches other peers with the publisher's id, and is not delivered to the publisher", async () => {
       await using pair = await open()
       const heard: string[] = []
       const atAuthor: string[] = []

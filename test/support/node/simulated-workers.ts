@@ -18,7 +18,7 @@ export class SimulatedWorker implements TaskHost {
   readonly #events: TaskHostEvents
   /** Messages in flight. */
   readonly #said: (() => void)[] = []
-  /** The reply to a request for queued tasks, which uses a separate channel. */
+  /** The pending reply to `takeBack`, which uses a separate channel. */
   #answer: (() => void) | undefined
   #tasks: readonly RunningTask[] = []
   #isOpen = false
@@ -77,7 +77,7 @@ export class SimulatedWorker implements TaskHost {
   shareCached(): void {}
   unshareCached(): void {}
 
-  /** Loads, begins a task, or ends it. False when there was nothing to do. */
+  /** Advances one step: becomes ready, starts a task or finishes one. Returns false if there was nothing to do. */
   work(): boolean {
     if (this.isDead) return false
     if (!this.#isReady) {
@@ -141,15 +141,15 @@ export class SimulatedWorker implements TaskHost {
   }
 }
 
-/** Simulated workers of one pool, and what they saw. */
+/** The simulated workers of one pool, with a record of the tasks that they ran. */
 export class SimulatedWorkers implements TaskHosts {
   readonly answerAtOnce: boolean
   readonly endsWhen: (task: RunningTask) => TaskEnd
   readonly begun = new Set<RunningTask>()
-  /** Of those, which were the first of their worker. */
+  /** The tasks that were the first to run on their worker. */
   readonly firsts = new Set<RunningTask>()
   readonly diedUnder = new Set<RunningTask>()
-  /** How often the pool has told a worker to do something. */
+  /** The number of commands that the pool has sent to workers. */
   calls = 0
   readonly #onBegun: () => void
   #workers: SimulatedWorker[] = []
@@ -179,7 +179,7 @@ export class SimulatedWorkers implements TaskHosts {
     return worker
   }
 
-  /** @param isFirst Its worker had run nothing before. */
+  /** @param isFirst Whether this is the worker's first task. */
   noteBegun(task: RunningTask, isFirst: boolean): void {
     if (isFirst) this.firsts.add(task)
     assert(!this.begun.has(task), 'no task begins twice')

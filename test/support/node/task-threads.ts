@@ -9,7 +9,7 @@ import { SqlContext } from '../../../src/sql/index.ts'
 export async function planOf(action: (context: SqlContext) => Promise<unknown>): Promise<Uint8Array> {
   let plan: Plan | undefined
   const runner: JobRunner = {
-    // The plan is all that is wanted of it.
+    // Records the plan without running it.
     run(given) {
       plan = given
       throw new ShoalError('CANCELLED', { what: 'this run' })
@@ -64,7 +64,7 @@ interface HostsOptions {
   services?: Partial<WorkerServices>
 }
 
-/** Stubs for the services that a peer gives its workers. They find nothing, unless the test overrides them. */
+/** Stubs for the services that a peer gives its workers. They return no data, unless the test overrides them. */
 export function servicesOf(given: Partial<WorkerServices> = {}): WorkerServices {
   return { ...services, ...given }
 }
@@ -86,7 +86,7 @@ export function threadsOf(options: HostsOptions = {}): WorkerThreads {
   return new WorkerThreads(optionsOf(options))
 }
 
-/** The same as processes. */
+/** Like `threadsOf`, but with worker processes. */
 export function processesOf(options: HostsOptions = {}): WorkerProcesses {
   return new WorkerProcesses({
     ...optionsOf(options),

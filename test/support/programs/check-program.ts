@@ -11,7 +11,7 @@ export interface Hooks {
   /** The program awaits this between actions, when it has filled its caches. */
   pause?: () => Promise<void>
   onResult?: () => void
-  /** A peer dies, so a job with random rows may fail rather than mix two versions of them. */
+  /** Set if the test kills a peer. A job with random rows may then fail rather than mix two versions of them. */
   losesPeer?: boolean
 }
 
@@ -20,7 +20,7 @@ export interface Failure {
   report: string
 }
 
-/** Runs the text as a module of its own, so that its closures have real scopes. @returns what it showed */
+/** Runs the text as a module, so that its closures have real scopes. @returns the values passed to `show` */
 async function run(text: string, mesh: unknown, { pause, onResult }: Hooks = {}): Promise<unknown[]> {
   await using folder = await tempFolder('program')
   const shown: unknown[] = []
@@ -47,7 +47,7 @@ async function run(text: string, mesh: unknown, { pause, onResult }: Hooks = {})
 const brief = (value: unknown): string =>
   inspect(value, { breakLength: Infinity, compact: true, maxArrayLength: 30 })
 
-/** Compares a run on `mesh` with one on plain iterators. A refusal is a failure too, unless the program says otherwise. */
+/** Compares a run on `mesh` with a run on plain iterators. An error is a failure too, except as `losesPeer` allows. */
 export async function checkProgram(
   program: Program,
   mesh: unknown,

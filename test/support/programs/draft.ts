@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-/** The seeded choices of a program, and the declarations of the scene that is being written. */
+/** The state of the program generator: seeded random choices, and the declarations of the current section ("scene"). */
 export class Draft {
   readonly #seed: string
   #draws = 0
@@ -37,7 +37,7 @@ export class Draft {
     return uses
   }
 
-  /** Names start again, so that scenes have different variables of the same name. */
+  /** Returns the scene's declarations. Suffixes restart, so that scenes have distinct variables with the same name. */
   endScene(): string {
     this.#names = 0
     return this.#declarations.splice(0).join('\n')

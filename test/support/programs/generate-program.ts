@@ -2,7 +2,7 @@ import { Draft } from './draft.ts'
 import { detailed, plain, reusing, sharing } from './pipelines.ts'
 import { changingVariables, equalText, reusedByAction, runningCounter, twoActions } from './scenes.ts'
 
-/** Each family but the last depends on one rule alone, so its failure tells which rule is broken. */
+/** Each family except `mixed` tests one rule of closure semantics, so a failure shows which rule is broken. */
 const RECIPES = {
   'new-data': { scenes: [equalText], steps: [plain] },
   persisted: { scenes: [changingVariables], steps: [plain] },
@@ -21,7 +21,7 @@ export const FAMILIES = Object.keys(RECIPES) as Family[]
 export interface Program {
   family: Family
   seed: number
-  /** A module without the line that gives it `mesh`, `show`, `pause` and `newPath`. */
+  /** The module's source, without the line that defines `mesh`, `show`, `pause` and `newPath`. */
   text: string
 }
 

@@ -1,14 +1,16 @@
 /**
- * What programs are made of. `Draft.declare` fills in `$` and `#`.
+ * Code fragments for generated programs. `Draft.declare` fills in `$` and `#`.
  *
- * Captured state is a copy for each job, stage and worker, and the oracle has only the original. So tasks reset what they assign
- * before they read it, and the program itself never reads it.
+ * Shoal copies captured state for each job, stage and worker, whereas the reference implementation uses the original.
+ * For the results to match, tasks reset mutable state before they read it, and the main program never reads that state.
  */
 
 /** Declarations, operators that turn numbers into rows, and a function that turns such a row into a number. */
 export type Idiom = readonly [declarations: string, operators: string, read: string]
 
-/** Rule 2: a declaration, an expression that reads it, and a statement that changes it. */
+/**
+ * Variables that change between actions: a declaration, an expression that reads it, and a statement that changes it.
+ */
 export const VARIABLES = [
   ['let k$ = #', 'k$', 'k$ += #'],
   ['var v$ = #', 'v$', 'v$++'],
@@ -31,7 +33,7 @@ const COUNTER = `function counter$() {
   return { set: to => { n = to }, next: () => ++n, get: () => n }
 }`
 
-/** Rule 3: the operators and the function share a class, an object or a variable. */
+/** The operators and the reading function share a class, an object or a variable. */
 export const SHARING: readonly Idiom[] = [
   ['class Bad$ extends Error {}', '.map(x => (x % 2 ? new Bad$() : x))', 'r => (r instanceof Bad$ ? # : r)'],
   [
@@ -85,7 +87,7 @@ export const SHARING: readonly Idiom[] = [
   ],
 ]
 
-/** Rule 3: the result depends on where partitions begin. */
+/** Shared state whose result depends on partition boundaries. */
 export const SHARING_IN_PARTITIONS: readonly Idiom[] = [
   [
     'let line$ = 0',
@@ -99,7 +101,7 @@ export const SHARING_IN_PARTITIONS: readonly Idiom[] = [
   ],
 ]
 
-/** Rule 3: nothing resets these, so they are for one action on one partition. */
+/** Shared counters that are never reset, so they are valid only for one action on one partition. */
 export const RUNNING_COUNTERS: readonly Idiom[] = [
   ['let n$ = #', '.map(x => x + n$++)', 'r => r * 2 + n$++'],
   [
@@ -114,7 +116,7 @@ export const RUNNING_COUNTERS: readonly Idiom[] = [
   ],
 ]
 
-/** Rule 4: each number gives two rows, which are one object. */
+/** Generators that reuse an object: each number yields the same object twice, and mutates it in between. */
 export const REUSING: readonly Idiom[] = [
   [
     'function* twice$(x) { const row = { n: x }; yield row; row.n += #; yield row }',
@@ -139,7 +141,7 @@ export const REUSING: readonly Idiom[] = [
   ],
 ]
 
-/** Rule 4: the result depends on where partitions begin. */
+/** Object reuse whose result depends on partition boundaries. */
 export const REUSING_IN_PARTITIONS: readonly Idiom[] = [
   [
     'function* windows$(rows) { const last = []; for (const x of rows) { if (last.push(x) > 3) last.shift(); yield last } }',
@@ -148,7 +150,7 @@ export const REUSING_IN_PARTITIONS: readonly Idiom[] = [
   ],
 ]
 
-/** Rule 5: a declaration, and an expression of `x` that needs all of it. */
+/** Captured values with extra or replaced properties: a declaration, and an expression that depends on them. */
 export const DETAILED_CAPTURES = [
   ['const table$ = Object.assign([#, #], { unit: # })', 'table$[x % 2] * table$.unit'],
   ["const match$ = 'a#'.match(/(?<id>\\d)/)", 'Number(match$.groups?.id) + match$.index'],
@@ -171,7 +173,7 @@ export const DETAILED_CAPTURES = [
   ],
 ] as const
 
-/** Rule 5: rows that must pass a cache or a shuffle whole. */
+/** Rows with extra or non-enumerable properties, which must survive a cache or a shuffle. */
 export const DETAILED_ROWS: readonly Idiom[] = [
   ['', ".map(x => ('a' + x).match(/(?<id>\\d+)/))", 'r => Number(r.groups?.id) + r.index'],
   ['', '.map(x => Object.assign([x, 1], { weight: # }))', 'r => r[0] * r.weight'],
@@ -187,7 +189,7 @@ export const DETAILED_ROWS: readonly Idiom[] = [
   ],
 ]
 
-/** Operators that hand on each row itself, in the same stage and partition. */
+/** Operators that pass each row on without copying it, in the same stage and partition. */
 export const PASSING = [
   '.map(r => r)',
   '.filter(r => r !== undefined)',

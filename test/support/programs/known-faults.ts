@@ -1,6 +1,6 @@
 /**
- * Faults of the engine that programs avoid for now. Each has a `test.fails` in test/unit/closure/whole-programs.test.ts, which
- * tells when its entry must go.
+ * Known engine bugs that generated programs avoid. Each has a `test.fails` in test/unit/closure/whole-programs.test.ts.
+ * Remove the entry when that test shows that the bug is fixed.
  */
 export const KNOWN_FAULTS = {
   /** Under `coalesce` and a later `mapPartitions`, the functions of all partitions are called before the first row is read. */

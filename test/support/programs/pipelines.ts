@@ -5,9 +5,9 @@ import { KNOWN_FAULTS } from './known-faults.ts'
 /** An expression for an RDD of small integers. */
 export interface Pipeline {
   text: string
-  /** The oracle has the same rows in the same order and partitions. */
+  /** Whether the reference implementation has the same rows in the same order and partitions. */
   isOrdered: boolean
-  /** It has state that lasts for a partition, so two iterators over it would disturb each other. */
+  /** Whether the pipeline keeps per-partition state, which two concurrent iterators would corrupt. */
   hasState: boolean
 }
 
@@ -20,7 +20,7 @@ export const chain = (from: Pipeline, operators: string, changes: Partial<Pipeli
 })
 
 export function source(draft: Draft, partitions = draft.int(1, 4)): Pipeline {
-  // Some are longer than any batch that an engine may read ahead.
+  // Some inputs are longer than any batch that the engine may read ahead.
   const length = draft.int(0, 11) === 0 ? 2500 : draft.int(3, 12)
   const rows = `Array.from({ length: ${length} }, (_, i) => (i * ${draft.int(1, 30)}) % 101)`
   return { text: `mesh.parallelize(${rows}, ${partitions})`, isOrdered: true, hasState: false }
@@ -87,14 +87,14 @@ export const detailed: Step = (draft, from) => {
   return { ...apply(draft, from, idiom, shuffle), isOrdered: false }
 }
 
-/** At least one of `steps`, among ordinary operators. */
+/** Appends at least one of `steps` to the pipeline, mixed with ordinary operators. */
 export function extend(draft: Draft, from: Pipeline, steps: readonly Step[]): Pipeline {
   const any = () => draft.pick([plain, draft.pick(steps)])
   const chosen = [...draft.times(0, 1, any), draft.pick(steps), ...draft.times(0, 1, any)]
   return chosen.reduce((pipeline, step) => step(draft, pipeline), from)
 }
 
-/** A statement that shows the result of an action. */
+/** A statement that runs an action and passes its result to `show`. */
 export function action(draft: Draft, { text, isOrdered }: Pipeline): string {
   const collect = isOrdered ? `await ${text}.collect()` : `(await ${text}.collect()).sort()`
   const part = isOrdered ? `await ${text}.take(${draft.int(1, 5)})` : `await ${text}.count()`

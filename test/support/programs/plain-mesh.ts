@@ -1,4 +1,4 @@
-/** The oracle: RDDs as plain iterators. It calls a program's functions as they are, and copies nothing. */
+/** The reference implementation: RDDs as plain iterators. It calls functions directly, and serializes nothing. */
 
 // oxlint-disable-next-line typescript/no-explicit-any -- Programs are untyped JavaScript.
 type Row = any
@@ -26,7 +26,7 @@ class PlainRdd {
     this.#plan = plan
   }
 
-  /** The first action fixes all elements of a persisted RDD, however few of them it reads. */
+  /** The first action caches all elements of a persisted RDD, even if it reads only a few. */
   #partitions(shuffles: Shuffles): Partition[] {
     if (!this.#isPersisted) return this.#plan(shuffles)
     return (this.#cached ??= this.#plan(shuffles).map(open => stored([...open()])))
@@ -40,7 +40,7 @@ class PlainRdd {
     return new PlainRdd(this.#files, plan)
   }
 
-  /** One partition: programs do not depend on how a shuffle deals rows. */
+  /** Returns a single partition, because generated programs do not depend on how a shuffle distributes rows. */
   #shuffle(fn: (rows: Row[], shuffles: Shuffles) => Iterable<Row>) {
     const result: PlainRdd = this.#derive(shuffles => {
       if (!shuffles.has(result)) shuffles.set(result, [...fn([...this.#rows(shuffles)], shuffles)])

@@ -15,7 +15,10 @@ await pause()
 ${action(draft, extend(draft, rdd, steps))}`
 }
 
-/** Rule 1. Keys are not random: a lost shuffle with random keys gives a wrong result in Spark too. */
+/**
+ * RDDs built from identical code must have independent data. Only values are random, not keys: recomputing a lost
+ * shuffle with random keys gives a wrong result in Spark too.
+ */
 export const equalText: Scene = (draft, steps) => {
   const { text } = extend(draft, source(draft), steps)
   const end = draft.pick(['.cache()', '.repartition(2)', '.reduceByKey((a, b) => Math.max(a, b))'])
@@ -39,7 +42,7 @@ show(rows.value)`,
   ])
 }
 
-/** Rule 2: RDDs are derived, persisted, unpersisted and read in any order, while their variables change. */
+/** Derives, persists, unpersists and reads RDDs in random order, while their captured variables change. */
 export const changingVariables: Scene = (draft, steps) => {
   const variables = draft.times(1, 2, () => draft.declare(...draft.pick(VARIABLES)))
   const change = () => draft.pick(variables)[1]!
@@ -85,13 +88,13 @@ show(await current.sum())
   return [...lines, ...rdds.map(rdd => action(draft, rdd))].join('\n')
 }
 
-/** Rule 3. Its variables must be new each time that it runs. */
+/** Operators share a counter. It is declared inside the scene's body, so that each repetition gets a new one. */
 export const runningCounter: Scene = draft => {
   const pipeline = apply(draft, source(draft, 1), draft.pick(RUNNING_COUNTERS))
   return `${draft.endScene()}\nshow(await ${pipeline.text}.collect())`
 }
 
-/** Rule 4: an action gets the reused object itself. */
+/** An action directly consumes an object that a generator reuses. */
 export const reusedByAction: Scene = (draft, steps) => {
   const { text } = extend(draft, source(draft), steps)
   const [operators, read] = draft.declare(...draft.pick(REUSING))

@@ -1,22 +1,22 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 
-/** One attempt at a partition, as the attempt itself noted it. */
+/** One task attempt, as recorded by `recordAttempt`. */
 export interface Attempt {
   stage: string
   partition: number
-  /** Of the peer that ran it. */
+  /** The pid of the peer that ran the attempt. */
   pid: number
 }
 
 /**
- * What ran where, from the workers themselves: every attempt appends a line to a file that all peers of a local
- * cluster can write. Call `recordAttempt` inside a closure with the file's path.
+ * Call this inside a closure to record which peer runs the task. It appends a line to a file that all peers of a local
+ * cluster can write.
  */
 export function recordAttempt(path: string, stage: string, partition: number): void {
   appendFileSync(path, `${stage} ${partition} ${peerPid()}\n`)
 }
 
-/** Inside a closure: the process of the peer that runs it. Its worker is a thread of that process, or a child of it. */
+/** Inside a closure, returns the pid of the peer. The worker is a thread or a child process of that peer. */
 export function peerPid(): number {
   const { isMainThread } = process.getBuiltinModule('node:worker_threads')
   return isMainThread ? process.ppid : process.pid
@@ -33,7 +33,7 @@ export function readAttempts(path: string): Attempt[] {
     })
 }
 
-/** Attempts at one partition of a stage, in the order in which they began. */
+/** Groups the attempts of a stage by partition, in start order. */
 export function byPartition(attempts: readonly Attempt[], stage: string): Map<number, Attempt[]> {
   const found = new Map<number, Attempt[]>()
   for (const attempt of attempts) {

@@ -7,7 +7,9 @@ export interface Answer {
   error: null
 }
 
-/** Rows of a function that stands for a paid service: each call adds a byte to the file. */
+/**
+ * An RDD whose map function simulates a paid service. Each call appends a byte to the file, so calls can be counted.
+ */
 export function countedRows(mesh: SqlContext, file: string, rows = 600, partitions = 6): RDD<Answer> {
   return mesh.range(0, rows, 1, partitions).mapAsync(async id => {
     appendFileSync(file, '.')
@@ -30,7 +32,7 @@ export const TWO_PASSES: [name: string, action: (rows: RDD<Answer>, path: string
     (rows, path) => rows.filter(row => row.id > 300).saveAsParquet(path),
   ],
   ['a save of one partition', (rows, path) => rows.coalesce(1).saveAsParquet(path)],
-  ['a save behind a shuffle', (rows, path) => rows.repartition(3).saveAsCsv(path)],
+  ['a save after a shuffle', (rows, path) => rows.repartition(3).saveAsCsv(path)],
   ['histogram', rows => rows.map(row => row.id).histogram(4)],
   ['takeSample', rows => rows.takeSample(false, 20)],
   [
@@ -39,7 +41,7 @@ export const TWO_PASSES: [name: string, action: (rows: RDD<Answer>, path: string
       rows.context.sql(SEVERAL_STEPS, { tables: { t: rows }, tuning: { wholeBytes: 0, parts: 2 } }).collect(),
   ],
   [
-    'a query with two names for them',
+    'a query that reads one RDD under two names',
     rows => rows.context.sql('from a union all from b', { tables: { a: rows, b: rows } }).count(),
   ],
   [

@@ -5,7 +5,10 @@ import type { Mesh } from '../../../src/index.ts'
 import { uniquePath } from '../unique-path.ts'
 import { tempFolder } from '../temp-folder.ts'
 
-/** Starts a job that goes as far as the test lets it: each task of the first stage waits for a file. The second has two tasks. */
+/**
+ * Starts a job whose progress the test controls: each task of the first stage waits for a file. The second stage has
+ * two tasks.
+ */
 export async function gatedJob(mesh: Mesh, tasks: number) {
   const folder = await tempFolder('gates')
   const gates = folder.path
@@ -17,12 +20,12 @@ export async function gatedJob(mesh: Mesh, tasks: number) {
       const { existsSync, readdirSync, renameSync } = process.getBuiltinModule('node:fs')
       while (!existsSync(`${gates}/${task}`)) {
         await new Promise(done => setTimeout(done, 50))
-        // Any task that runs may take a ticket: a certain one might wait for a worker behind the others.
+        // Any running task may take a ticket, because a specific task might still be queued behind the blocked ones.
         const ticket = readdirSync(gates).find(file => file.startsWith('ticket'))
         try {
           if (ticket !== undefined) renameSync(`${gates}/${ticket}`, `${gates}/${task}`)
         } catch {
-          // Another task was first.
+          // Another task took the ticket first.
         }
       }
       return [task % 2, 1] as [number, number]

@@ -1,14 +1,14 @@
 import { jobEventSchema, type JobEvent } from '../../../src/rdd/events/job-event.ts'
 import { noSums } from '../../../src/rdd/events/job-view.ts'
 
-/** The events of a job that a test makes up. Each passes the schema; times count from `startMs`. */
+/** Builds the events of a fake job. Each is validated against the schema, and times are relative to `startMs`. */
 export class JobScript {
   readonly #said: { term: number; timeMs: number }[] = []
   readonly #tasks: number[]
   readonly #startMs: number
   #term = 0
 
-  /** @param tasks of each stage; every stage waits for the one before */
+  /** @param tasks The number of tasks in each stage. Every stage depends on the previous one. */
   constructor(tasks: number[], startMs = 0) {
     this.#tasks = tasks
     this.#startMs = startMs

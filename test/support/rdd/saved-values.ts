@@ -34,7 +34,7 @@ export const JSON_VALUE = fc.letrec(tie => ({
   ),
 })).value
 
-/** Rows that miss some of their columns, in any order of names; one at least has one. */
+/** Rows with missing columns and varying key order. At least one row is not empty. */
 export function rowsOf(columns: Record<string, fc.Arbitrary<unknown>>): fc.Arbitrary<Row[]> {
   const row = fc
     .tuple(fc.record(columns, { requiredKeys: [] }), fc.boolean())
@@ -44,7 +44,7 @@ export function rowsOf(columns: Record<string, fc.Arbitrary<unknown>>): fc.Arbit
   return fc.array(row, { maxLength: 12 }).filter(rows => rows.some(some => Object.keys(some).length > 0))
 }
 
-/** Each row with all columns, as a table has them. */
+/** Gives every row all columns, with `missing` for absent or null values. */
 export function filled(rows: readonly Row[], missing: unknown): Row[] {
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))]
   return rows.map(row => Object.fromEntries(names.map(name => [name, row[name] ?? missing])))

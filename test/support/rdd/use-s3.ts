@@ -39,7 +39,7 @@ export async function serve(listener: RequestListener): Promise<{ url: string } 
   }
 }
 
-/** Other limits for this process, until the result is disposed of. */
+/** Overrides the remote I/O limits in this process until the result is disposed of. */
 export function withLimits(limits: Partial<Record<keyof typeof REMOTE, number>>): Disposable {
   const before = { ...REMOTE }
   Object.assign(REMOTE, limits)
@@ -55,8 +55,8 @@ export interface Seen {
 }
 
 /**
- * `break` sends half of the body, and `lose` nothing of the answer; then both close the connection. `empty` answers as
- * for an empty object.
+ * `break` sends half of the response body and `lose` sends no response; both then close the connection. `empty`
+ * responds as if the object were empty.
  */
 type Fault = 'throttle' | 'deny' | 'break' | 'lose' | 'empty' | undefined
 
@@ -64,7 +64,7 @@ type Fault = 'throttle' | 'deny' | 'break' | 'lose' | 'empty' | undefined
 export class TestS3 {
   seen: Seen[] = []
   fault: (request: Seen) => Fault | Promise<Fault> = () => undefined
-  /** All that a process needs to use this server and no other host. */
+  /** The environment variables that make a process use this server and no other host. */
   variables: Record<string, string> = {}
   readonly #resources = new AsyncDisposableStack()
   #server: MinioServer | undefined
@@ -168,7 +168,7 @@ export class TestS3 {
   }
 }
 
-/** An S3 server for the tests of a file or group. Meanwhile this process has its variables, and no other `AWS_*` ones. */
+/** An S3 server for the tests of a file or suite. While they run, its variables replace all `AWS_*` variables. */
 export function useS3(): TestS3 {
   const s3 = new TestS3()
   let before: Record<string, string | undefined> = {}
@@ -189,7 +189,7 @@ export function useS3(): TestS3 {
   return s3
 }
 
-/** Replaces all of them, and returns the earlier ones. */
+/** Replaces all `AWS_*` environment variables, and returns the previous ones. */
 export function setAwsVariables(
   variables: Record<string, string | undefined>,
 ): Record<string, string | undefined> {

@@ -2,7 +2,9 @@ import { below, seededRandom } from '../../../src/base/index.ts'
 
 const VOCABULARY = Array.from({ length: 2_000 }, (_, i) => `w${i.toString(36)}`)
 
-/** Lines of ten words; a few words are frequent and most are rare, as in language. The same for the same seed. */
+/**
+ * Seeded random text with about ten words per line. As in natural language, a few words are frequent and most are rare.
+ */
 export function sampleText(lines: number, seed: number): string {
   const random = seededRandom(seed)
   const word = (): string => VOCABULARY[Math.floor(VOCABULARY.length * random.next() ** 3)]!
@@ -14,7 +16,7 @@ export function sampleText(lines: number, seed: number): string {
   return text
 }
 
-/** How often each word occurs, by a plain loop. */
+/** Counts words with a plain loop, as the reference result. */
 export function countWords(text: string): Map<string, number> {
   const counts = new Map<string, number>()
   for (const word of text.split(/\s+/)) {

@@ -4,7 +4,7 @@ import type { DeltaType } from '../../../src/sql/delta/log/schema.ts'
 import type { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import type { Duck } from './duckdb.ts'
 
-/** Delta logs written action by action, as other writers might. */
+/** Helpers that build Delta logs action by action, to simulate other writers. */
 
 export const PROTOCOL = { protocol: { minReaderVersion: 1, minWriterVersion: 2 } }
 
@@ -60,7 +60,7 @@ export class WrittenLog {
     this.#duck = duck
   }
 
-  /** Stores the rows of a query, and gives the action that adds them. */
+  /** Writes the rows of a query as a Parquet file, and returns the `add` action for it. */
   async add(name: string, query: string, more = {}, options = ''): Promise<{ add: { path: string } }> {
     const content = await parquetOf(this.#duck, query, options)
     this.#files.write(`${this.path}/${name}`, content)
@@ -79,7 +79,7 @@ export class WrittenLog {
     this.write(commitName(this.#commits++), commitOf(actions))
   }
 
-  /** A file of the log. */
+  /** Writes a file in the log folder. */
   write(name: string, content: string | Uint8Array): void {
     this.#files.write(`${this.path}/${LOG_FOLDER}/${name}`, content)
   }

@@ -14,10 +14,13 @@ if (!hasDeltalake)
     'skipped: the tests that need deltalake from PyPI. Install it as .ci/run does, or set DELTALAKE_PYTHON',
   )
 
-/** On a busy machine, pyarrow's threads can abort Python while it shuts down. Scripts skip that, so they must close their files. */
+/**
+ * On a busy machine, pyarrow's threads can abort Python during shutdown. Scripts therefore exit without a normal
+ * shutdown, and must close their own files.
+ */
 const EXIT = '\nimport os, sys; sys.stdout.flush(); os._exit(0)'
 
-/** Runs a script, and gives what it prints. */
+/** Runs a Python script, and returns its stdout. */
 export async function python(script: string, ...args: string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(PYTHON, ['-c', script + EXIT, ...args], {
     env: { ...process.env, AWS_EC2_METADATA_DISABLED: 'true' },

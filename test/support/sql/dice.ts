@@ -1,6 +1,6 @@
 import { below, pick, seededRandom, shuffled, type Random } from '../../../src/base/random.ts'
 
-/** The choices of a grammar. All of them follow from the seed. */
+/** Seeded random choices for the query generators. */
 export class Dice {
   readonly #random: Random
 
@@ -12,7 +12,7 @@ export class Dice {
     return this.#random.next() < share
   }
 
-  /** Both ends may come. */
+  /** A random integer. Both bounds are inclusive. */
   between(low: number, high: number): number {
     return low + below(this.#random, high - low + 1)
   }
@@ -21,7 +21,7 @@ export class Dice {
     return pick(this.#random, items)!
   }
 
-  /** Follows one of the rules. */
+  /** Calls one of the grammar rules at random. */
   rule<T>(...rules: readonly (() => T)[]): T {
     return this.one(...rules)()
   }

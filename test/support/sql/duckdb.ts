@@ -28,12 +28,12 @@ export class Duck implements AsyncDisposable {
     return await (await this.#connection.run(sql)).getRowObjectsJS()
   }
 
-  /** A path for a new file, as SQL has it between quotes. */
+  /** A unique path in the temporary folder, for use in a SQL string literal. */
   newPath(ending: string): string {
     return join(this.folder, `${this.#files++}${ending}`)
   }
 
-  /** Copies the part files of a saved dataset to this machine. @returns A pattern that names them */
+  /** Copies the part files of a saved dataset to the temporary folder. @returns A glob that matches them */
   async take(local: ReturnType<typeof createLocal>, path: string, ending: string): Promise<string> {
     const folder = this.newPath('')
     await mkdir(folder)

@@ -7,7 +7,7 @@ import { WAYS } from './ways.ts'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
-/** Files of unequal sizes, so that no mean of a task is exact by luck. */
+/** The files differ in size, so that an unweighted mean of per-task means gives a wrong result. */
 const FILES = ['id < 701', 'id between 701 and 1903', 'id > 1903', 'false']
 const ROWS = `select id, nullif(id % 13, 4)::integer as site, ['a', 'B', 'it''s', null][id % 4 + 1] as kind,
   nullif(hash(id) % 1000, 9)::integer as n, 0.1::double as same, 1e9 + id % 5 as far, (id % 70 / 4)::decimal(9, 2) as price,
@@ -15,9 +15,9 @@ const ROWS = `select id, nullif(id % 13, 4)::integer as site, ['a', 'B', 'it''s'
 
 export interface Measurements {
   mesh: LocalDatasets
-  /** Checks the answer against one DuckDB, and that no step falls back to one task. @returns the steps */
+  /** Checks the result against standalone DuckDB, and that no step falls back to one task. @returns the query plan */
   checked: (sql: string, tuning?: object) => Promise<string>
-  /** Of one DuckDB. */
+  /** Runs a query in standalone DuckDB. */
   rows: (sql: string) => Promise<(string | null)[][]>
 }
 

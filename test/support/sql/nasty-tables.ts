@@ -4,7 +4,10 @@ import type { Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { tempFolder } from '../temp-folder.ts'
 import { Dice } from './dice.ts'
 
-/** Few values of each kind, so that rows meet in joins and groups. Sums of the doubles are exact in any order. */
+/**
+ * Edge-case values. Each kind has few, so that keys collide in joins and groups. Sums of the doubles are exact in any
+ * order.
+ */
 export const VALUES = {
   small: ['0', '1', '2', '3', '-1', '7'],
   long: ['0', '1', '9007199254740992', '9007199254740993', '9223372036854775807', '-9223372036854775808'],
@@ -16,7 +19,10 @@ export const VALUES = {
 }
 export type Kind = keyof typeof VALUES
 
-/** Tables share names of columns, and not always their types. Each begins with `id`, which rises and is never NULL. */
+/**
+ * The tables share column names, sometimes with different types. The first column, `id`, is non-decreasing and never
+ * NULL.
+ */
 export const SCHEMAS: Record<string, [name: string, kind: Kind, type: string][]> = {
   t: [
     ['id', 'small', 'integer'],
@@ -45,7 +51,10 @@ export const SCHEMAS: Record<string, [name: string, kind: Kind, type: string][]>
   ],
 }
 
-/** Makes the tables in the judge. @returns the same rows as Parquet files `/TABLE/N.parquet`, some of them without rows */
+/**
+ * Creates random tables of edge-case values in the reference DuckDB.
+ * @returns the same rows as Parquet files `/TABLE/N.parquet`, some of them empty
+ */
 export async function nastyTables(judge: Judge, seed: number): Promise<Record<string, Uint8Array>> {
   const dice = new Dice(seed)
   await using folder = await tempFolder('nasty')

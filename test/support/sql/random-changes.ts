@@ -4,7 +4,7 @@ import { Duck } from './duckdb.ts'
 import { WAYS } from './ways.ts'
 
 class Statements {
-  /** Columns beyond the three that all rows have. */
+  /** The number of columns added to the initial three. */
   addedColumns = 0
   readonly #dice: Dice
 
@@ -95,8 +95,9 @@ class Statements {
 }
 
 /**
- * Runs random statements on a new table `t`, and in one DuckDB. After each, the tables and the counts must be equal.
- * @returns the rows of the versions since the last VACUUM
+ * Runs random statements on a new table `t`, both in Shoal and in standalone DuckDB. After each statement, the tables
+ * and the affected row counts must be equal.
+ * @returns the rows of each version since the last VACUUM
  */
 export async function compareRandomChanges(
   mesh,

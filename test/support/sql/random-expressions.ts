@@ -8,7 +8,7 @@ export interface Expression {
 
 const NUMBERS: readonly Kind[] = ['small', 'long', 'double', 'decimal']
 
-/** Expressions over some columns. Each has one right value: none depends on the order of rows, or on the sign of a zero. */
+/** Random expressions over the given columns. No result depends on row order or on the sign of a zero. */
 export class RandomExpressions {
   readonly #dice: Dice
   readonly #columns: readonly Expression[]
@@ -92,7 +92,7 @@ export class RandomExpressions {
     return { sql: sql + this.#filter(), kind }
   }
 
-  /** An aggregate whose last digits depend on the order of rows. Nothing may compare, group or sort by it. */
+  /** An aggregate whose last digits depend on row order. Queries must not compare, group or sort by it. */
   roughAggregate(): Expression {
     const dice = this.#dice
     const small = (): string => this.value('small').sql
@@ -105,7 +105,7 @@ export class RandomExpressions {
     return { sql: sql + this.#filter(), kind: 'double' }
   }
 
-  /** Rows that tie in the window's order get the same value. */
+  /** A window function that gives tied rows the same value, so that its result is deterministic. */
   window(): Expression {
     const dice = this.#dice
     const partition = dice.maybe(

@@ -2,7 +2,10 @@ import type { Dice } from './dice.ts'
 import { SCHEMAS } from './nasty-tables.ts'
 import { RandomExpressions } from './random-expressions.ts'
 
-/** SELECTs over the nasty tables for the rules on aggregates, shorthands and random values. Each has one right answer. */
+/**
+ * Random SELECTs over the tables of nasty-tables.ts, to test the optimizer rules for aggregates, SQL shorthands and
+ * random functions. Each has a deterministic result.
+ */
 
 interface Source {
   name: string
@@ -166,7 +169,7 @@ export function summaries(dice: Dice): string {
   return `select * exclude ("avg", std), ${rough} from (summarize select ${items.join(', ')} ${sql})`
 }
 
-/** The values are random, but the answers are not. */
+/** Queries that call random functions, but have deterministic results. */
 export function randomValues(dice: Dice): string {
   const { name, sql, over } = sourceOf(dice)
   const [key, value] = [over.column().sql, over.value().sql]

@@ -1,6 +1,6 @@
 import type { Dice } from './dice.ts'
 
-/** Random SELECTs for the keys of joins and for their optimizer rules. All tables have the columns `id` and `k`. */
+/** Random SELECTs that test join keys and the optimizer rules for joins. All tables have the columns `id` and `k`. */
 
 type Generator = (dice: Dice) => string
 
@@ -8,7 +8,7 @@ const anyTable = (dice: Dice): string => dice.one('t', 't', 't', 'u', 'u', 'u', 
 const joinKind = (dice: Dice): string =>
   dice.one('join', 'join', 'left join', 'left join', 'right join', 'full join')
 
-/** Some have a value where their table is filled with NULL. */
+/** A join key. Some keys are not NULL even in rows that an outer join has padded with NULLs. */
 function smallKey(dice: Dice, alias: string): string {
   const name = `${alias}.${dice.one('id', 'k', 'k')}`
   return dice.one(
@@ -27,7 +27,7 @@ function equality(dice: Dice, a: string, b: string): string {
   return `${smallKey(dice, a)} ${dice.one('=', '=', '=', 'is not distinct from')} ${smallKey(dice, b)}`
 }
 
-/** Over t as a and u as b. */
+/** An equality between keys of various types, for `t` aliased as `a` and `u` as `b`. */
 function typedEquality(dice: Dice): string {
   return dice.one(
     'a.x = b.n',
@@ -46,7 +46,7 @@ function typedEquality(dice: Dice): string {
   )
 }
 
-/** Now and then a table is read through a volatile filter that keeps all its rows. */
+/** A table, occasionally wrapped in a volatile filter that keeps all rows. */
 function anyRows(dice: Dice): string {
   return dice.chance(0.06) ? `(from ${anyTable(dice)} where random() < 2)` : anyTable(dice)
 }

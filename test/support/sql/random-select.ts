@@ -2,16 +2,16 @@ import { Dice } from './dice.ts'
 import { SCHEMAS } from './nasty-tables.ts'
 import { RandomExpressions, type Expression } from './random-expressions.ts'
 
-/** A table, a FROM clause or a query, with the columns that it gives. */
+/** A table, a FROM clause or a query, with its output columns. */
 interface Relation {
   sql: string
   columns: Expression[]
 }
 
-/** Results take these names, too, so that aliases hide columns. */
+/** Existing column names that are also used as aliases, to test shadowing. */
 const TAKEN_NAMES = ['id', 'k', 'x', 's', 'n', 'm', 'big', 'd']
 
-/** A SELECT over the nasty tables that has one right answer. DuckDB refuses a few of them. */
+/** A random SELECT with a deterministic result, over the tables of nasty-tables.ts. DuckDB rejects a few of them. */
 export function randomSelect(seed: number): { sql: string; isOrdered: boolean } {
   return new Grammar(new Dice(seed)).statement()
 }
@@ -22,7 +22,7 @@ class Grammar {
     Object.entries(SCHEMAS).map(([name, columns]) => [name, columns.map(([sql, kind]) => ({ sql, kind }))]),
   )
   #aliases = 0
-  /** How many more queries may stand inside. Short statements show best what is wrong. */
+  /** The remaining budget of nested queries. It is small, because short statements are easier to debug. */
   #innerLeft: number
 
   constructor(dice: Dice) {
@@ -58,7 +58,7 @@ class Grammar {
           () => this.#groups(),
         )
     if (!isOrdered) return query
-    // All columns are keys, so rows that tie are equal.
+    // Sort by all columns, so that tied rows are identical.
     const keys = dice.shuffled(query.columns.map(({ sql }, at) => dice.one(sql, String(at + 1))))
     if (query.hidden !== undefined && dice.chance(0.4)) keys.unshift(query.hidden)
     const order = (dice.chance(0.1) ? ['all'] : keys).map(
@@ -133,7 +133,7 @@ class Grammar {
     }
   }
 
-  /** FROM and WHERE. @param outer Columns of the query around, to which this one may be tied. */
+  /** FROM and WHERE. @param outer The columns of the enclosing query, for a correlated subquery. */
   #source(outer?: Expression[]): Relation & { over: RandomExpressions } {
     const dice = this.#dice
     const conditions: string[] = []
@@ -203,7 +203,7 @@ class Grammar {
     return { sql: `${joined} on ${this.#tie(left.columns, right.columns)}${more}`, columns }
   }
 
-  /** A condition between two sides, most often that keys are equal. */
+  /** A join condition between two sets of columns, usually an equality. */
   #tie(left: Expression[], right: Expression[]): string {
     const dice = this.#dice
     const ids = [left, right].map(side =>

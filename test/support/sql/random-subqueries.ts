@@ -1,12 +1,15 @@
 import type { Dice } from './dice.ts'
 
-/** Random queries for the rules of optimizer/subqueries, over the nasty tables. `a` is t or e, and `b` is u. */
+/**
+ * Random queries for the rules in optimizer/subqueries, over the tables of nasty-tables.ts. `a` is t or e, and `b` is
+ * u.
+ */
 
 const outer = (dice: Dice): string => dice.one('t', 't', 't', 't', 't', 'e')
 
 const KEYS = ['a.k = b.k', 'b.id = a.id', 'a.s = b.s', 'a.x = b.x', 'a.k + 1 = b.n', 'lower(a.s) = b.s']
 
-/** A rule must leave a query with the volatile one alone. */
+/** A filter that is occasionally volatile, in which case the optimizer must not rewrite the query. */
 const filter = (dice: Dice): string =>
   dice.chance(0.04)
     ? 'random() < 2'

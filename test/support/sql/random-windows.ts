@@ -1,8 +1,11 @@
 import type { Dice } from './dice.ts'
 
-/** Random SELECTs for the rules on windows, sorts and quantiles. Each has one right answer: what counts rows orders them fully. */
+/**
+ * Random SELECTs that test the optimizer rules for windows, sorts and quantiles. Results are deterministic, because
+ * every function that depends on row position gets a total order.
+ */
 
-/** Rows that agree in these differ in nothing that a query here shows. */
+/** Sort keys for a total order: rows that tie on these are equal in every column that the queries output. */
 const ALL = 'id, k, big, m, s, ok'
 
 const tableOf = (dice: Dice): string =>
@@ -27,7 +30,7 @@ function aggregateOf(dice: Dice): string {
   return call + dice.maybe(0.15, () => ' filter (id % 3 > 0)')
 }
 
-/** It gives rows that tie the same value. */
+/** A window function that gives tied rows the same value. */
 function peerWindow(dice: Dice, over: string): string {
   return dice.rule(
     () => `${dice.one('rank', 'dense_rank', 'percent_rank', 'cume_dist')}() over (${over})`,
@@ -77,7 +80,7 @@ function anyWindow(dice: Dice, partition = partitionOf(dice)): string {
   )
 }
 
-/** With a QUALIFY now and then. */
+/** A SELECT of the window expressions, sometimes with a QUALIFY clause. */
 function selectOf(dice: Dice, windows: readonly string[], from = tableOf(dice) + whereOf(dice)): string {
   const items = windows.map((each, at) => `${each} as w${at}`)
   const qualify = dice.maybe(
@@ -89,7 +92,7 @@ function selectOf(dice: Dice, windows: readonly string[], from = tableOf(dice) +
 
 type Generator = (dice: Dice) => string | { sql: string; isOrdered: boolean }
 
-/** By a text that the plan has where the rule has fired. */
+/** Query generators, keyed by the text that appears in the plan when the rule under test has fired. */
 export const RANDOM_WINDOWS: Record<string, Generator> = {
   'totals of': dice => {
     const isByPeers = dice.chance(0.5)

@@ -16,25 +16,28 @@ interface RandomQuery {
 }
 
 interface RuleCheck {
-  /** Text that the plan of at least one query must have: the name of the rule. */
+  /** Text that must appear in the plan of at least one query, usually the name of the optimizer rule. */
   rule: string
-  /** Over the nasty tables t, u and v, and over e, which has the columns of t and no rows. */
+  /** Generates a query over t, u and v of nasty-tables.ts, and over e, which has the columns of t and no rows. */
   select: (dice: Dice) => string | RandomQuery
-  /** How many queries. `SHOAL_SQL_SEEDS=100-999` plays other seeds. @default 3, and 30 in the full run */
+  /** The number of queries. `SHOAL_SQL_SEEDS=100-999` selects other seeds. @default 3, or 30 with `SHOAL_SEEDS=many` */
   seeds?: number
-  /** Over that of each way. */
+  /** Overrides the planner settings of every query. */
   tuning?: Partial<SqlTuning>
 }
 
 const tables = { t: '/t', u: '/u', v: '/v', e: '/e' }
-/** The seeds take turns. */
+/** Planner settings, which the seeds use in rotation. */
 const TUNINGS = [
   { ...WAYS['by key'], parts: 5 },
   WAYS['by range'],
   { ...WAYS['by key'], parts: 4, network: true, joinBudget: 0 },
 ]
 
-/** Asserts that seeded random queries have the answers of one DuckDB, and that a rule fires for some. Ten share their tables. */
+/**
+ * Asserts that seeded random queries give the same results as standalone DuckDB, and that the rule fires for at least
+ * one. Each group of ten seeds shares its tables.
+ */
 export async function checkRule({ rule, select, seeds = runs(3, 30), tuning }: RuleCheck): Promise<void> {
   const [first = 0, last = first] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${9 + seeds}`)
     .split('-')
@@ -67,7 +70,7 @@ async function emptyTable(judge: Judge): Promise<Record<string, Uint8Array>> {
   return { '/e/0.parquet': await readFile(path) }
 }
 
-/** Undefined when DuckDB refuses the query, or answers otherwise without its optimizer. */
+/** DuckDB's result, or undefined if DuckDB rejects the query or gives a different result without its optimizer. */
 export async function agreedAnswer(judge: Judge, query: RandomQuery): Promise<Answer | undefined> {
   try {
     await judge.run('pragma disable_optimizer')

@@ -2,7 +2,9 @@ import { hash } from 'node:crypto'
 import { createLocal } from '../../../src/sql/index.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
-/** Runs in this process, but plans as if each file had three replicas among so many peers. Use it with `tuning.network`. */
+/**
+ * A local context that plans as if each file had three replicas among `peerCount` peers. Use it with `tuning.network`.
+ */
 export function scattered(files: Record<string, Uint8Array>, peerCount: number): LocalDatasets {
   const peers = Array.from({ length: peerCount }, (_, at) => `p${at}`)
   const local = createLocal({ files, workers: async () => new Map(peers.map(peer => [peer, 1])) })

@@ -4,14 +4,14 @@ import { questions } from '../../../scripts/bench/tpch/questions.ts'
 import { tempFolder } from '../temp-folder.ts'
 
 const SCALE = 0.01
-/** With this seed every question has an answer that is not empty. */
+/** With this seed, every TPC-H query has a non-empty result. */
 const SEED = 1
 
 export const QUESTIONS = questions(SCALE)
 /** The paths of the tables in a mesh, and below the local folder. */
 export const tables = Object.fromEntries(TABLES.map(name => [name, `/${name}.parquet`]))
 
-/** TPC-H with 60,000 items in a local folder, and a judge that knows it. */
+/** Generates TPC-H with 60,000 line items in a temporary folder, and a reference DuckDB with views of the tables. */
 export async function smallTpch(stack: AsyncDisposableStack): Promise<{ folder: string; judge: Judge }> {
   const { path: folder } = stack.use(await tempFolder('tpch'))
   const judge = stack.use(await Judge.open())

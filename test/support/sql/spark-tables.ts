@@ -19,7 +19,7 @@ export function sparkFiles(): Record<string, Buffer> {
   }
 }
 
-/** Rows in order of their ids, with values as in Spark's JSON, but one spelling for dates and timestamps. */
+/** Sorts rows by id and converts values to Spark's JSON form, with dates and timestamps normalized. */
 export function comparable(rows: readonly unknown[]): object[] {
   const text = JSON.stringify(rows, (_, value) => (typeof value === 'bigint' ? Number(value) : value))
   const plain: { id: number }[] = JSON.parse(

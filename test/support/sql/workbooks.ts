@@ -1,6 +1,6 @@
 import { crc32, deflateRawSync } from 'node:zlib'
 
-/** Builds `.xlsx` files from their XML, so that tests can write what spreadsheet programs do, and what they would not. */
+/** Builds `.xlsx` files from raw XML, so that tests can create both typical and malformed workbooks. */
 
 /** A value, or a `c` element without its reference. Strings are inline. */
 export type TestCell = string | number | boolean | null | { attributes: string; content: string }
@@ -38,7 +38,10 @@ export function raw(type: string, content: string): TestCell {
   return { attributes: `t="${type}"`, content }
 }
 
-/** @param settings Elements of the workbook beside its sheets. @param strings The content of each shared string. */
+/**
+ * @param settings XML to insert before the workbook's `sheets` element.
+ * @param strings The content of each shared string.
+ */
 export function workbookParts(
   sheets: readonly TestSheet[],
   { settings = '', strings = [] }: { settings?: string; strings?: string[] } = {},
@@ -93,7 +96,7 @@ function cellXml(cell: TestCell): string {
   return `<c t="${typeof cell === 'boolean' ? 'b' : 'n'}"><v>${Number(cell)}</v></c>`
 }
 
-/** @param declared What the directory says of some parts, instead of the truth. */
+/** @param declared False sizes or checksums to record for some entries. */
 export function zip(
   parts: Readonly<Record<string, string>>,
   declared: Readonly<Record<string, { bytes?: number; checksum?: number }>> = {},

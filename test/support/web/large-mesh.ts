@@ -4,8 +4,8 @@ import type { Mesh, MeshEvent } from '../../../src/node/index.ts'
 import { JobScript } from '../rdd/job-script.ts'
 
 /**
- * Answers as a mesh of many peers with long names would, after a job of 10,000 tasks (`made/1`). A test machine cannot run
- * that many processes, so the report of one real peer is multiplied.
+ * A fake mesh of many peers with long names, after a job of 10,000 tasks (`made/1`). A test machine cannot run that
+ * many processes, so the report of one real peer is duplicated.
  */
 export async function largeMesh(real: Mesh, count: number, workers: number): Promise<Mesh> {
   const {

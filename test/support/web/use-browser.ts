@@ -8,8 +8,8 @@ import { requiresTools } from '../ci-tools.ts'
 export const hasBrowser = requiresTools || findChromium() !== undefined
 
 /**
- * One browser for all tests of a file, and a fresh tab without cookies for each call. A test fails when its page throws, opens a
- * dialog, breaks its policy, or asks anything of a host that is not this one.
+ * One browser for all tests of a file, and a fresh tab without cookies for each call. A test fails if its page throws,
+ * opens a dialog, violates the Content Security Policy, or sends a request to a host other than loopback.
  */
 export function useBrowser(): (address: string, options?: BrowserContextOptions) => Promise<Page> {
   let browser: Promise<Browser> | undefined
@@ -37,15 +37,15 @@ export function useBrowser(): (address: string, options?: BrowserContextOptions)
   }
 }
 
-/** Waits until a text is to be seen. */
+/** Waits until the text is visible. */
 export async function sees(page: Page, text: string | RegExp): Promise<void> {
   await page.getByText(text).filter({ visible: true }).first().waitFor()
 }
 
-/** For names, cells and output. `useBrowser` fails the test if it becomes an element. */
+/** An HTML injection payload for names, cells and output. `useBrowser` fails the test if it is not escaped. */
 export const MARKUP = '<img src=x onerror=alert(1)>'
 
-/** More than any view has controls. */
+/** More than the number of controls in any view. */
 const TABS_MAX = 1_000
 
 /** Presses Tab until the element has the focus. */
@@ -58,8 +58,8 @@ export async function tabTo(page: Page, target: Locator): Promise<void> {
 }
 
 /**
- * Checks what is on the screen at 390 and 1,400 pixels, light and dark: axe-core finds nothing, and the page does not scroll
- * sideways. With `SHOAL_SCREENSHOTS=FOLDER`, it saves the four pictures there.
+ * Checks the page at widths of 390 and 1,400 pixels, in light and dark mode: axe-core must find no violations, and the
+ * page must not scroll horizontally. With `SHOAL_SCREENSHOTS=FOLDER`, saves the four screenshots there.
  */
 export async function expectAccessible(page: Page, name: string): Promise<void> {
   const folder = process.env['SHOAL_SCREENSHOTS']

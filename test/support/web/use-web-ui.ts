@@ -9,15 +9,15 @@ import { useBrowser } from './use-browser.ts'
 
 export interface WebUi {
   readonly cluster: InProcessMesh
-  /** Of the first peer, which serves the web UI. */
+  /** The mesh API of the first peer, which serves the web UI. */
   readonly mesh: Mesh
   /** Ends with a slash. */
   readonly url: string
-  /** The URL of a path without its first slash, with the token. */
+  /** The URL of a path, including the access token. `path` has no leading slash. */
   address(path: string, server?: HttpServer, grant?: Grant): string
-  /** A new tab, at the path. */
+  /** Opens the path in a new tab. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>
-  /** A further HTTP server, as one with `open: 'read'`. The caller disposes of it. */
+  /** Starts another HTTP server, for example with `open: 'read'`. The caller disposes of it. */
   serve(options: Partial<HttpServerOptions>): Promise<HttpServer>
 }
 

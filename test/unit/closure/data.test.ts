@@ -43,7 +43,7 @@ const { data } = fc.letrec<{ data: unknown }>(tie => ({
   ),
 }))
 
-test('plain data comes back deeply equal, whatever it holds', () => {
+test('arbitrary plain data is deeply equal after a round trip', () => {
   fc.assert(
     fc.property(data, value => {
       const copy = roundTrip(value)
@@ -54,7 +54,7 @@ test('plain data comes back deeply equal, whatever it holds', () => {
   )
 })
 
-test('equal captures give equal bytes', () => {
+test('capturing the same function twice gives the same bytes', () => {
   fc.assert(
     fc.property(data, value => {
       const fn = (): unknown => value
@@ -64,7 +64,7 @@ test('equal captures give equal bytes', () => {
   )
 })
 
-test('equal values give equal bytes however the engine holds them', () => {
+test('equal values give equal bytes regardless of their representation in V8', () => {
   const bytes = [3, 1.5 + 1.5, new Float64Array([3])[0]].map(number => {
     const texts = ['abc', '日abc'.slice(1), Buffer.from('abc', 'utf16le').toString('utf16le')]
     return texts.map(text => Buffer.from(encodeClosure(capture(() => [number, text]))).toString('hex'))
@@ -72,7 +72,7 @@ test('equal values give equal bytes however the engine holds them', () => {
   expect(new Set(bytes.flat()).size).toBe(1)
 })
 
-test('one object reached twice stays one object, and cycles close', () => {
+test('shared references and cycles survive a round trip', () => {
   const shared = { n: 1 }
   const ring: unknown[] = [shared]
   ring.push(ring, new Map<unknown, unknown>([[ring, new Set([shared])]]))
@@ -82,7 +82,7 @@ test('one object reached twice stays one object, and cycles close', () => {
   expect(copy[0]).not.toBe(shared)
 })
 
-test('-0, holes and an invalid date stay what they are', () => {
+test('-0, array holes and an invalid date survive a round trip', () => {
   // oxlint-disable-next-line no-sparse-arrays -- the hole is the point
   const [negative, sparse, invalid] = roundTrip([-0, [1, , 3], new Date(Number.NaN)]) as [
     number,
@@ -162,7 +162,7 @@ function outcome(bytes: Uint8Array): 'revived' | 'BAD_MESSAGE' {
   }
 }
 
-test('every truncation of a closure is BAD_MESSAGE', () => {
+test('every truncation of an encoded closure is rejected with BAD_MESSAGE', () => {
   expect(outcome(sample)).toBe('revived')
   for (let length = 0; length < sample.length; length++) {
     expect(outcome(sample.subarray(0, length))).toBe('BAD_MESSAGE')
@@ -170,7 +170,7 @@ test('every truncation of a closure is BAD_MESSAGE', () => {
   expect(outcome(Buffer.concat([sample, Buffer.from([0])]))).toBe('BAD_MESSAGE')
 })
 
-test('bytes changed anywhere deserialize or are BAD_MESSAGE, nothing else', () => {
+test('a closure with a corrupt byte either deserializes or is rejected with BAD_MESSAGE', () => {
   let refused = 0
   for (let at = 0; at < sample.length; at++) {
     for (const flip of [1, 0x80, 0xff]) {
@@ -182,7 +182,7 @@ test('bytes changed anywhere deserialize or are BAD_MESSAGE, nothing else', () =
   expect(refused).toBeGreaterThan(sample.length)
 })
 
-test('random bytes are BAD_MESSAGE', () => {
+test('random bytes are rejected with BAD_MESSAGE', () => {
   fc.assert(
     fc.property(fc.uint8Array(), bytes => {
       expect(outcome(bytes)).toBe('BAD_MESSAGE')
@@ -191,7 +191,7 @@ test('random bytes are BAD_MESSAGE', () => {
   )
 })
 
-test('graphs that capture would not make are BAD_MESSAGE', () => {
+test('malformed closure graphs are rejected with BAD_MESSAGE', () => {
   const fn = capture(() => 1).nodes[0] as Extract<Node, { kind: 'function' }>
   const root = { kind: 'node', id: 0 } as const
   const proto = { kind: 'primitive', value: 1 } as const
@@ -251,7 +251,7 @@ test('graphs that capture would not make are BAD_MESSAGE', () => {
   }
 })
 
-test('a graph that grows while it is rebuilt is one function all the same', () => {
+test('an object whose functions capture it keeps its identity after deserialization', () => {
   const table: Record<string, () => unknown> = {
     self: () => table,
     other: () => table['self']!() === table,
@@ -259,12 +259,12 @@ test('a graph that grows while it is rebuilt is one function all the same', () =
   expect(deserializeClosure(encodeClosure(capture(() => table['other']!())))()).toBe(true)
 })
 
-test('captured arrays have the form that loops run fastest over, whatever was made before them', () => {
+test('numeric arrays deserialize as packed V8 arrays, even after mixed and sparse arrays', () => {
   setFlagsFromString('--allow-natives-syntax')
   const isFast = runInThisContext(
     'array => !%HasHoleyElements(array) && (%HasDoubleElements(array) || %HasSmiElements(array))',
   ) as (array: unknown) => boolean
-  // Compiled by its first call.
+  // The first call compiles the function, so it must happen while native syntax is allowed.
   expect(isFast(new Array(3))).toBe(false)
   setFlagsFromString('--no-allow-natives-syntax')
   for (let i = 0; i < 1_000; i++) roundTrip([[{}, 'a'], new Array(2), [1, 'a']])

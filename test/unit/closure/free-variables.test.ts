@@ -15,7 +15,7 @@ test.each([
   expect([...functionSource(text).free.uses.keys()]).toEqual(names.split(' '))
 })
 
-test('patterns and loops assign variables, but not the objects of members', () => {
+test('destructuring and loop targets count as assigned, but the object in `e.p` does not', () => {
   const { uses } = functionSource('() => { ({ a, b = c, [d]: e.p, ...f } = g); for ([h] of i) j++ }').free
   expect([...uses].filter(([, use]) => use.assigned).map(([name]) => name)).toEqual(['a', 'b', 'f', 'h', 'j'])
 })
@@ -24,6 +24,6 @@ test.each([
   ['function (p = arguments[1]) { return () => arguments }', undefined],
   ['() => arguments', 'arguments'],
   ['() => class { [arguments[0]]() {} }', 'arguments'],
-])('`arguments` in %s has the obstacle %s', (text, obstacle) => {
+])('`arguments` in %s is not a free variable, and the obstacle to serialization is %s', (text, obstacle) => {
   expect(functionSource(text).free).toMatchObject({ obstacle, uses: new Map() })
 })

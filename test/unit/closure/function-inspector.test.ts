@@ -9,14 +9,14 @@ function loaded(filename: string, body = ''): () => void {
   return vm.runInThisContext(`() => {${body}}`, { filename })
 }
 
-/** The calls that enable and disable the debugger from now on. */
+/** Starts recording the calls that enable and disable the debugger. */
 function watchDebugger(): () => string[] {
   const post = vi.spyOn(Session.prototype, 'post')
   return () =>
     post.mock.calls.map(([method]): string => method).filter(each => /^Debugger\.\w+able$/.test(each))
 }
 
-test('a capture enables the debugger once, sees scripts that load meanwhile, and pauses at no debugger statement', () => {
+test('a capture enables the debugger once, sees newly loaded scripts, and ignores debugger statements', () => {
   const calls = watchDebugger()
   sharingScripts(() => {
     expect(locateFunction(loaded('first.js'))?.url).toBe('first.js')
@@ -27,7 +27,7 @@ test('a capture enables the debugger once, sees scripts that load meanwhile, and
   expect(calls()).toEqual(['Debugger.enable', 'Debugger.disable'])
 })
 
-test('a large capture disables the debugger early, and a failed one at its end', () => {
+test('the debugger is disabled early in a large capture, and also when a capture throws', () => {
   const calls = watchDebugger()
   const fn = loaded('large.js')
   expect(() =>

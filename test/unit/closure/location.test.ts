@@ -69,7 +69,7 @@ const throwing: [fn: Function, mark: string, ...args: unknown[]][] = [
 ]
 
 test.each(throwing)(
-  'an error on another peer shows the place in the user file: %s at %s',
+  'a remote stack trace points to the original source position: %s at %s',
   async (fn, mark, ...args) => {
     const place = at(`/* ${mark} */`)
     const failure: unknown = await remote.call(fn, ...args).catch((error: unknown) => error)
@@ -78,12 +78,12 @@ test.each(throwing)(
   },
 )
 
-test('a stack names the functions as the user named them', async () => {
+test('a remote stack trace has the original function names', async () => {
   const failure: unknown = await remote.call(viaHelper, bare).catch((error: unknown) => error)
   expect(String((failure as Error).stack)).toMatch(/at declared \(.*\n.*at viaHelper \(/)
 })
 
-test('functionLocation says where the text of a function starts', () => {
+test('functionLocation returns the position where the source of a function starts', () => {
   const line = (text: string): number => lines.findIndex(candidate => candidate.startsWith(text)) + 1
   expect(functionLocation(oneLine)).toEqual({ file, line: line('const oneLine'), column: 17 })
   expect(functionLocation(declared)).toEqual({ file, line: line('function declared'), column: 1 })
@@ -95,7 +95,7 @@ test('functionLocation says where the text of a function starts', () => {
   expect(functionLocation(Plain)).toEqual({ file, line: line('class Plain'), column: 1 })
 })
 
-test('functions without a file have no location, and still ship', () => {
+test('a function without a source file has no location, but can be serialized', () => {
   expect(functionLocation(Math.max)).toBeUndefined()
   expect(functionLocation(oneLine.bind(null))).toBeUndefined()
   const made = vm.runInThisContext('new Function("x", "return x + 1")') as Function
@@ -103,14 +103,14 @@ test('functions without a file have no location, and still ship', () => {
   expect(deserializeClosure(encodeClosure(capture(made)))(1)).toBe(2)
 })
 
-test('a function typed into a REPL keeps the name of its input', async () => {
+test('a function typed into a REPL keeps the REPL input name as its file', async () => {
   const fn = vm.runInThisContext('\n(row =>\n row.a.b)', { filename: 'REPL12' }) as Function
   expect(functionLocation(fn)).toEqual({ file: 'REPL12', line: 2, column: 2 })
   const failure: unknown = await remote.call(fn, {}).catch((error: unknown) => error)
   expect(String((failure as Error).stack)).toContain('at REPL12:3:8')
 })
 
-test('a rebuilt function can be captured again, and still knows its place', async () => {
+test('a deserialized function can be captured again and keeps its source location', async () => {
   const again = deserializeClosure(encodeClosure(capture(lower)))
   expect(functionLocation(again)).toEqual(functionLocation(lower))
   const failure: unknown = await remote.call(again, bare).catch((error: unknown) => error)

@@ -14,7 +14,7 @@ test('index is the public entry point', () => {
   expect(libraryUrl('index')).toBe(new URL('../../../src/index.ts', import.meta.url).href)
 })
 
-test('a stored path that this release lacks fails with the path and the remedy', () => {
+test('a library path that this release lacks fails with the path and a suggested fix', () => {
   expect(() => libraryUrl('rdd/codec/index')).toThrow(
     expect.objectContaining({
       code: 'PACKAGE_MISSING',

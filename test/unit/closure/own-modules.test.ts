@@ -3,7 +3,10 @@ import { createLocal, everywhere, type LocalOptions } from '../../../src/index.t
 import { decodeModules } from '../../../src/rdd/plan/modules-codec.ts'
 import { OwnProject } from '../../support/closure/own-project.ts'
 
-/** What the program decides about its own modules. test/e2e/closure/own-modules.test.ts runs them on workers. */
+/**
+ * Tests which of the user's modules are chosen to run on workers, and the related warnings.
+ * test/e2e/closure/own-modules.test.ts runs such modules on real workers.
+ */
 
 const project = new OwnProject()
 afterAll(() => project[Symbol.dispose]())
@@ -18,7 +21,7 @@ async function run(fn: (n: number) => unknown, options: LocalOptions = {}) {
   return { rows: await rdd.collect(), plan: await rdd.explain(), warnings }
 }
 
-test('local tasks run no module again, and leave its variables alone', async () => {
+test('local tasks neither evaluate a module again nor reset its variables', async () => {
   const { f, set, state } = await project.program<Exports>(
     'once.mjs',
     `let runs = (process.runsOfOnce ?? 0) + 1, factor = 1
@@ -34,7 +37,7 @@ test('local tasks run no module again, and leave its variables alone', async () 
   Reflect.deleteProperty(process, 'runsOfOnce')
 })
 
-test('a function that can be copied runs no module, whatever else its module has', async () => {
+test('a serializable function does not make workers run its module, even if other exports would', async () => {
   const { f, g } = await project.program<Exports>(
     'beside.mjs',
     `const seen = new WeakSet()\nexport const f = n => n + 1, g = n => seen.has({ n })`,
@@ -43,7 +46,7 @@ test('a function that can be copied runs no module, whatever else its module has
   expect((await run(f)).plan).not.toContain('beside.mjs')
 })
 
-test('a module with a setting counts from when the program has loaded it', async () => {
+test('a module that configures a package runs on workers once the program has imported it', async () => {
   project.copyDayjs('late')
   const { f } = await project.program<Exports>(
     'late/year.mjs',
@@ -54,7 +57,7 @@ test('a module with a setting counts from when the program has loaded it', async
   expect((await run(f)).plan).toMatch(/\nmodules that run on workers: \S*late\/setup\.mjs$/)
 })
 
-test('data files are shipped with their module, but not those of variables', async () => {
+test('data files that a module refers to are shipped, but .env files are not', async () => {
   for (const file of ['a.txt', 'b.txt', '.env.local']) project.write(`files/${file}`, '')
   const { f } = await project.program<Exports>(
     'files/read.mjs',
@@ -75,18 +78,21 @@ test.each([
     `import fs from 'node:fs'\nfs.writeFileSync(new URL('out.txt', import.meta.url), '')`,
     ':2 changes a file',
   ],
-])('a constant of a module that %s is refused with the line', async (name, top, reason) => {
-  const { f } = await project.program<Exports>(
-    `${name}.mjs`,
-    `${top}\nconst seen = new WeakSet()\nexport const f = () => seen.has({})`,
-  )
-  await expect(run(f)).rejects.toMatchObject({
-    code: 'CLOSURE_REFUSED',
-    message: expect.stringContaining(`${name}.mjs${reason}`),
-  })
-})
+])(
+  'an unserializable constant of a module that %s is rejected with the line of the side effect',
+  async (name, top, reason) => {
+    const { f } = await project.program<Exports>(
+      `${name}.mjs`,
+      `${top}\nconst seen = new WeakSet()\nexport const f = () => seen.has({})`,
+    )
+    await expect(run(f)).rejects.toMatchObject({
+      code: 'CLOSURE_REFUSED',
+      message: expect.stringContaining(`${name}.mjs${reason}`),
+    })
+  },
+)
 
-test('a call that may change a constant warns, unless all importers run', async () => {
+test("a call that may mutate a module constant warns, except with modules: 'import'", async () => {
   const { f } = await project.program<Exports>(
     'marks.mjs',
     `const marks = new WeakSet()\nexport const f = () => marks.has(Math)\nexport const mark = value => marks.add(value)`,
@@ -97,7 +103,7 @@ test('a call that may change a constant warns, unless all importers run', async 
   expect((await run(f, { runtimeEnv: { modules: 'import' } })).warnings).toEqual([])
 })
 
-describe('a constant that the program and its tasks use', () => {
+describe('an unserializable constant that both the program and its tasks use', () => {
   const POOL = [`import pg from 'pg'`, 'new pg.Pool()']
   const CACHE = [`import { LRUCache } from 'lru-cache'`, 'new LRUCache({ max: 1 })']
   const SCHEMA = [`import { z } from 'zod'`, 'z.number()']
@@ -190,7 +196,7 @@ test.each([
   ['json', `import config from './config.json' with { type: 'json' }`, 'config', 'config.json'],
   ['commonjs', `import config from './config.cjs'`, 'config', 'config.cjs'],
   ['global', '', 'globalThis', 'globalThis'],
-])('a change of %s state that a constant reads warns', async (name, head, holder, shown) => {
+])('changing %s state that a module constant reads causes a warning', async (name, head, holder, shown) => {
   project.write(`${name}/config.json`, '{ "ownRate": 1 }')
   project.write(`${name}/config.cjs`, 'module.exports = { ownRate: 1 }')
   const { f } = await project.program<Exports>(`${name}/lib.mjs`, `${head}\n${scaleBy(`${holder}.ownRate`)}`)
@@ -202,7 +208,7 @@ test.each([
   ])
 })
 
-test('a setting that is made of the arguments warns', async () => {
+test('configuring a package from process.argv causes a warning', async () => {
   project.copyDayjs('argv')
   const { f } = await project.program<Exports>(
     'argv/lib.mjs',
@@ -216,7 +222,7 @@ test('a setting that is made of the arguments warns', async () => {
   ])
 })
 
-test('modules that configure the same package run together', async () => {
+test('a module that runs on workers brings along other modules that configure the same package', async () => {
   project.copyDayjs('rivals')
   project.install('rival', {}, { 'index.js': 'exports.options = {}' })
   await project.program('rivals/first.mjs', `import rival from 'rival'\nrival.options.digits = 2`)
@@ -233,31 +239,31 @@ test('modules that configure the same package run together', async () => {
 
 const ownSet = new WeakSet()
 
-test('a constant of a test file is refused with the remedy', async () => {
+test('an unserializable constant of a test file is rejected with a hint to use everywhere()', async () => {
   await expect(run(() => ownSet.has({}))).rejects.toThrow(/never run an entry file.*everywhere/)
 })
 
-test('everywhere() refuses before it calls anything', () => {
+test('everywhere() rejects an unserializable function without calling it, and a non-function', () => {
   const make = vi.fn()
   expect(() => everywhere(() => [ownSet, make()])).toThrow(/everywhere\(\): cannot serialize/)
   expect(make).not.toHaveBeenCalled()
   expect(() => everywhere(1)).toThrow('everywhere() takes a function')
 })
 
-test('modules that the codec did not write are refused', () => {
+test('decodeModules rejects malformed bytes with PLAN_INVALID', () => {
   expect(() => decodeModules(Uint8Array.of(1, 2))).toThrow(expect.objectContaining({ code: 'PLAN_INVALID' }))
 })
 
-describe('a variable that the program has and does not name', () => {
+describe('an environment variable that is set in the program but not listed in envVars', () => {
   const { env } = process
   const read = (name: string): unknown => process.env[name]
   test.each<[string, () => unknown]>([
     ['a property', () => process.env.SHOAL_TEST_TOKEN],
-    ['a literal', () => globalThis.process.env['SHOAL_TEST_TOKEN']],
+    ['a string key', () => globalThis.process.env['SHOAL_TEST_TOKEN']],
     ['a captured env', () => env.SHOAL_TEST_TOKEN],
     ['a helper', () => read('SHOAL_TEST_TOKEN')],
     [
-      'a pattern',
+      'destructuring',
       () => {
         const { SHOAL_TEST_TOKEN } = process.env
         return SHOAL_TEST_TOKEN

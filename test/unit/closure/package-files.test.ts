@@ -14,7 +14,7 @@ const exports = {
 test.each([
   ['a nested condition without a match falls through', '.', 'default.js'],
   ['the longest prefix wins over the longest key', './lib/a.json', 'dist/a.json'],
-  ['of equal prefixes the longest key wins', './tools/a.js', 'tools/a.js'],
+  ['the longest key wins when prefixes are equal', './tools/a.js', 'tools/a.js'],
   ['a pattern is not a regular expression', './c++/a', 'native/a'],
 ])('exports resolve as in Node: %s', (_, subpath, file) => {
   expect(entryFile('root', { name: 'p', version: '1.0.0', exports }, subpath, 'import')).toBe(

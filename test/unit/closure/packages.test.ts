@@ -144,7 +144,7 @@ function need(name: string, version: string): object {
   return { name, version, root: realpathSync(join(folder.directory, 'node_modules', name)) }
 }
 
-describe('what comes from packages is serialized by name', () => {
+describe('values imported from packages are serialized by name', () => {
   const cases: [name: string, args: unknown[], value: unknown][] = [
     ['named', [4], 8],
     ['byDefault', ['you'], 'hello you'],
@@ -173,13 +173,13 @@ describe('what comes from packages is serialized by name', () => {
     expect(await remote.call(job(name), ...args)).toEqual(value)
   })
 
-  test('none of their text is shipped', () => {
+  test('the encoded closure contains no package source code', () => {
     const text = Buffer.from(encodeClosure(capture(job('inside')))).toString()
     expect(text).toContain('modern')
     expect(text).not.toContain('100')
   })
 
-  test('the captured closure says which packages it needs, with their versions here', () => {
+  test('a captured closure lists the packages it needs, with their installed versions', () => {
     expect(capture(job('named')).packages).toEqual([need('modern', '2.3.4')])
     expect(capture(job('getter')).packages).toEqual([need('@scope/compiled', '0.4.1')])
     expect(capture(job('dynamic')).packages).toEqual([need('modern', '2.3.4')])
@@ -187,7 +187,7 @@ describe('what comes from packages is serialized by name', () => {
     expect(capture(() => 1).packages).toEqual([])
   })
 
-  test('what is typed into a REPL may use packages, too', async () => {
+  test('a function typed into a REPL can use packages', async () => {
     const context = vm.createContext({ modern: await import(`${folder.url}/node_modules/modern/index.js`) })
     vm.runInContext(
       'const { twice } = modern; var helper = x => twice(x) + modern.tools.deep.add(x, 1)',
@@ -199,7 +199,7 @@ describe('what comes from packages is serialized by name', () => {
     expect(await remote.revive(encodeClosure(captured), 1)).toBe(9)
   })
 
-  test('a computed import() finds packages and modules of Node, with a warning', async () => {
+  test('a computed import() resolves packages and Node built-ins, with a warning', async () => {
     expect(capture(job('computed')).warnings[0]).toMatch(/resolved on the executing peer/)
     expect(await remote.call(job('computed'), 'modern/math')).toEqual(['cube', 'twice'])
     expect(await remote.call(job('computed'), 'node:path')).toContain('join')
@@ -211,7 +211,7 @@ describe('shipped packages', () => {
   test.each([
     ['named', 8],
     ['dynamic', 64],
-  ])('a worker finds them below its bundle root: %s', async (name, value) => {
+  ])('a worker resolves a package under its bundle root: %s import', async (name, value) => {
     using bundle = new PackageFolder()
     const root = join(realpathSync(folder.directory), 'node_modules/modern')
     cpSync(root, join(bundle.directory, root), { recursive: true })
@@ -219,7 +219,7 @@ describe('shipped packages', () => {
     expect(await worker.call(job(name), 4)).toBe(value)
   })
 
-  test('those of broadcast values and of zeros of accumulators count', async () => {
+  test('packages used by broadcast values and accumulator zero values count as dependencies', async () => {
     await using mesh = createLocal()
     const shared = mesh.broadcast({ double: job('direct') })
     const total = mesh.accumulator({ zero: { double: job('direct') }, add: sum => sum, merge: sum => sum })
@@ -233,7 +233,7 @@ describe('shipped packages', () => {
     ).toEqual([0, 2])
   })
 
-  test('two versions of one name are two needs', async () => {
+  test('two versions of one package are separate dependencies', async () => {
     folder.install(
       '../old/node_modules/modern',
       { version: '1.0.0' },
@@ -245,7 +245,7 @@ describe('shipped packages', () => {
   })
 })
 
-describe('what cannot be named is refused where the operator is called', () => {
+describe('a value that cannot be imported by name on a worker is rejected at the operator call', () => {
   const cases: [name: string, variable: string, reason: RegExp][] = [
     ['refusesHidden', 'shy', /package "modern", which has a hidden property in it \(hidden\)/],
     ['refusesVault', 'vault', /instance of Vault, whose #private state/],
@@ -265,7 +265,7 @@ describe('what cannot be named is refused where the operator is called', () => {
 })
 
 describe('on a peer that lacks the package', () => {
-  test('nothing of the closure runs', async () => {
+  test('the closure fails with PACKAGE_MISSING', async () => {
     await expect(lacking.call(job('named'), 1)).rejects.toMatchObject({
       code: 'PACKAGE_MISSING',
       details: { package: 'modern', wanted: '2.3.4' },
@@ -274,7 +274,7 @@ describe('on a peer that lacks the package', () => {
     await expect(lacking.call(job('dynamic'), 1)).rejects.toMatchObject({ code: 'PACKAGE_MISSING' })
   })
 
-  test('a check says what is missing, and which versions will not do', () => {
+  test('check() reports missing packages and incompatible versions', () => {
     const other = new PackageFolder()
     other.install('major', { version: '2.0.0' }, {})
     other.install('minor', { version: '1.9.0' }, {})
@@ -303,7 +303,7 @@ describe('on a peer that lacks the package', () => {
     other[Symbol.dispose]()
   })
 
-  test('a version without the export is refused by name', () => {
+  test('an installed version that lacks the export fails with an error that names the export', () => {
     const other = new PackageFolder()
     other.install('modern', { version: '2.0.0', exports: './index.js' }, { 'index.js': 'exports.x = 1' })
     const name = { package: 'modern', version: '2.3.4', subpath: '.', as: 'import' as const, path: ['twice'] }
@@ -313,7 +313,7 @@ describe('on a peer that lacks the package', () => {
     other[Symbol.dispose]()
   })
 
-  test("a worker reads the manifest of a bundled package once, and that of the peer's own at each check", () => {
+  test("a bundled package's manifest is cached, but an installed package's is read at each check", () => {
     using other = new PackageFolder()
     other.install('once', { version: '1.0.0', exports: './index.js' }, { 'index.js': '' })
     const place = { root: '/node_modules/once', file: 'inner.js' }
@@ -329,7 +329,7 @@ describe('on a peer that lacks the package', () => {
     expect(new Packages(other.directory, other.directory).fileOf(name)).toBe(join(root, 'index.js'))
   })
 
-  test('bytes that name anything but a package of node_modules are refused', () => {
+  test('a closure with an invalid package name or a path traversal is rejected with BAD_MESSAGE', () => {
     const { nodes, root } = capture(job('direct'))
     for (const name of ['../outside', '..', '/etc', 'a/b', '']) {
       const forged = nodes.map(node => (node.kind === 'package' ? { ...node, package: name } : node))

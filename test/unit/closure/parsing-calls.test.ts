@@ -10,7 +10,7 @@ function outcome(fn, args) {
   try {
     return fn(...args)
   } catch (error) {
-    // The arguments of a replaced `slice` come first, so a missing line is noticed there.
+    // The optimized `slice` evaluates its arguments first, so a null line fails at `indexOf` instead.
     return String(error).replace("reading 'indexOf'", "reading 'slice'")
   }
 }
@@ -41,20 +41,23 @@ const REPLACED = [
   },
 ]
 
-test.each(REPLACED.map(fn => [String(fn), fn]))('%s gives its own results and errors', (text, fn) => {
-  const quick = asStep(fn)
-  expect(String(quick)).not.toBe(text)
-  expect(String(quick)).toHaveLength(text.length)
-  const property = fc.property(element, bound, bound, (...args) => {
-    expect(outcome(quick, args)).toEqual(outcome(fn, args))
-  })
-  fc.assert(property, { seed: 18, numRuns: runs(500, 20_000) })
-})
+test.each(REPLACED.map(fn => [String(fn), fn]))(
+  'the optimized form of %s gives the same results and errors as the original',
+  (text, fn) => {
+    const quick = asStep(fn)
+    expect(String(quick)).not.toBe(text)
+    expect(String(quick)).toHaveLength(text.length)
+    const property = fc.property(element, bound, bound, (...args) => {
+      expect(outcome(quick, args)).toEqual(outcome(fn, args))
+    })
+    fc.assert(property, { seed: 18, numRuns: runs(500, 20_000) })
+  },
+)
 
 test.each([
   ['split(...).sum', line => line.split(',').sum()],
   ['Number(...).trim', line => Number(line.slice(1)).trim()],
-])('an error quotes %s, not a helper', async (call, fn) => {
+])('an error message quotes the original call %s, not the optimized helper', async (call, fn) => {
   await using mesh = createLocal()
   const error = await mesh
     .parallelize(['1,2'])
@@ -65,7 +68,7 @@ test.each([
   expect(error.details.stack).not.toMatch(/\$\d/)
 })
 
-test('other calls, other functions named Number, and inner functions keep their text', () => {
+test('other call forms, a shadowed Number and nested functions are not rewritten', () => {
   const others = [
     line => line.split(',', 2),
     line => line.split(', '),

@@ -11,7 +11,7 @@ import { functionLocation } from '../../../src/closure/capture/function-location
 import * as library from './fixtures/library.ts'
 import { audited } from './fixtures/audited.ts'
 
-/** The refusal of a function, checked for what every refusal must say: operator, file and line of the function. */
+/** Expects the capture to fail, and checks that the error has the operator, file and line. Returns its details. */
 function refusalOf(fn: Function, options: CaptureOptions = {}): { variable: string; reason: string } {
   try {
     capture(fn, { operator: 'filter', ...options })
@@ -28,7 +28,7 @@ function refusalOf(fn: Function, options: CaptureOptions = {}): { variable: stri
   throw new Error('not refused')
 }
 
-test('the message names file, line, operator, variable, reason and what to do', () => {
+test('a capture error names the file, line, operator, variable, reason and fix', () => {
   const client = { socket: new net.Socket() }
   onTestFinished(() => void client.socket.destroy())
   const fn = (x: number): boolean => client.socket.bytesRead > x
@@ -56,7 +56,7 @@ const values: [what: string, value: unknown, expected: RegExp][] = [
   ['a stream', Readable.from([]), /a Readable, which lives/],
   ['standard output', process.stdout, /, which lives only in this process/],
   ['an event emitter', new EventEmitter(), /an EventEmitter/],
-  ['an instance of a class over one of Node', new Session(), /a Session, which lives/],
+  ['an instance of a subclass of a Node class', new Session(), /a Session, which lives/],
   ['a promise', Promise.resolve(1), /a Promise; await it before/],
   ['a proxy', new Proxy({}, {}), /a Proxy/],
   ['a proxy of a function', new Proxy(() => 1, {}), /a Proxy/],
@@ -115,13 +115,13 @@ test('refuses a file handle, whose class Node does not export', async () => {
   })
 })
 
-test('the path leads through captured functions, and the reason names where they stand', () => {
+test('a capture error shows the path through captured functions, and their source location', () => {
   const found = refusalOf((x: number) => audited(x))
   expect(found.variable).toBe('audited > record > log.entries')
   expect(found.reason).toMatch(/it is a WeakMap; use a Map \(seen from .*fixtures\/audited\.ts:9\)/)
 })
 
-test('refuses what the text of the function cannot do elsewhere', () => {
+test('refuses functions that depend on their context, such as an outer this, super or eval', () => {
   const holder = {
     value: 1,
     arrow() {
@@ -163,7 +163,7 @@ test('refuses what the text of the function cannot do elsewhere', () => {
     expect(refusalOf(fn)).toMatchObject({ variable: '', reason: expect.stringMatching(reason) })
 })
 
-test('an unresolved name is refused, unless it stands only under typeof', () => {
+test('an unresolved name is refused, unless it is only an operand of typeof', () => {
   const fn = vm.runInThisContext('() => typeof nope === "undefined" ? 1 : nope', {
     filename: 'REPL7',
   }) as Function
@@ -174,7 +174,7 @@ test('an unresolved name is refused, unless it stands only under typeof', () => 
   expect(capture(vm.runInThisContext('() => typeof nope') as Function).nodes).toHaveLength(1)
 })
 
-test('a name that only a computed key of a class uses is refused: no closure keeps it', () => {
+test('a variable used only in a computed class key is refused, because V8 discards it', () => {
   const key = 'read'
   class Keyed {
     [key](): number {
@@ -187,14 +187,14 @@ test('a name that only a computed key of a class uses is refused: no closure kee
   })
 })
 
-test('a variable without a value yet is refused', () => {
+test('a variable that is not yet initialized is refused', () => {
   const fn = (): number => later
   expect(refusalOf(fn)).toMatchObject({ variable: 'later', reason: expect.stringMatching(/no value yet/) })
   const later = 1
   expect(fn()).toBe(later)
 })
 
-test('a namespace as a whole brings all of its exports', () => {
+test('using a module namespace as a value captures all of its exports', () => {
   expect(refusalOf(() => Object.keys(library)).variable).toBe('library.heavy')
 })
 
@@ -227,7 +227,7 @@ test('a graph of more than 1000 nodes is refused with its longest path', () => {
   )
 })
 
-test('rows do not count as nodes: a table of them is limited by its bytes', () => {
+test('flat rows in an array do not count towards the object limit, but nested rows do', () => {
   const rows = Array.from({ length: 5000 }, (_, id) => ({ id, tag: 'a' }))
   expect(capture(() => rows.length).nodes).toHaveLength(5002)
   const deep = rows.map(row => ({ row }))

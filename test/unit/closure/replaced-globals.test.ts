@@ -7,7 +7,7 @@ import { isReplacement } from '../../../src/closure/replaced-globals.ts'
 const closure = (file: string): string =>
   JSON.stringify(new URL(`../../../src/closure/${file}.ts`, import.meta.url).href)
 
-/** Replaces globals before and after Shoal is loaded. It takes the replacements away before the copies run. */
+/** Replaces globals before and after Shoal is loaded, and restores them before the main closure is deserialized. */
 const PROGRAM = `
 const before = { escape, unescape, atob, btoa, performance, Event, structuredClone }
 const { btoa: nodesBtoa } = before
@@ -33,7 +33,7 @@ const { warnings } = captured
 console.log(JSON.stringify({ early, values: deserializeClosure(encodeClosure(captured))(), warnings }))
 `
 
-test('a global that the program has replaced is serialized by value, or else with a warning', async () => {
+test('a replaced global is serialized by value, or causes a warning if it cannot be', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM])
   const { early, values, warnings } = JSON.parse(stdout)
   expect(values).toEqual(['&lt;', '&lt;', 'YQ==!', 'A?', 3, 4, 5])

@@ -165,25 +165,25 @@ const cases: Case[] = [
   ['cyclic values', () => (cyclic.self as typeof cyclic).n, []],
   ['undefined', () => nothing, []],
   ['instances with inheritance', () => point.double(), []],
-  ['instances keep their class', () => [point instanceof Point3, point instanceof Point, 'x' in point], []],
-  ['classes made anew', (x: number) => new Point3(x).double(), [1]],
-  ['static fields with the value they have now', () => [Point.unit.x, Point.made], []],
+  ['instances with their class', () => [point instanceof Point3, point instanceof Point, 'x' in point], []],
+  ['classes that the function instantiates', (x: number) => new Point3(x).double(), [1]],
+  ['static fields with their current values', () => [Point.unit.x, Point.made], []],
   ['static function fields', () => Point.of(4).double(), []],
   ['static methods', methodOf(Point, 'scale'), [2]],
-  ['classes that name each other, superclass last', () => Base.make().name(), []],
-  ['classes that name each other, superclass first', () => new Derived().name(), []],
+  ['mutually referring classes, starting from the superclass', () => Base.make().name(), []],
+  ['mutually referring classes, starting from the subclass', () => new Derived().name(), []],
   ['a class with #private members', () => Secret.make().read(), []],
   [
-    'errors of an own class',
+    'errors of a user-defined class',
     () => [temperature.message, temperature.degrees, temperature instanceof Temperature],
     [],
   ],
   ['instances of a subclass of Map', () => [inventory.total(), inventory instanceof Inventory], []],
   ['constructor functions with prototype methods', () => legacy.triple(), []],
-  ['objects with a prototype of their own', () => prototypal.shout('hi'), []],
+  ['objects with a custom prototype', () => prototypal.shout('hi'), []],
   ['a prototype object', () => Point.prototype.double.call({ x: 2 } as Point), []],
-  ['recursion by declaration', (x: number) => factorial(x), [5]],
-  ['recursion by const', (x: number) => fib(x), [10]],
+  ['recursive function declarations', (x: number) => factorial(x), [5]],
+  ['recursive arrow functions', (x: number) => fib(x), [10]],
   ['mutual recursion', (x: number) => even(x), [10]],
   ['functions in an object that they capture', (x: number) => registry['until']!(x), [20]],
   ['properties of functions', (x: number) => memo(x), [4]],
@@ -213,16 +213,16 @@ const cases: Case[] = [
   ['captured native functions', () => max(1, 2), []],
   ['functions of console', () => typeof log, []],
   ['bound functions', adder.bind(null, 10), [1]],
-  ['a variable that hides a global', shadowed, []],
+  ['a variable that shadows a global', shadowed, []],
   ['standard globals', () => [typeof console.log, typeof structuredClone, typeof process.pid], []],
-  ['a name only asked for by typeof', vm.runInThisContext('() => typeof nope'), []],
+  ['a function that applies typeof to an undeclared name', vm.runInThisContext('() => typeof nope'), []],
   ['TextDecoder', () => decoder.decode(new Uint8Array([228])), []],
   ['Intl', () => [['a10', 'a9'].sort(collator.compare), money.format(1), plurals.select(2)], []],
   ['URL', () => [link.searchParams.get('b'), link.href], []],
-  ['variables called like the wrapping of rebuilt functions', () => $c, []],
+  ['variables named like the internal variables of the deserializer', () => $c, []],
   ['functions of a vm context', vm.runInNewContext('const k2 = 5; var t = new Map([[1, [2]]]); x => x * k2 + t.get(1)[0]'), [2]], // prettier-ignore
   ['dynamic import of node:', async () => typeof (await import('node:os')).cpus, []],
-  ['new.target and arguments of its own', function (this: unknown) { return [arguments.length, new.target === undefined] }, [1]], // prettier-ignore
+  ['a function that uses its own new.target and arguments', function (this: unknown) { return [arguments.length, new.target === undefined] }, [1]], // prettier-ignore
 ]
 
 test.each(cases)('ships %s', async (_, fn, args) => {
@@ -233,7 +233,7 @@ test.each(cases)('ships %s', async (_, fn, args) => {
   expect(there).toEqual(here)
 })
 
-test('ships hidden module state as a snapshot', async () => {
+test('ships unexported module state as a snapshot', async () => {
   const next = (): number => useHidden()
   expect(await remote.call(next)).toBe(10)
   expect(next()).toBe(10)
@@ -241,12 +241,12 @@ test('ships hidden module state as a snapshot', async () => {
   expect(next()).toBe(11)
 })
 
-test('of a namespace only the members used are captured: an unshippable neighbour does no harm', async () => {
+test('only the used members of a namespace are captured, so others may be unserializable', async () => {
   expect(await remote.call((x: number) => library.tax(x) + library.RATE, 10)).toBe(2.2)
   expect(() => capture(() => Object.keys(library))).toThrow(/library\.heavy": it is a WeakMap/)
 })
 
-test('an assigned capture works on a copy and warns', async () => {
+test('assigning to a captured variable changes a copy and causes a warning', async () => {
   let n = 0
   const count = (x: number): number => {
     n += x
@@ -282,7 +282,7 @@ test('a property named like a large variable does not capture it', () => {
   expect(capture((x: { large: number }) => x.large).nodes).toHaveLength(1)
 })
 
-test('captures nothing that a name inside the function hides', () => {
+test('outer variables that are shadowed inside the function are not captured', () => {
   const fn = (rows: number[]): unknown => {
     const list = rows
     for (const factor of list) {
@@ -305,7 +305,7 @@ test('captures nothing that a name inside the function hides', () => {
   expect(capture(fn).nodes).toHaveLength(1)
 })
 
-test('a class is one class in its graph: instances, statics and prototype share it', () => {
+test('a class keeps one identity across its instances, static fields and subclasses', () => {
   const fn = (): boolean[] => [
     point.constructor === Point3,
     Object.getPrototypeOf(Point3) === Point,
@@ -315,7 +315,7 @@ test('a class is one class in its graph: instances, statics and prototype share 
   expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual([true, true, true, true])
 })
 
-test('a superclass that is a member of a captured object is there before the class', () => {
+test('a superclass that is a member of a captured object is deserialized before its subclass', () => {
   const shapes = { version: 1, Shape: Point }
   class Square extends shapes.Shape {
     override double(): number {
@@ -325,7 +325,7 @@ test('a superclass that is a member of a captured object is there before the cla
   expect(deserializeClosure(encodeClosure(capture((x: number) => new Square(x).double())))(2)).toBe(7)
 })
 
-test('a superclass that nothing but its subclass names is found all the same', () => {
+test('a superclass that appears only in an extends clause is captured', () => {
   const makeBase = (n: number): new () => { n: number } =>
     class {
       n = n
@@ -348,7 +348,7 @@ test('a superclass that nothing but its subclass names is found all the same', (
   expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual(['hello', 10, 42])
 })
 
-test('cycles of functions, classes and bound functions are cut wherever the capture begins', () => {
+test('cycles of functions, classes and bound functions survive a round trip from any entry point', () => {
   class Root {
     static make(kind: number): Root {
       return kind === 0 ? new Left() : kind === 1 ? new Right() : new Root()
@@ -379,7 +379,7 @@ test('cycles of functions, classes and bound functions are cut wherever the capt
   }
 })
 
-test('a computed key that is a member of a captured object is there before the class', () => {
+test('a computed key that is a member of a captured object is deserialized before the class', () => {
   const keys = { read: 'read', other: (): unknown => Keyed }
   class Keyed {
     [keys.read](): string {
@@ -390,14 +390,14 @@ test('a computed key that is a member of a captured object is there before the c
   expect(deserializeClosure(encodeClosure(capture(fn)))()).toEqual(['read', true])
 })
 
-test('module namespaces behind the interop proxies of a module runner ship by the members used', () => {
+test("only the used members are captured from a namespace behind a module runner's proxy", () => {
   const source =
     '(x, proxied) => { const __vi_import_0__ = proxied; return y => (0, __vi_import_0__.tax)(y * x) }'
   const fn = (vm.runInThisContext(source) as Function)(10, new Proxy(library, {})) as Function
   expect(deserializeClosure(encodeClosure(capture(fn)))(10)).toBe(20)
 })
 
-test('errors of another realm keep their kind', () => {
+test('errors from another realm keep their type', () => {
   const error: unknown = vm.runInNewContext('new RangeError("far", { cause: [1] })')
   const copy = deserializeClosure(encodeClosure(capture(() => error)))() as RangeError
   expect(copy).toBeInstanceOf(RangeError)
@@ -417,13 +417,13 @@ test('static initialisers and static blocks do not run again on the executing pe
   expect(copy()).toEqual([1, 1, 2])
 })
 
-test('rebuilt functions keep their names', () => {
+test('deserialized functions keep their names', () => {
   const inner = (): number => 1
   const names = (): string[] => [inner.name, object.method.name, Point.name, fib.name]
   expect(deserializeClosure(encodeClosure(capture(names)))()).toEqual(['inner', 'method', 'Point', 'fib'])
 })
 
-test('a REPL-like context: its globals are captured by value, the language by name', () => {
+test('globals of a REPL-like context are captured by value, and built-ins by name', () => {
   const context = vm.createContext({})
   vm.runInContext(
     'var rates = { a: [1, 2] }; const more = [3]; function helper(x) { return x + more[0] }',
@@ -437,7 +437,7 @@ test('a REPL-like context: its globals are captured by value, the language by na
   expect(captured.nodes[0]).toMatchObject({ kind: 'function', location: { file: 'REPL1', line: 1 } })
 })
 
-test('what is typed into a REPL ships: const, let, var, function, class, await, import, after a failed line', async () => {
+test('ships every kind of declaration typed into a REPL, even after a failed line', async () => {
   const input = new PassThrough()
   const output = new PassThrough({ encoding: 'utf8' })
   const server = repl.start({ input, output, prompt: '<ready>' })
@@ -476,13 +476,13 @@ test('what is typed into a REPL ships: const, let, var, function, class, await, 
   expect(local(1)).toEqual([1, 2, 3, 4, 5, 6, 'z', 'function'])
 })
 
-test('the globals option finds names of a context that the function does not stand in', () => {
+test("the globals option resolves names that are not in the function's scope", () => {
   const fn = vm.runInThisContext('() => elsewhere + 1') as Function
   expect(() => capture(fn)).toThrow(/"elsewhere"/)
   expect(deserializeClosure(encodeClosure(capture(fn, { globals: { elsewhere: 41 } })))()).toBe(42)
 })
 
-test('captures inside a worker thread, too', async () => {
+test('capture works inside a worker thread', async () => {
   const nested = async (url: string): Promise<unknown> => {
     const { capture, encodeClosure, deserializeClosure } = (await import(url)) as typeof closures
     const { isMainThread } = await import('node:worker_threads')

@@ -8,7 +8,7 @@ import { createLocal } from '../../../src/sql/index.ts'
 const quietLocal = () => createLocal({ onWarning() {} })
 
 test.each(FAMILIES)(
-  'generated programs mean in createLocal what they mean with iterators: %s',
+  'generated programs give the same results with createLocal as with plain iterators: %s',
   async family => {
     for (const program of generatePrograms([family], firstSeed(), runs(2, 15))) {
       const failure = await checkProgram(program, quietLocal())
@@ -17,7 +17,7 @@ test.each(FAMILIES)(
   },
 )
 
-test.fails('coalesce calls the function of a partition when the partition before it has ended', async () => {
+test.fails("coalesce calls a partition's function only after the previous partition has ended", async () => {
   let line = 0
   const lines = quietLocal()
     .parallelize([0, 0, 0], 3)

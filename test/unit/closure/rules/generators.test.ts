@@ -46,7 +46,7 @@ const consumers = {
   saveAsParquet: rdd => saved(rdd, 'saveAsParquet', path => mesh.parquet(path)),
 }
 
-describe('a yielded value passes the next operator before its generator resumes', () => {
+describe('the next operator processes a yielded value before the generator resumes', () => {
   for (const [from, source] of Object.entries(sources)) {
     test.each(Object.keys(consumers))(`${from}, then %s`, async to => {
       expect(await consumers[to](source())).toEqual(NUMBERS)
@@ -66,14 +66,14 @@ describe('a yielded value passes the next operator before its generator resumes'
     ).toEqual(NUMBERS)
   })
 
-  test('flatMapAsync', async () => {
+  test('flatMapAsync, then map', async () => {
     const rows = one().flatMapAsync(async function* () {
       yield* reused()
     })
     expect(await consumers.map(rows)).toEqual(NUMBERS)
   })
 
-  test('also when it is a primitive', async () => {
+  test('a primitive value, then map', async () => {
     let line
     function* words(lines) {
       for (line of lines) yield* line.split(' ')
@@ -86,7 +86,7 @@ describe('a yielded value passes the next operator before its generator resumes'
   })
 })
 
-test('a function over a partition makes its parent compute only what it takes, and closes it', async () => {
+test('mapPartitions computes only the parent rows that it consumes, and closes the parent iterator', async () => {
   const events = mesh.accumulator([])
   const endless = one().flatMap(function* () {
     try {
@@ -113,7 +113,7 @@ test('an error of an earlier operator fails the job even when a later one catche
   await expect(forgiving.collect()).rejects.toThrow(/SyntaxError.*element '\{'/s)
 })
 
-test('coalesce streams what its parents wait for, so a partition may be larger than memory', async () => {
+test('coalesce streams the rows of async parents, so a partition may be larger than memory', async () => {
   const small = createLocal({ memoryLimitBytes: 1 << 20 })
   const texts = small.range(0, 4_000, 1, 2).mapAsync(async id => String(id).padEnd(2_000))
   expect(await texts.coalesce(1).count()).toBe(4_000)

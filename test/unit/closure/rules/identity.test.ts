@@ -3,15 +3,15 @@ import { createLocal } from '../../../../src/sql/index.ts'
 
 const add = (a, b) => a + b
 
-describe('a new RDD is new data', () => {
-  test('whatever its text, in one job and in the next', async () => {
+describe('each RDD object is computed independently', () => {
+  test('RDDs with identical code share no data, within a job or across jobs', async () => {
     const mesh = createLocal()
     const noise = () => mesh.range(10).map(() => Math.random())
     expect(await noise().cache().union(noise().cache()).distinct().count()).toBe(20)
     expect(await noise().distinct().collect()).not.toEqual(await noise().distinct().collect())
   })
 
-  test('also where only an ancestor has the function, or a command', async () => {
+  test('shuffles are not shared when the random source is a common parent or a piped command', async () => {
     const mesh = createLocal()
     const noise = mesh.range(10).map(() => Math.random())
     expect(await noise.distinct().collect()).not.toEqual(await noise.distinct().collect())
@@ -19,7 +19,7 @@ describe('a new RDD is new data', () => {
     expect(await piped().collect()).not.toEqual(await piped().collect())
   })
 
-  test('while one RDD used twice shares its shuffle', async () => {
+  test('one RDD object that is used twice reuses its shuffle output', async () => {
     const mesh = createLocal()
     const calls = mesh.accumulator(0)
     const sums = mesh
@@ -46,7 +46,7 @@ describe('an RDD that is not persisted', () => {
     ])
   })
 
-  test('is counted again for zipWithIndex when they have changed', async () => {
+  test('is counted again for zipWithIndex when its captured variables have changed', async () => {
     let least = 0
     const indexed = createLocal()
       .range(0, 4, 1, 2)
@@ -73,7 +73,7 @@ describe('a persisted RDD', () => {
     expect(await cached.unpersist().collect()).toEqual([30, 40, 50, 60])
   })
 
-  test('keeps them when its parent is unpersisted, and does not cache that again', async () => {
+  test('keeps its elements when its parent is unpersisted, and does not cache the parent again', async () => {
     const mesh = createLocal()
     mesh.runner.cacheBytesMax.memory = 0
     let primes = mesh.range(2, 30).cache()
@@ -90,7 +90,7 @@ describe('a persisted RDD', () => {
     expect((await primes.toDebugString()).match(/Memory Serialized/g)).toHaveLength(1)
   })
 
-  test('takes new values after an action that failed', async () => {
+  test('captures its variables again if its first action failed', async () => {
     let parse = () => JSON.parse('{')
     const parsed = createLocal()
       .parallelize(['1'])

@@ -19,7 +19,7 @@ const holders = {
   'a typed array': () => Uint8Array.of(1),
 }
 
-describe.each(Object.entries(holders))('a property of %s', (_, make) => {
+describe.each(Object.entries(holders))('an extra property on %s', (_, make) => {
   const value = Object.assign(make(), { extra: [1] })
   const expected = { value: [1], enumerable: true }
 
@@ -35,7 +35,7 @@ describe.each(Object.entries(holders))('a property of %s', (_, make) => {
   })
 })
 
-test('a property that is not enumerable is serialized as such', async () => {
+test('a non-enumerable property stays non-enumerable after serialization', async () => {
   const values = [{ a: 1 }, () => 1, class {}, [1], new Error('e')].map(each => hidden(each, 'extra', 2))
   const shared = mesh.broadcast(values[0])
   const expected = { value: 2, enumerable: false }
@@ -45,7 +45,7 @@ test('a property that is not enumerable is serialized as such', async () => {
   expect(rows.map(described)).toMatchObject([undefined, expected])
 })
 
-test('rows keep the groups of a match, the name and fields of an error, and cycles through these', async () => {
+test('rows keep regex match groups, error names and fields, and cycles through extra properties', async () => {
   class Missing extends Error {
     code = 404
     get name() {
@@ -61,7 +61,7 @@ test('rows keep the groups of a match, the name and fields of an error, and cycl
   expect(list.owner.cyclic).toBe(list)
 })
 
-test('an object without a prototype stays so, as a row and as a start value', async () => {
+test('an object keeps its null prototype as a row and as the zero value of aggregate', async () => {
   const count = (counts, word) => Object.assign(counts, { [word]: (counts[word] ?? 0) + 1 })
   const counts = await mesh
     .parallelize(['constructor'], 1)
@@ -69,7 +69,7 @@ test('an object without a prototype stays so, as a row and as a start value', as
   expect([Object.getPrototypeOf(counts), counts.constructor]).toEqual([null, 1])
 })
 
-test('the getter of an object that is a prototype reads the object that inherits it', async () => {
+test('a getter inherited from a plain object reads `this` from the inheriting object', async () => {
   const twice = x => 2 * x
   const priced = {
     get gross() {
@@ -80,14 +80,14 @@ test('the getter of an object that is a prototype reads the object that inherits
   expect(await there(() => item.gross)).toBe(4)
 })
 
-test('a property of a row that cannot be serialized is refused by name', async () => {
+test('an unserializable property of a row fails with an error that names it', async () => {
   await expect(there(() => Object.assign([1], { format: String }))).rejects.toThrow(
     /element's format is the function/,
   )
   await expect(there(() => hidden({}, 'format', String))).rejects.toThrow(/element's format is the function/)
 })
 
-test('readers of 0.2.0 get the bytes that they know', () => {
+test('writeForOlderReaders omits extra array properties, so that 0.2.0 can read the rows', () => {
   const match = 'a'.match(/a/)
   expect(encodeRows([match])[2]).toBe(3)
   writeForOlderReaders(true)
@@ -112,7 +112,7 @@ describe('a class', () => {
       }
     }
 
-  test('is serialized with the members that it has now', async () => {
+  test('is serialized with its current members, including replaced ones', async () => {
     const Price = makeClass()
     const rate = Reflect.get(Price.prototype, 'rate')
     Price.prototype.rate = function () {
@@ -136,7 +136,7 @@ describe('a class', () => {
   })
 })
 
-test('accessors over data stay accessors, and others say that they do not', async () => {
+test('accessors that use only their object stay accessors, and stateful ones are read once with a warning', async () => {
   const basket = {
     items: [],
     get size() {
@@ -160,7 +160,7 @@ test('accessors over data stay accessors, and others say that they do not', asyn
   expect(warnings.join()).toMatch(/accessor next is read once/)
 })
 
-test('a replaced function of Math gets a warning', () => {
+test('using a replaced Math function causes a warning', () => {
   const warnings = []
   const { random } = Math
   Math.random = () => 0.5
@@ -174,7 +174,7 @@ test('a replaced function of Math gets a warning', () => {
   expect(warnings.join()).toMatch(/replaced Math\.random/)
 })
 
-test('an instance that loses its class gets one warning, unless the class is declared', async () => {
+test('rows that lose their class cause one warning per class, unless the class is registered', async () => {
   class Bad extends Error {}
   class Point {}
   class Given {}

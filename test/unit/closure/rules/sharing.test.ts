@@ -22,7 +22,7 @@ describe('the functions of a stage share', () => {
     expect(await marked.union(marked).aggregate('', kinds, (a, b) => a + b)).toBe('bs-bs-')
   })
 
-  test('them also where a cached sibling has frozen the same parent', async () => {
+  test('objects, even when a cached sibling RDD has already captured the same parent', async () => {
     const SKIP = {}
     const marked = three().map(x => (x === 2 ? SKIP : x))
     const cached = marked.filter(x => x !== SKIP).cache()
@@ -41,7 +41,7 @@ describe('the functions of a stage share', () => {
     expect(await made.map(([point]) => point instanceof Point && tally()).collect()).toEqual([2, 4, 6])
   })
 
-  test('a variable in every form of use', async () => {
+  test('a variable used in destructuring, loop heads, shorthand properties, typeof and templates', async () => {
     let state = 0
     let pick = x => x
     const written = three().map(x => {
@@ -82,7 +82,7 @@ describe('the functions of a stage share', () => {
     await expect(counted.map(() => counter.count).collect()).rejects.toThrow(/"counter".*import \{ count \}/)
   })
 
-  test('the bytes under two views', async () => {
+  test('the buffer behind two typed arrays', async () => {
     const float = new Float32Array(1)
     const bits = new Uint32Array(float.buffer)
     const written = three().map(x => (float[0] = x))
@@ -95,7 +95,7 @@ describe('the functions of a stage share', () => {
     expect(await peeked.collect()).toEqual([1, 2, 3])
   })
 
-  test('a declared class with a broadcast', async () => {
+  test('a registered class with a broadcast value', async () => {
     class Model {
       weight = 1
     }
@@ -121,7 +121,7 @@ describe('the functions of a stage share', () => {
   })
 })
 
-describe('variables of equal name and value stay apart', () => {
+describe('distinct variables with the same name and value stay separate', () => {
   test('in two blocks', async () => {
     let first, second
     {
@@ -151,14 +151,14 @@ describe('variables of equal name and value stay apart', () => {
     expect(await summed(summed(three())).collect()).toEqual([1, 4, 10])
   })
 
-  test('but one variable stays one for the functions of a loop', async () => {
+  test('but functions created in a loop still share one outer variable', async () => {
     let n = 0
     let rdd = three()
     for (let i = 0; i < 2; i++) rdd = rdd.map(() => ++n)
     expect(await rdd.collect()).toEqual([2, 4, 6])
   })
 
-  test('in two calls whose results were taken apart', async () => {
+  test('in two calls of a factory whose results are destructured', async () => {
     const { next, peek } = makeCounter()
     const { next: next2, peek: peek2 } = makeCounter()
     const stepped = three().map(() => next() + next() + next2())
@@ -170,13 +170,13 @@ describe('variables of equal name and value stay apart', () => {
     ).toEqual([0, 0, 0])
   })
 
-  test('or are refused by name', () => {
+  test('and an ambiguous case is rejected with the name of the variable', () => {
     const [{ next, peek }, { next: next2, peek: peek2 }] = [0, 1].map(makeCounter)
     expect(() => three().map(() => next() + next2() + peek() + peek2())).toThrow(/"next > n".*not certain/)
   })
 })
 
-describe('a change of a captured value', () => {
+describe('the check for mutation of captured values', () => {
   const warningsOf = fn => {
     const warnings = []
     createLocal({ onWarning: text => warnings.push(text) })
@@ -194,7 +194,7 @@ describe('a change of a captured value', () => {
     ['totals', x => Object.assign(totals, x)],
     ['groups', x => groups.get(x).push(x)],
     ['stats', x => stats.ids.add(x)],
-  ])('gets a warning: %s, %s', (name, fn) => {
+  ])('warns about %s in %s', (name, fn) => {
     expect(warningsOf(fn)).toMatch(new RegExp(`test\\.ts:\\d+: modifying ${name} changes a copy`))
   })
 
@@ -204,7 +204,7 @@ describe('a change of a captured value', () => {
     x => [...seen].push(x),
     x => seen.includes(x),
     x => (process.exitCode = x),
-  ])('gets none: %s', fn => {
+  ])('does not warn about %s', fn => {
     expect(warningsOf(fn)).toBe('')
   })
 })
