@@ -18,7 +18,7 @@ import { waitFor } from '../../support/wait-for.ts'
  * are still a majority of the voters.
  */
 const NAMES = ['p1', 'p2', 'p3', 'p4', 'p5', 'p6']
-/** Of one partition each; enough that one of them lies with the peer that does not vote and two followers. */
+/** One partition each. There are enough that one is stored on the learner and two followers. */
 const FILES = 24
 
 const mesh = new CliMesh('operator')
@@ -35,7 +35,7 @@ interface FsckJson {
 
 const run = (...args: string[]): Promise<CommandResult> => mesh.run(...args)
 
-/** Does not mind that something is wrong. */
+/** Returns the exit code instead of failing on it. */
 async function fsck(path: string, ...peer: string[]): Promise<FsckJson & { code: number | null }> {
   const { code, stdout } = await run('fs', 'fsck', path, '--json', ...peer)
   return { code, ...(JSON.parse(stdout) as FsckJson) }
@@ -51,7 +51,7 @@ beforeAll(async () => {
 
 afterAll(() => mesh[Symbol.asyncDispose]())
 
-test('status and report tell of every peer what it says of itself, and how many voters may be lost', async () => {
+test('status and report show the vitals of every peer, and how many voters may be lost', async () => {
   const status = await mesh.json<StatusJson>('status')
   expect(status.peers.map(({ name }) => name).toSorted()).toEqual(NAMES)
   for (const { vitals } of status.peers) {
@@ -73,7 +73,7 @@ test('status and report tell of every peer what it says of itself, and how many 
     expect(report.stdout).toMatch(new RegExp(`^${name}: up, (leader|voter|learner)$`, 'm'))
 })
 
-test('status --watch looks again until it is interrupted, which is no failure', async () => {
+test('status --watch refreshes until it is interrupted, and then exits with 0', async () => {
   const watching = startShoal(['status', '--watch', '0.2', '--json'], { cwd })
   await waitFor('three looks', () => watching.output().split('\n').length > 3)
   watching.kill('SIGINT')
@@ -84,7 +84,7 @@ test('status --watch looks again until it is interrupted, which is no failure', 
   expect(await run('status', '--watch', 'never')).toMatchObject({ code: 2 })
 })
 
-test('fsck of a healthy mesh ends with 0 and names where everything is when asked', async () => {
+test('fsck of a healthy mesh exits with 0, and lists replica locations with --locations', async () => {
   const { code, verdict, sums, files } = await fsck('/')
   expect({ code, verdict, files }).toEqual({ code: 0, verdict: 'healthy', files: [] })
   expect(sums).toMatchObject({ files: FILES, partitions: FILES, bad: 0 })
@@ -93,7 +93,7 @@ test('fsck of a healthy mesh ends with 0 and names where everything is when aske
   expect(await run('fs', 'fsck', '/nothing')).toMatchObject({ code: 1, stdout: '' })
 })
 
-test('verify names the corrupt copy and its peer, has it repaired, and finds all good the next time', async () => {
+test('verify reports a corrupt replica and its peer, repairs it, and passes on the next run', async () => {
   const [file] = await checked('/data/0')
   const block = file!.blocks![0]!
   const { name } = block.holders[1]!
@@ -114,7 +114,7 @@ test('verify names the corrupt copy and its peer, has it repaired, and finds all
   expect(/bad replicas .*/.exec(ofPeer!)?.[0]).toMatch(/0 corrupt, 0 missing; (\d+) found and \1 repaired/)
 })
 
-test('with all holders of a file dead, the others are read and written as before; its error and fsck name the dead, and with them back all is healthy', async () => {
+test('while all holders of a file are dead, its read error and fsck name them and other files still work', async () => {
   const status = await mesh.json<PeerStatus>('status')
   const nameOf = (peer: string): string => status.members.find(({ peerId }) => peerId === peer)!.name
   const leader = nameOf(status.leader!)
@@ -137,7 +137,7 @@ test('with all holders of a file dead, the others are read and written as before
     return health.missing > 0 && members.filter(({ liveness }) => liveness === 'alive').length === 3
   })
 
-  // Of this path only, and it says whom to start.
+  // Only this path fails, and the error names the peers to start.
   const failed = await run('fs', 'cat', lost.path, ...via)
   expect(failed).toMatchObject({ code: 1, stdout: '' })
   expect(failed.stderr).toMatch(/^error BLOCK_UNAVAILABLE: /)
@@ -180,7 +180,7 @@ test('with all holders of a file dead, the others are read and written as before
   expect(await run('fs', 'rm', '--skip-trash', written)).toMatchObject({ code: 0 })
 }, 180_000)
 
-test('the REPL shows status, report and fsck without leaving it', async () => {
+test('the REPL has the commands .status, .report and .fsck', async () => {
   await using session = new TerminalSession(['repl'], { cwd, env: { SHOAL_HISTORY: join(cwd, 'history') } })
   await session.expect(/shoal> /)
   session.type('.status')

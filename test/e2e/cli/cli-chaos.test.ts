@@ -44,7 +44,7 @@ test('shoal chaos injects faults, finds no violation, and writes a history that 
   expect(caught.code).toBe(1)
 })
 
-test('a worker that is killed during a job costs no answer and no peer', async () => {
+test('killing a worker during a job neither changes the result nor restarts a peer', async () => {
   const before = mesh.pids()
   const args = ['--rounds', String(ROUNDS), '--clients', '1', '--actions', 'kill-worker', '--yes', '--json']
   const ran = await shoal(['chaos', ...args], at)
@@ -56,13 +56,13 @@ test('a worker that is killed during a job costs no answer and no peer', async (
   expect(mesh.pids()).toEqual(before)
 })
 
-test('it asks before, and where nobody can answer it does nothing', async () => {
+test('shoal chaos refuses to run without --yes when it cannot prompt for confirmation', async () => {
   const ran = await shoal(['chaos', '--rounds', '1'], at)
   expect(ran.code).toBe(2)
   expect(ran.stderr).toContain('--yes')
 })
 
-test('it never touches a mesh that is not local', async () => {
+test('shoal chaos refuses a mesh that is not local', async () => {
   const ran = await shoal(['chaos', '--yes', '--peer', '/ip4/127.0.0.1/tcp/1'], at)
   expect(ran.code).toBe(2)
   expect(ran.stderr).toContain('local mesh only')

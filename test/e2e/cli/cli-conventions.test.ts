@@ -7,7 +7,7 @@ import { shoal, type CommandResult } from '../../support/cli/cli-process.ts'
 import { TerminalSession } from '../../support/cli/terminal-session.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** What people expect without having read about it. */
+/** Command-line conventions that users expect without reading the docs. */
 
 const mesh = new CliMesh('habits')
 const { cwd } = mesh
@@ -47,14 +47,14 @@ test.for([
   expect([status.stdout, failed.stderr].map(text => text.includes('\x1b['))).toEqual([isColored, isColored])
 })
 
-test('a returned dataset is not run, and the job is told so in a line', async () => {
+test('run does not compute a returned dataset, and prints a one-line notice', async () => {
   const job = await file('lazy.mjs', 'export default mesh => mesh.range(3)')
   const ran = await run('run', '--print', job)
   expect(ran).toMatchObject({ code: 0, stdout: '' })
   expect(ran.stderr).toMatch(/^lazy\.mjs returned a dataset, and no action ran on it: .+\n$/)
 })
 
-test('errors begin in the program, and one of a closed mesh says that it was closed too early', async () => {
+test('error stacks start in user code, and using a closed mesh reports that it was closed too early', async () => {
   const library = fileURLToPath(new URL('../../../bin/library.js', import.meta.url))
   const program = await file(
     'errors.mjs',
@@ -92,13 +92,13 @@ test('run shows the lines of the job that led to an error', async () => {
   expect(ran.stderr).toMatch(/^error NOT_FOUND: \/nowhere does not exist\n +at .*lost\.mjs:2:\d+/)
 })
 
-test('up with fewer peers than there are says that all of them run', async () => {
+test('up with a --peers below the size of the mesh warns that all peers keep running', async () => {
   const ran = await run('up', '--peers', '2')
   expect(ran).toMatchObject({ code: 0 })
   expect(ran.stderr).toMatch(/^this mesh has 3 peers, not 2, and all of them run: `shoal drain NAME`/m)
 })
 
-test('status --check has exit codes for monitors', async () => {
+test('status --check has distinct exit codes for a healthy, degraded, critical and unreachable mesh', async () => {
   await waitFor('a mesh that is well', async () => (await run('status', '--check')).code === 0)
   mesh.kill('p3')
   const degraded = await waitFor('a degraded mesh', async () => {

@@ -31,7 +31,7 @@ async function json<T>(...args: string[]): Promise<T> {
   return JSON.parse(await ok(...args, '--json')) as T
 }
 
-/** A new file of the mesh with this text. */
+/** Stores the text as a file in the mesh. */
 async function write(path: string, text = '', options?: { parents?: true; overwrite?: true }): Promise<void> {
   await client.fs.put(path, text, options)
 }
@@ -40,7 +40,7 @@ function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-/** A folder of this machine with 41 files in three folders, and a link. */
+/** A local folder with 41 files in three folders, and a link. */
 async function localTree(name: string): Promise<string> {
   const tree = join(cwd, name)
   await rm(tree, { recursive: true, force: true })
@@ -52,7 +52,7 @@ async function localTree(name: string): Promise<string> {
   return tree
 }
 
-/** The same in the mesh. */
+/** The same tree, stored in the mesh. */
 async function storedTree(): Promise<string> {
   const path = uniquePath('tree')
   await localTree('stored')
@@ -69,8 +69,8 @@ afterAll(async () => {
   await mesh[Symbol.asyncDispose]()
 })
 
-describe('trees', () => {
-  test('a folder goes in and comes back; what is no file is named', async () => {
+describe('directory trees', () => {
+  test('put and get round-trip a folder, and put reports the symlinks that it skips', async () => {
     const tree = await localTree('tree')
     const path = uniquePath('tree')
 
@@ -85,7 +85,7 @@ describe('trees', () => {
     expect(names).toEqual((await readdir(tree, { recursive: true })).filter(name => name !== 'link').sort())
     expect(await readFile(join(cwd, 'back', 'sub', 'part-7.csv'), 'utf8')).toBe('id\n7\n')
 
-    // A second time: each file says that it is there, none is touched, and the command fails.
+    // A second put fails with ALREADY_EXISTS for each file.
     await ok('mkdir', `${path}/in`)
     await ok('put', 'tree', `${path}/in`)
     const again = await run('put', 'tree', `${path}/in`)
@@ -95,7 +95,7 @@ describe('trees', () => {
     expect((await run('put', 'tree', `${path}/in`, '--overwrite')).code).toBe(0)
   })
 
-  test('patterns, find, count, du and ls agree on what is there', async () => {
+  test('globs, find, count, du and ls agree on the contents of a tree', async () => {
     const tree = await storedTree()
     expect(await ok('ls', '-C', `${tree}/sub/part-3[0-2].csv`)).toBe(
       [30, 31, 32].map(part => `${tree}/sub/part-${part}.csv\n`).join(''),
@@ -114,7 +114,7 @@ describe('trees', () => {
     expect((await run('ls', `${tree}/*.parquet`)).stderr).toMatch(/^error NOT_FOUND: nothing matches/)
   })
 
-  test('copies, merges, moves and removals take several paths', async () => {
+  test('cp copies a tree, and getmerge, mv and rm accept globs or several paths', async () => {
     const [tree, copy, moved] = [await storedTree(), uniquePath('copy'), uniquePath('moved')]
     await ok('cp', tree, copy)
     expect(await json('count', copy)).toMatchObject({ directories: 3, files: 41 })
@@ -131,8 +131,8 @@ describe('trees', () => {
   })
 })
 
-describe('what is in files', () => {
-  test('checksum is that of sha256sum; text unpacks; head and tail count lines and bytes', async () => {
+describe('file contents', () => {
+  test('checksum matches sha256sum, text decompresses, and head and tail count lines or bytes', async () => {
     const [noise, log, lines] = [uniquePath('noise'), uniquePath('log'), uniquePath('lines')]
     const bytes = randomBytes(300_000)
     await writeFile(join(cwd, 'noise.bin'), bytes)
@@ -151,7 +151,7 @@ describe('what is in files', () => {
     expect(cat.stdout).toBe('zero\none\ntwo\nthree\n')
   })
 
-  test('test answers by its exit code', async () => {
+  test('fs test reports its result through the exit code', async () => {
     const [empty, folder] = [uniquePath('empty'), uniquePath('folder')]
     await write(empty)
     await write(`${folder}/file`, 'text\n', { parents: true })
@@ -171,7 +171,7 @@ describe('what is in files', () => {
     expect(codes).toEqual([0, 1, 0, 1, 0, 1, 0, 3, 3])
   })
 
-  test('tail -f shows another file of that name, and ends with Ctrl-C', async () => {
+  test('tail -f follows a file that is replaced, and exits on Ctrl-C', async () => {
     const path = uniquePath('followed')
     await write(path, 'one\ntwo\n')
     const tail = startShoal(['fs', 'tail', '-n', '1', '-f', path], { cwd })
@@ -185,8 +185,8 @@ describe('what is in files', () => {
   })
 })
 
-describe('additions', () => {
-  test('append adds files and standard input; tail -f shows it as it comes', async () => {
+describe('append, concat and truncate', () => {
+  test('append adds a local file or stdin, and tail -f prints the new data', async () => {
     const path = uniquePath('app')
     await writeFile(join(cwd, 'two'), 'two\n')
     await write(path, 'one\n')
@@ -233,7 +233,7 @@ describe('additions', () => {
     expect((await client.fs.ls(logs)).map(({ name }) => name)).toEqual(['all', 'empty', 'sub'])
   })
 
-  test('truncate shortens files, and keeps their old versions in the trash unless told not to', async () => {
+  test('truncate shortens files, and moves the old versions to the trash unless --skip-trash is given', async () => {
     const logs = uniquePath('cut')
     const [a, b] = [`${logs}/a`, `${logs}/b`]
     for (const path of [a, b]) await write(path, 'one\ntwo\n', { parents: true })
@@ -255,8 +255,8 @@ describe('additions', () => {
   })
 })
 
-describe('care', () => {
-  test('what is removed comes back, unless the trash is left out or emptied', async () => {
+describe('trash, quotas, snapshots and attributes', () => {
+  test('undelete restores a removed file, but not after --skip-trash, and expunge empties the trash', async () => {
     await ok('expunge')
     const bin = uniquePath('bin')
     for (const name of ['a', 'b', 'c']) await write(`${bin}/${name}`, name, { parents: true })
@@ -271,7 +271,7 @@ describe('care', () => {
     expect(await ok('trash')).toBe('the trash is empty\n')
   })
 
-  test('quotas refuse what is too much, snapshots keep what was, metadata is noted', async () => {
+  test('snapshots keep old content, quotas reject excess files, and file attributes are stored', async () => {
     const care = uniquePath('care')
     await ok('mkdir', care)
     await write(`${care}/f`, 'before')
@@ -303,7 +303,7 @@ describe('care', () => {
   })
 })
 
-describe('uploads that are interrupted', () => {
+describe('an interrupted upload', () => {
   const bytes = randomBytes(48 * 2 ** 20)
   const putTo = (path: string): string[] => [
     'put',
@@ -328,7 +328,7 @@ describe('uploads that are interrupted', () => {
     })
   }
 
-  test('by the death of their client go on from what is stored, when the same command is given again', async () => {
+  test('continues from the stored partitions with --resume after its client was killed', async () => {
     const path = uniquePath('big')
     const put = putTo(path)
     const first = startShoal(['fs', ...put, '--resume'], { cwd })
@@ -346,7 +346,7 @@ describe('uploads that are interrupted', () => {
   })
 
   test.each(['--resume', '--quiet'])(
-    'by the death of the peer that takes them go on at another one (%s)',
+    'fails over to another peer when the receiving peer is killed (%s)',
     async flag => {
       await mesh.up('--peers', '3', '--workers', '1')
       const path = uniquePath('big')
@@ -362,7 +362,7 @@ describe('uploads that are interrupted', () => {
   )
 })
 
-test('wrong on purpose: each is one line that says what to do', async () => {
+test('invalid fs commands fail with a one-line error message', async () => {
   await mkdir(join(cwd, 'afolder'), { recursive: true })
   await writeFile(join(cwd, 'small'), 'small\n')
   const folder = uniquePath('folder')
@@ -400,7 +400,7 @@ test('wrong on purpose: each is one line that says what to do', async () => {
   )
 })
 
-test('get / leaves the trash behind, unless it is named', async () => {
+test('get / skips the trash, which is downloaded only by its own path', async () => {
   await using own = new CliMesh('get-root')
   await own.up('--peers', '1', '--workers', '1', '--no-http')
   await using files = await connect({ from: own.cwd })

@@ -38,7 +38,7 @@ function closeGate(): void {
   onTestFinished(() => rmSync(GATE, { force: true }))
 }
 
-test('the commands for jobs show a run, its jobs, its output and its exit code', async () => {
+test('shoal job and shoal jobs show a run with its jobs, output and exit code', async () => {
   const id = await submit('3')
   const followed = await shoal(['job', '--follow'], { cwd })
   expect(followed).toMatchObject({ code: 3, stdout: 'counted 5\n' })

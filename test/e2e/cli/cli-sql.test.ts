@@ -40,7 +40,7 @@ async function isRunning(): Promise<boolean> {
   return (await mesh.json<JobListing[]>('jobs')).some(({ status }) => status === 'running')
 }
 
-test('values behind the sample are checked in every block, and the program hears of them', async () => {
+test('CSV values beyond the type inference sample are checked in every block, and problems are reported', async () => {
   const usual = '1,10115,\n'.repeat(150_000)
   writeFileSync(join(cwd, 'late.csv'), `id,zip,refund\n${usual}${usual},,\n2,01067,9\nEnd of report\n`)
   await mesh.json('fs', 'put', 'late.csv', '/late.csv', '--partition-bytes', '1000000')
@@ -54,7 +54,7 @@ test('values behind the sample are checked in every block, and the program hears
   expect(warned.stderr).toMatch(/it has empty rows/)
 })
 
-test('a stored workbook joins a local one, and an ambiguous value is a warning', async () => {
+test('a workbook in the mesh can be joined with a local one, and a column of mixed types gives a warning', async () => {
   const sheets = [
     {
       rows: [
@@ -79,7 +79,7 @@ test('a stored workbook joins a local one, and an ambiguous value is a warning',
   expect(stderr).toContain('/book.xlsx: column "code" has text in B2 and a number in B3')
 })
 
-test('a table has numbers on the right, NULL by name, and no control characters', async () => {
+test('table output right-aligns numbers, prints NULL, and escapes control characters', async () => {
   expect((await sql(SUMS)).split('\n')).toEqual([
     'city            total',
     'Oslo              120',
@@ -90,7 +90,7 @@ test('a table has numbers on the right, NULL by name, and no control characters'
   expect(await sql(`select chr(27) || '[2J' || chr(10) as "a\tb"`)).toBe('a\\tb\n\\x1b[2J\\n\n')
 })
 
-test('a pipe gets all rows, and rows that are left out are told', async () => {
+test('piped output has all rows, and --max-rows reports that it truncated the result', async () => {
   expect((await sql('from range(2500)')).match(/\w+/g)).toEqual([
     'range',
     ...Array.from({ length: 2500 }, (_, at) => String(at)),
@@ -100,7 +100,7 @@ test('a pipe gets all rows, and rows that are left out are told', async () => {
   expect(stderr).toContain('only the first 2 rows')
 })
 
-test('other programs read each format', async () => {
+test('JSON, JSON Lines, CSV and Parquet output can be read by standard parsers', async () => {
   expect(await mesh.json('sql', SUMS)).toEqual(ROWS)
   expect(await mesh.json('sql', `${SUMS} limit 0`)).toEqual([])
   expect(await sql(SUMS, '--format', 'jsonl')).toBe(ROWS.map(row => `${JSON.stringify(row)}\n`).join(''))
@@ -114,7 +114,7 @@ test('other programs read each format', async () => {
   )
 })
 
-test('--escape-formulas keeps formulas text in CSV and TSV, printed or saved', async () => {
+test('--escape-formulas escapes spreadsheet formulas in CSV and TSV, printed or saved', async () => {
   const query = `select '=1+1' as "@a", -5 as b`
   expect(await sql(query, '--format', 'csv', '--escape-formulas')).toBe(`'@a,b\n'=1+1,-5\n`)
   const out = uniquePath('escaped')
@@ -123,7 +123,7 @@ test('--escape-formulas keeps formulas text in CSV and TSV, printed or saved', a
 })
 
 test.for(['parquet', 'csv', 'jsonl'])(
-  '--out saves %s by its ending, and replaces nothing unasked',
+  '--out infers %s from the file extension, and replaces output only with --overwrite',
   async ending => {
     const out = `${uniquePath('sums')}.${ending}`
     await sql('select 1', '--out', out)
@@ -133,7 +133,7 @@ test.for(['parquet', 'csv', 'jsonl'])(
   },
 )
 
-test('a query in a file gets tables and values, which stay values', async () => {
+test('a query from a file binds --table and --value, and values are not interpreted as SQL', async () => {
   writeFileSync(
     join(cwd, 'city.sql'),
     '-- one city\r\nselect amount from sales\r\nwhere city = $city and amount > $least;\r\n',
@@ -154,7 +154,7 @@ test('a query in a file gets tables and values, which stay values', async () => 
   expect(await ask(`' or ''='`)).toEqual([])
 })
 
-test('--explain runs nothing', async () => {
+test('--explain prints the plan without running the query, and --analyze reports its steps', async () => {
   expect(await sql(ENDLESS, '--explain')).toContain('whole')
   expect(await mesh.json('sql', SUMS, '--analyze')).toMatchObject([{ how: 'whole', parts: 1 }])
 })
@@ -178,7 +178,7 @@ test.for([
   [[SUMS, '--format', 'csv', '--max-rows', '1'], 'LIMIT'],
   [[SUMS, '--escape-formulas'], '--format csv'],
   [[SUMS, '--value', 'Oslo'], 'NAME=VALUE'],
-] as const)('wrong use %# says what to do', async ([args, advice]) => {
+] as const)('invalid usage %# exits with 2 and gives a hint', async ([args, advice]) => {
   expect(await mesh.run('sql', ...args)).toMatchObject({ code: 2, stderr: expect.stringContaining(advice) })
 })
 
@@ -190,7 +190,7 @@ test('Ctrl-C ends the command and its query', async () => {
   expect(await mesh.json('sql', SUMS)).toEqual(ROWS)
 })
 
-test('the REPL answers .sql of one line or several, lists tables, and outlives errors and Ctrl-C', async () => {
+test('the REPL runs single-line and multi-line .sql, lists tables, and survives errors and Ctrl-C', async () => {
   await using session = new TerminalSession(['repl'], { cwd, env: { SHOAL_HISTORY: join(cwd, 'history') } })
   await session.expect(/shoal> $/)
   for (const [line, answer] of [
@@ -213,7 +213,7 @@ test('the REPL answers .sql of one line or several, lists tables, and outlives e
   await session.expect(/42\s+1 row/)
 })
 
-test('a script that is piped into the REPL has the same commands', async () => {
+test('a script piped into the REPL can use .sql and .tables', async () => {
   const script = `mesh.registerTable('t', mesh.range(4).map(n => ({ n })))\n.tables\n.sql select count(*) c from t\n.sql\nselect max(n)::int m\nfrom t;\n1 + 1\n`
   expect(await mesh.runWithInput(script, 'repl')).toMatchObject({
     code: 0,

@@ -63,7 +63,7 @@ async function numbersIn(table: string): Promise<unknown[]> {
 }
 
 const FILES = { 'a*.txt': 'one', empty: '', 'sub/long': 'line 1\nline 2\nline 3\n', 'old/x': 'x' }
-/** The same sizes, so that only the content tells. */
+/** Same sizes, so that only the content differs. */
 const CHANGES = { 'a*.txt': 'two', 'sub/long': 'line 1\nline 2\nline 4\n' }
 const { 'old/x': _, ...CHANGED } = { ...FILES, ...CHANGES }
 
@@ -90,7 +90,7 @@ test('a download copies only what changed, and deletes only on request', async (
   expect([await mesh.fs.snapshots('/down'), await mesh.fs.ls('/.leases')]).toEqual([[], []])
 })
 
-test('an upload does the same, and leaves out links and mesh keys', async () => {
+test('an upload copies only what changed, and skips symlinks and mesh keys', async () => {
   await write('up', { ...FILES, '.shoal/mesh.key': 'key' })
   await symlink('empty', join(cwd, 'up/link'))
   expect(await sync('file:up', '/in/up', '--dry-run')).toMatchObject({ copy: Object.keys(FILES).sort() })
@@ -103,7 +103,7 @@ test('an upload does the same, and leaves out links and mesh keys', async () => 
   expect((await mesh.fs.ls('/in/up')).map(({ name }) => name)).not.toContain('old')
 })
 
-test("the root is synced without the mesh's own directories", async () => {
+test('syncing the root skips the internal directories of the mesh', async () => {
   await put('/.packages', { x: 'x' })
   await put('/root', { x: 'x' })
   await sync('/', 'file:all')
@@ -130,7 +130,7 @@ test('wrong arguments and missing sources are refused, and delete nothing', asyn
   expect([await inMesh('/kept'), await onDisk('kept')]).toEqual([{ a: 'a', b: 'b' }, { 'a/inner': 'a' }])
 })
 
-test("the user's snapshots can be a source or lie above it, and stay", async () => {
+test("sync can read from or below a user's snapshot, and does not delete the snapshot", async () => {
   await put('/outer/middle/inner', { a: 'old' })
   await mesh.fs.createSnapshot('/outer/middle', 'mine')
   await put('/outer/middle/inner', { a: 'new' })
@@ -154,7 +154,7 @@ test('a table that was dropped and created again is replaced only with --delete'
   expect(await numbersIn('/restored')).toEqual([3])
 })
 
-test('a data file that fails holds back the log of its table, and all deletions', async () => {
+test('when a data file fails to copy, sync skips the log of its table and all deletions', async () => {
   const log = '_delta_log/00000000000000000000.json'
   await write('partly', { [`bad/${log}`]: '{}', 'bad/.snapshot': 'reserved', [`good/${log}`]: '{}' })
   await put('/partly', { extra: 'x' })
@@ -162,7 +162,7 @@ test('a data file that fails holds back the log of its table, and all deletions'
   expect(await inMesh('/partly')).toEqual({ extra: 'x', [`good/${log}`]: '{}' })
 })
 
-test('get --resume skips equal files, and replaces no other without --overwrite', async () => {
+test('get --resume skips unchanged files, and replaces changed ones only with --overwrite', async () => {
   await put('/twice', FILES)
   await cli.json('fs', 'get', '--resume', '/twice', 'backup/')
   await put('/twice', { new: 'n' })
@@ -191,7 +191,7 @@ describe.runIf(hasS3)('with S3', () => {
   const transfers = (): unknown[] =>
     s3.seen.filter(({ method, url }) => method !== 'HEAD' && !url.includes('list-type'))
 
-  test('only changed files become objects, and equal ones are not read', async () => {
+  test('sync to S3 uploads only changed files, and does not read unchanged objects', async () => {
     const bucket = await s3.bucket({ 'to-other': 'stays' })
     await put('/to', FILES)
     expect(await syncS3('/to', `${bucket}/to`)).toMatchObject({ files: 4 })
@@ -204,7 +204,7 @@ describe.runIf(hasS3)('with S3', () => {
     expect(String(await s3.get(`${bucket}/to/sub/long`))).toBe(CHANGES['sub/long'])
   })
 
-  test('only changed objects become files, and an empty prefix deletes nothing', async () => {
+  test('sync from S3 copies only changed objects, and an empty prefix deletes nothing', async () => {
     const bucket = await s3.bucket({ ...FILES, 'hollow/': '' })
     await put('/from', { 'sub/long': FILES['sub/long'] })
     expect(await syncS3(bucket, '/from')).toMatchObject({ files: 3, unchanged: 1 })
@@ -221,7 +221,7 @@ describe.runIf(hasS3)('with S3', () => {
     expect(await inMesh('/from')).toEqual({ ...FILES, ...CHANGES })
   })
 
-  test('a table is readable before each change of the target, and has the rows of the snapshot', async () => {
+  test('the target table stays readable throughout a sync, and ends with the rows of the snapshot', async () => {
     const table = `${await s3.bucket()}/t`
     await mesh.execute('create table t as select 0 as n')
     await syncS3('/tables/t', table)
@@ -245,21 +245,24 @@ describe.runIf(hasS3)('with S3', () => {
     expect(await numbersIn(table)).toEqual([1, 2])
   })
 
-  test.each(['SIGINT', 'SIGKILL'] as const)('the snapshot is deleted after %s', async signal => {
-    await put('/killed', { a: 'a' })
-    const { promise: isKilled, resolve } = Promise.withResolvers<undefined>()
-    const bucket = await s3.bucket()
-    s3.fault = () => isKilled
-    const running = startShoal(['fs', 'sync', '/killed', bucket], { cwd, env: s3.variables })
-    await waitFor('its first request', () => s3.seen.length > 0)
-    const { name } = (await mesh.fs.snapshots('/killed'))[0]!
-    running.kill(signal)
-    await running.ended
-    resolve(undefined)
-    if (signal === 'SIGKILL') {
-      await mesh.fs.touch(`/.leases/${name}`, { modifiedMs: Date.now() - SNAPSHOT_LEASES.leaseMs })
-      await expect.poll(() => mesh.fs.ls('/.leases'), { timeout: 120_000 }).toEqual([])
-    }
-    expect(await mesh.fs.snapshots('/killed')).toEqual([])
-  })
+  test.each(['SIGINT', 'SIGKILL'] as const)(
+    'the temporary snapshot of a sync is deleted after %s',
+    async signal => {
+      await put('/killed', { a: 'a' })
+      const { promise: isKilled, resolve } = Promise.withResolvers<undefined>()
+      const bucket = await s3.bucket()
+      s3.fault = () => isKilled
+      const running = startShoal(['fs', 'sync', '/killed', bucket], { cwd, env: s3.variables })
+      await waitFor('its first request', () => s3.seen.length > 0)
+      const { name } = (await mesh.fs.snapshots('/killed'))[0]!
+      running.kill(signal)
+      await running.ended
+      resolve(undefined)
+      if (signal === 'SIGKILL') {
+        await mesh.fs.touch(`/.leases/${name}`, { modifiedMs: Date.now() - SNAPSHOT_LEASES.leaseMs })
+        await expect.poll(() => mesh.fs.ls('/.leases'), { timeout: 120_000 }).toEqual([])
+      }
+      expect(await mesh.fs.snapshots('/killed')).toEqual([])
+    },
+  )
 })

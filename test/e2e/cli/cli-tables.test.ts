@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CliMesh } from '../../support/cli/cli-mesh.ts'
 
-describe('stored tables at the terminal', () => {
+describe('stored tables in the CLI', () => {
   let mesh: CliMesh
 
   beforeAll(async () => {
@@ -37,7 +37,7 @@ describe('stored tables at the terminal', () => {
     )
   })
 
-  test('a table survives the death of a peer, and comes back from the trash', async () => {
+  test('a table survives the death of a peer, and a dropped table can be restored from the trash', async () => {
     const sums = () =>
       mesh.json('sql', 'select shop, sum(amount) as total from sales group by all order by all')
     const today = `insert into sales by name from '/raw/today.csv'`

@@ -31,7 +31,7 @@ function run(...args: string[]): Promise<CommandResult> {
   return shoal(args, { cwd })
 }
 
-/** The same of `up` and `down`, for programs. */
+/** Like `run`, with --json. Returns the parsed output. */
 async function ranJson<T>(...args: string[]): Promise<T> {
   const ran = await run(...args, '--json')
   expect(ran, ran.stderr).toMatchObject({ code: 0 })
@@ -53,14 +53,14 @@ beforeAll(async () => {
   )
 })
 
-// The test that takes it down may have been before.
+// An earlier test may have stopped the mesh.
 beforeEach(async () => {
   if (mesh.pids().size < 3) await mesh.up('--peers', '3', '--workers', '1')
 })
 
 afterAll(() => mesh[Symbol.asyncDispose]())
 
-test('status tells programs and people who is here and who leads', async () => {
+test('status shows the members and the leader, as JSON and as text', async () => {
   const status = await mesh.json<PeerStatus>('status')
   expect(status.members.map(({ name }) => name).sort()).toEqual(['p1', 'p2', 'p3'])
   expect(status.members.filter(({ role }) => role === 'leader')).toHaveLength(1)
@@ -73,7 +73,7 @@ test('status tells programs and people who is here and who leads', async () => {
   expect(await mesh.json('leader')).toMatchObject({ name: leader.name, peerId: leader.peerId })
 })
 
-test('what is put comes back byte for byte, is listed, and is where locate says', async () => {
+test('an uploaded file is read back byte for byte, and ls and locate show its partitions', async () => {
   const bytes = randomBytes(3_000_000)
   const path = `${uniquePath('data')}/noise.bin`
   await writeFile(join(cwd, 'noise.bin'), bytes)
@@ -105,7 +105,7 @@ test('what is put comes back byte for byte, is listed, and is where locate says'
   expect(readdirSync(cwd).filter(name => name.endsWith('.part'))).toEqual([])
 })
 
-test('standard input becomes a file; its ends are shown; it moves and goes', async () => {
+test('put stores stdin as a file, which works with head, tail, cat, mv and rm', async () => {
   const [path, folder] = [uniquePath('text'), uniquePath('a')]
   const text = Array.from({ length: 1000 }, (_, i) => `line ${i + 1}\n`).join('')
   const put = await shoal(['fs', 'put', '-', path], { cwd, input: text })
@@ -126,7 +126,7 @@ test('standard input becomes a file; its ends are shown; it moves and goes', asy
   expect(await mesh.json('fs', 'rm', '-r', folder)).toMatchObject({ files: 1 })
 })
 
-test('jobs run from any folder, as a function of the mesh or attaching by themselves', async () => {
+test('run executes jobs from any folder, whether they export a function or call connect()', async () => {
   await writeFile(
     join(cwd, 'squares.ts'),
     `import type { Mesh } from 'shoal'
@@ -165,7 +165,7 @@ function busyJob(name: string, after = ''): string {
     ${after}`
 }
 
-test('run --profile saves the profiles of its own tasks, and names their costliest function', async () => {
+test('run --profile saves CPU profiles of its own tasks only, and reports the hottest function', async () => {
   const names = ['first', 'second']
   await Promise.all(
     names.map(async name => {
@@ -183,7 +183,7 @@ test('run --profile saves the profiles of its own tasks, and names their costlie
   )
 })
 
-test('run --profile reports after a failure, and names the profiles that died with workers', async () => {
+test('run --profile still reports after a failure, and lists the profiles lost in worker crashes', async () => {
   await writeFile(
     join(cwd, 'dies.ts'),
     busyJob('loop', 'await mesh.range(1).map(() => process.abort()).count()'),
@@ -195,7 +195,7 @@ test('run --profile reports after a failure, and names the profiles that died wi
   expect((await run('run', '--profile', 'dies.ts/below', 'dies.ts')).stderr).toMatch(/^error LOCAL_FILE/)
 })
 
-test('the examples answer', async () => {
+test('the word-count and mean-delay examples print the expected results', async () => {
   const [words, delays] = await Promise.all([
     run('run', join(EXAMPLES, 'word-count.ts')),
     run('run', join(EXAMPLES, 'mean-delay.ts')),
@@ -204,7 +204,7 @@ test('the examples answer', async () => {
   expect(delays.stdout).toMatch(/^ +16\.2 min {2}JFK {2}John F Kennedy Intl\n/)
 })
 
-test('Ctrl-C cancels the job and says so with 130; cancel does it from elsewhere', async () => {
+test('Ctrl-C cancels the job and exits with 130, and shoal cancel cancels a job from another process', async () => {
   await writeFile(
     join(cwd, 'slow.ts'),
     `export default async mesh => {
@@ -234,7 +234,7 @@ test('Ctrl-C cancels the job and says so with 130; cancel does it from elsewhere
   }
 })
 
-test('wrong jobs: each says what, where, and ends with 1', async () => {
+test('a failing job prints the error and its location, and exits with 1', async () => {
   await writeFile(join(cwd, 'syntax.ts'), 'const fine: number = 1\nconst wrong = = 2\n')
   await writeFile(
     join(cwd, 'throws.ts'),
@@ -264,7 +264,7 @@ test('wrong jobs: each says what, where, and ends with 1', async () => {
   }
 })
 
-test('wrong paths, peers, keys, ports and directories: each is one line without a stack', async () => {
+test('invalid paths, peers, keys, ports and directories give an error without a stack trace', async () => {
   await writeFile(join(cwd, 'small.txt'), 'small\n')
   await writeFile(join(cwd, 'other.key'), `${'5e'.repeat(32)}\n`)
   await mesh.run('fs', 'put', 'small.txt', '/small.txt')
@@ -313,7 +313,7 @@ test('wrong paths, peers, keys, ports and directories: each is one line without 
   })
 })
 
-test('a command line that makes no sense ends with 2 and says how to find out', async () => {
+test('an invalid command line exits with 2 and names the mistake, and --help shows an example', async () => {
   const cases = [
     ['frobnicate'],
     ['fs', 'head', '-n', 'ten', '/x'],
@@ -329,7 +329,7 @@ test('a command line that makes no sense ends with 2 and says how to find out', 
   expect(help.stdout).toContain('Example:\n  $ shoal fs put ')
 })
 
-test('where there is no mesh, commands say how to get one', async () => {
+test('without a mesh, status suggests shoal up and down exits with 0', async () => {
   await using empty = await tempFolder('cli-empty')
   const [status, down] = await Promise.all([mesh.runIn(empty.path, 'status'), mesh.runIn(empty.path, 'down')])
   expect(status.code).toBe(1)
@@ -337,7 +337,7 @@ test('where there is no mesh, commands say how to get one', async () => {
   expect(down).toMatchObject({ code: 0, stdout: 'no peer runs here\n' })
 })
 
-test('a peer that cannot start: its own error is shown, and what was started is stopped', async () => {
+test('when a peer cannot start, up shows its error and stops the peers that it started', async () => {
   await using broken = await tempFolder('cli-broken')
   const p2 = join(broken.path, '.shoal', 'peers', 'p2')
   await mkdir(p2, { recursive: true })
@@ -349,7 +349,7 @@ test('a peer that cannot start: its own error is shown, and what was started is 
   expect((await mesh.runIn(broken.path, 'down')).stdout).toBe('no peer runs here\n')
 })
 
-test('one peer stops, is said to be stopped, and starts again as it was; one that cannot start leaves the others serving', async () => {
+test('stop and start restart a peer at the same address, and a failed start leaves the others running', async () => {
   const stateOf = async (name: string): Promise<string | undefined> =>
     (await mesh.json<PeerStatus>('status')).members.find(member => member.name === name)?.liveness
   const before = JSON.parse(await readFile(join(cwd, '.shoal/run/p2.json'), 'utf8')) as {
@@ -373,7 +373,7 @@ test('one peer stops, is said to be stopped, and starts again as it was; one tha
   expect((await run('stop', 'p9')).stderr).toContain('there are p1, p2, p3')
 })
 
-test('up in the foreground stays until Ctrl-C, which is no failure and takes the mesh down', async () => {
+test('up --foreground runs until Ctrl-C, then stops the mesh and exits with 0', async () => {
   await using place = await tempFolder('cli-foreground')
   const command = startShoal(['up', '--peers', '1', '--workers', '1', '--foreground'], { cwd: place.path })
   await waitFor('the mesh to be up', () => command.output().includes('Ctrl-C stops them'))
@@ -386,7 +386,7 @@ test('up in the foreground stays until Ctrl-C, which is no failure and takes the
   expect(isUp(pid)).toBe(false)
 })
 
-test('with its log on a full disk a peer serves and stops; logs are readable, and followed into a new file', async () => {
+test('a peer works with its log file on a full disk, and logs --follow continues after log rotation', async () => {
   await using place = await tempFolder('cli-logs')
   const at = { cwd: place.path }
   const deaf = startShoal(['peer', '--workers', '1', '--log', '/dev/full'], at)
@@ -418,7 +418,7 @@ test('commands run for a user without a home directory, as in a container', asyn
   expect(ran).toMatchObject({ stdout: expect.stringMatching(/^\d+\.\d+\.\d+/) })
 })
 
-test('what Node compiled of the program is on disk while a peer runs, not only when it ends', async () => {
+test('the compile cache is written while a peer runs, not only when it exits', async () => {
   await using place = await tempFolder('cli-cache')
   const at = {
     cwd: place.path,
@@ -434,7 +434,7 @@ test('what Node compiled of the program is on disk while a peer runs, not only w
   expect(early).toBeGreaterThan(compiled() * 0.7)
 })
 
-test('up starts only what is missing; down stops all; up again brings the files back', async () => {
+test('up starts only missing peers, down stops all of them, and files survive the restart', async () => {
   const path = uniquePath('kept')
   const bytes = Buffer.from('one\ntwo\n'.repeat(1000))
   expect((await shoal(['fs', 'put', '-', path], { cwd, input: bytes })).code).toBe(0)

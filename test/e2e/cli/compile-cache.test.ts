@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { shoal, startShoal } from '../../support/cli/cli-process.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-test('a command uses the code that a peer has compiled', async () => {
+test('a command reuses the compile cache that a peer wrote', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
   const cwd = folder.path
   const env = { NODE_COMPILE_CACHE: join(cwd, 'compiled') }
@@ -22,7 +22,7 @@ test('a command uses the code that a peer has compiled', async () => {
   expect(stderr.match(/.* was rejected/g)).toBeNull()
 })
 
-test('a program that imports a checkout uses the code of the program before it', async () => {
+test('a program that imports a checkout reuses the compile cache of the previous run', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-compiled-'))
   const env = { XDG_CACHE_HOME: folder.path, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' }
   const library = fileURLToPath(new URL('../../../bin/library.js', import.meta.url))

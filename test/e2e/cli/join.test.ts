@@ -58,7 +58,7 @@ afterAll(async () => {
   await root[Symbol.asyncDispose]()
 })
 
-test('one line makes a member, which commands find from any folder, and which the same line starts again', async () => {
+test('an invitation adds one peer, which commands find from any folder and the same join restarts', async () => {
   expect(await fails('a', 'invite')).toMatch(/only a loopback address.*shoal up --listen 0\.0\.0\.0/)
   const line = await invitation()
   expect(await succeeds('b', ...line, '--name', 'b', ...SMALL)).toContain('b has joined the mesh')
@@ -72,7 +72,7 @@ test('one line makes a member, which commands find from any folder, and which th
   expect(await membersOn('a')).toEqual(['p1', 'b'])
 })
 
-test('a client remembers the mesh, starts nothing, and renews its key by a new code', async () => {
+test('join --client saves the mesh without starting a peer, and needs a new code after a key rotation', async () => {
   await succeeds('client', ...(await invitation()), '--client')
   writeFileSync(join(workOf('client'), 'job.mjs'), 'export default mesh => mesh.parallelize([20, 22]).sum()')
   expect(await succeeds('client', 'run', '--print', 'job.mjs')).toContain('42')
@@ -90,7 +90,7 @@ test('a client remembers the mesh, starts nothing, and renews its key by a new c
   expect(await membersOn('client')).toEqual(['p1', 'b'])
 })
 
-test('a join that fails in the middle continues with the same code', async () => {
+test('a join that fails midway can be retried with the same code', async () => {
   const line = await invitation()
   const [first] = await new MeshDirectory(join(workOf('a'), '.shoal')).peers()
   const taken = `127.0.0.1:${first!.addresses[0]!.split('/')[4]}`
@@ -104,7 +104,7 @@ test('a join that fails in the middle continues with the same code', async () =>
   expect(await succeeds('c', 'join')).toContain('ran already')
 })
 
-test('mistakes are named, and do not spend the code', async () => {
+test('invalid joins give a specific error, and do not use up the invitation code', async () => {
   const [, code = ''] = await invitation()
   expect(await fails('new', 'join')).toContain('has not joined a mesh')
   expect(await fails('new', 'join', code.slice(0, -1))).toContain('mistyped or incomplete')

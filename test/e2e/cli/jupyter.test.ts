@@ -34,7 +34,7 @@ test.each([
   [['notebook', '--lecture', 'my.ipynb'], 2, 'takes no file'],
   [['jupyter', 'install', '--sys-prefix', 'nowhere'], 2, 'there is no folder nowhere'],
   [['jupyter', 'kernel', 'my.ipynb'], 1, 'is not a connection file'],
-])('%j says what is missing, and leaves nothing', async (words, code, message) => {
+])('%j fails with a specific error, and creates no files', async (words, code, message) => {
   await using folder = await tempFolder('jupyter')
   const ran = await shoal(words, {
     cwd: folder.path,
@@ -44,7 +44,7 @@ test.each([
   expect(readdirSync(folder.path)).toEqual([])
 })
 
-test("Jupyter's own test of kernels passes", async ({ skip }) => {
+test('the kernel passes the jupyter_kernel_test suite', async ({ skip }) => {
   skip(!requiresTools && lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
   await using mesh = new CliMesh('jupyter')
   await mesh.up('--peers', '1', '--workers', '1', '--no-http')
@@ -52,7 +52,7 @@ test("Jupyter's own test of kernels passes", async ({ skip }) => {
     cwd: mesh.cwd,
     env: await jupyterEnvironment(mesh.cwd),
   })
-  // The twelfth is for a pager.
+  // The skipped test is for a pager.
   expect(stderr).toMatch(/Ran 12 tests.*OK \(skipped=1\)/s)
 })
 

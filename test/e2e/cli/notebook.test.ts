@@ -39,12 +39,12 @@ afterAll(async () => {
 })
 
 describe('cells', () => {
-  test('run without a mesh, and find it when it is there', async () => {
+  test('run without a mesh, and connect to it once it is started', async () => {
     expect(withoutMesh).toEqual(['4', expect.stringMatching(/^NOT_A_MESH: .*shoal up/)])
     expect(await shows('await mesh.range(5).sum()')).toBe('10')
   })
 
-  test('show everything in order, between busy and idle', async () => {
+  test('send their outputs in order, between the busy and idle status messages', async () => {
     const cell = await kernel.run(
       'console.log(1); display(2); console.error(3); clear(); display(Promise.resolve(4)); 5',
     )
@@ -61,7 +61,7 @@ describe('cells', () => {
     expect(await shows('for (const x of [1]) [].push(x)')).toBe('')
   })
 
-  test('have the language of the REPL', async () => {
+  test('accept the same syntax as the REPL', async () => {
     await kernel.run('const later = async value => value')
     for (const [claim, lines, value] of SNIPPET_CASES) {
       for (const line of lines.slice(0, -1)) await kernel.run(line)
@@ -77,7 +77,7 @@ describe('cells', () => {
       )
   })
 
-  test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {
+  test('are queued while info requests are still answered, and a failure aborts the queued cells', async () => {
     const gate = newFile()
     const first = await begin(kernel, `${heldJob(gate)}\nthrow null`)
     const second = kernel.send('execute_request', { code: '2' })
@@ -91,7 +91,7 @@ describe('cells', () => {
     expect(order(second)).toEqual(['busy', 'idle'])
   })
 
-  test('keep what they print or throw after their end', async () => {
+  test('show output and errors that arrive after they have finished', async () => {
     const first = await kernel.run(
       'const go = Promise.withResolvers(); void go.promise.then(() => { console.log("late"); throw new Error("stray") })',
     )
@@ -100,7 +100,7 @@ describe('cells', () => {
     expect(textOf(first)).toMatch(/^late\nError: stray/)
   })
 
-  test('name their own line for what fails on a peer', async () => {
+  test('show the cell and line of an error thrown in a task', async () => {
     const { reply } = await kernel.run('function deep(x: any) {\n  return x.no.way\n}')
     const text = await shows('const one = mesh.range(0, 1, 1, 1).map(deep)\nawait one.collect()')
     expect(text).toMatch(/^TASK_FAILED: .*on peer p1, stage 0, partition 0/s)
@@ -108,7 +108,7 @@ describe('cells', () => {
     expect(text).toContain(`In[${reply.execution_count + 1}], line 2:  await one.collect()`)
   })
 
-  test('show what tasks print as it comes, and a bar that goes away', async () => {
+  test('stream task output, and show a progress bar that is cleared at the end', async () => {
     const gate = newFile()
     const cell = await begin(kernel, heldJob(gate))
     const bars = () =>
@@ -155,7 +155,7 @@ describe('cells', () => {
     expect(await shows('.sql selec 1')).toMatch(/^SQL_INVALID/)
   })
 
-  test('answer user_expressions, which show nothing and fail one by one', async () => {
+  test('evaluate user_expressions without output, and report errors per expression', async () => {
     const user_expressions = {
       bad: 'null.x',
       sum: 'console.log(1), await given + 1',
@@ -177,7 +177,7 @@ describe('cells', () => {
     expect(order(cell)).toEqual(['busy', 'execute_input', 'idle'])
   })
 
-  test("have the typed columns in a task's stack", async () => {
+  test("keep their original column numbers in a task's stack trace", async () => {
     const code =
       'await 1; const failed = await mesh.range(1).map(x => x.no.way).collect().catch(e => e.stack)'
     const { reply } = await kernel.run(code)
@@ -186,7 +186,7 @@ describe('cells', () => {
     )
   })
 
-  test('a request of the wrong shape is answered with an error', async () => {
+  test('a malformed request gets an error reply', async () => {
     for (const type of ['execute_request', 'complete_request'])
       expect(await ask(type, { code: 5 })).toMatchObject({ status: 'error' })
   })
@@ -211,7 +211,7 @@ describe('an interrupt', () => {
     ['a loop behind an await', `await new Promise(resolve => setTimeout(resolve)); ${BEGUN} for (;;);`],
     ['a command', '!echo begun; sleep 1000'],
     ...RARE,
-  ])('ends %s, and variables stay', async (what, code) => {
+  ])('stops %s, and preserves variables', async (what, code) => {
     await kernel.run(`const kept = '${what}'`)
     const cell = await begin(kernel, code)
     expect(await kernel.heartbeat(what)).toBe(what)
@@ -221,7 +221,7 @@ describe('an interrupt', () => {
     expect(await shows('await mesh.range(1).map(() => kept).first()')).toBe(`'${what}'`)
   })
 
-  test('by a signal works too, and the cell does not go on behind its await', async () => {
+  test('can be sent as SIGINT, and the cell does not resume after its await', async () => {
     const cell = await begin(
       kernel,
       `let steps = 0; const door = Promise.withResolvers(); ${BEGUN} await door.promise; steps++`,
@@ -257,7 +257,7 @@ describe('a child process', () => {
     ['cp.spawnSync("echo", ["é"], { stdio: ["ignore", process.stderr] })', 'stderr'],
     ['await once(cp.spawn("echo", ["é"], { stdio: "inherit" }), "close")', 'stdout'],
     ['await once(cp.spawn("sh", ["-c", "echo é >&2"], { stdio: [0, 1, 2] }), "close")', 'stderr'],
-  ])('of %s writes to its cell', async (code, name) => {
+  ])('started by %s writes to its cell', async (code, name) => {
     const cell = await kernel.run(`console.log(1); ${code}; display(2)`)
     expect(textOf(cell)).toBe('1\né\n2')
     expect(cell.messages.find(({ content }) => content.text?.includes('é')).content.name).toBe(name)
@@ -274,7 +274,7 @@ describe('a child process', () => {
     ['echo', ['unlimited'], { maxBuffer: 0 }],
     ['/bin/sh', ['-c', 'echo $0 $A $HOME; pwd'], { env: { A: 'b=c' }, cwd: '/', argv0: 'named' }],
     ['sh', ['-c', 'echo a; echo b >&3'], { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] }],
-  ])('gives the result that Node gives for %s %j', async (file, args, options) => {
+  ])('gives the same spawnSync result as in plain Node for %s %j', async (file, args, options) => {
     const given = [file, args, { ...options, encoding: 'utf8' }]
     const summary = ({ status, signal, output, error }) =>
       JSON.stringify([status, signal, output, error?.code])
@@ -282,12 +282,12 @@ describe('a child process', () => {
     expect((await shows(code)).trim()).toBe(summary(spawnSync(...given)))
   })
 
-  test('that is synchronous has shown all its output when it returns', async () => {
+  test('started by execSync has shown all its output when the call returns', async () => {
     const text = await shows('cp.execSync("seq 100000", { stdio: "inherit" }); console.log("end")')
     expect(text.trim().split('\n').slice(99_998)).toEqual(['99999', '100000', 'end'])
   })
 
-  test("that is synchronous leaves a background process, which outlives another cell's interrupt", async () => {
+  test("started by execSync can leave a background process, which survives another cell's interrupt", async () => {
     const gate = newFile()
     const command = `(while [ -d '${place.cwd}' ] && [ ! -e '${gate}' ]; do sleep 0.05; done; echo late) & echo early`
     const cell = await kernel.run(`void cp.execSync(${JSON.stringify(command)}, { stdio: "inherit" })`)
@@ -305,10 +305,10 @@ describe('a child process', () => {
     `await 1; cp.spawnSync(${SLEEPER}, { stdio: "inherit", shell: true })`,
     `await once(cp.spawn(${SLEEPER}, { stdio: "inherit", shell: true }), "close")`,
     `await new Promise(done => cp.exec(${SLEEPER}, done).stdout.on("data", console.log))`,
-  ])('of %s ends with an interrupt, as do its own children', async code => {
+  ])('started by %s is killed by an interrupt, along with its children', async code => {
     const cell = await begin(kernel, `let wentOn = false; ${code}; wentOn = true`)
     const pid = /begun (\d+)/.exec(textOf(cell))[1]
-    // An orphan stays a zombie where nobody reaps it.
+    // An orphan stays a zombie if no init process reaps it.
     const isAlive = () =>
       /^\s*[^Z\s]/.test(spawnSync('ps', ['-o', 'stat=', '-p', pid], { encoding: 'utf8' }).stdout)
     expect(isAlive()).toBe(true)
@@ -320,7 +320,7 @@ describe('a child process', () => {
 })
 
 describe('completion', () => {
-  test('knows paths of the mesh, and counts characters', async () => {
+  test('completes paths in the mesh, and counts cursor positions in code points', async () => {
     await kernel.run('await mesh.fs.put("/🐟.txt", "a", { overwrite: true })')
     const reply = await waitFor('paths', async () => {
       const found = await ask('complete_request', typing('"🐳"; f("/🐟'))
@@ -329,7 +329,7 @@ describe('completion', () => {
     expect(reply).toMatchObject({ matches: ['/🐟.txt'], cursor_start: 8, cursor_end: 10 })
   })
 
-  test('goes by types, and by names where types know nothing', async () => {
+  test('uses TypeScript types, and falls back to runtime property names', async () => {
     await kernel.run('const totals = 1; Object.assign(globalThis, { untyped: { secret: 1 } })')
     await kernel.run('const totals = mesh.range(3).map(x => [x, { total: x }] as const)')
     const offers = (code, names) =>
@@ -349,11 +349,14 @@ describe('completion', () => {
   })
 })
 
-test.each(['1-lists', '3-map-and-reduce'])('the lecture is right in %s', async name => {
-  expect(brokenClaims(name, await runInKernel(name, kernel))).toEqual([])
-})
+test.each(['1-lists', '3-map-and-reduce'])(
+  'the lecture notebook %s gives the results that it claims',
+  async name => {
+    expect(brokenClaims(name, await runInKernel(name, kernel))).toEqual([])
+  },
+)
 
-test('a kernel ends when its parent is killed, also in a loop', async () => {
+test('a kernel exits when its parent is killed, even in a busy loop', async () => {
   await using orphan = await start({ argv: ['sh', '-c', '"$@"; true', 'sh', ...KERNEL_SPEC.argv] })
   const pid = Number(await shows('process.pid', orphan))
   await begin(orphan, 'console.log("begun"); for (;;);')
@@ -362,7 +365,7 @@ test('a kernel ends when its parent is killed, also in a loop', async () => {
   await waitFor('the end of the kernel', () => !isShoal(pid))
 })
 
-test('a restart ends the kernel in a loop, and frees the workers of its job', async () => {
+test('a restart request stops a kernel in a busy loop, and frees the workers of its job', async () => {
   await using other = await start()
   await begin(other, heldJob(newFile()).replace('await mesh', 'void mesh'))
   await begin(other, 'await 1; console.log("begun"); for (;;);')
@@ -373,7 +376,7 @@ test('a restart ends the kernel in a loop, and frees the workers of its job', as
   expect(await shows('await mesh.range(5).sum()')).toBe('10')
 })
 
-test('a kernel finds its mesh again after down and up', async () => {
+test('a kernel reconnects to its mesh after down and up', async () => {
   await kernel.run('mesh')
   await kernel.run('!shoal down')
   expect(await shows('await mesh.range(5).sum()')).toMatch(/^UNREACHABLE/)

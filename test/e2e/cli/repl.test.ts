@@ -28,7 +28,7 @@ async function open(): Promise<TerminalSession> {
   return session
 }
 
-test('it greets with the peer, takes TypeScript over several lines, awaits, and ships what was typed', async () => {
+test('the REPL accepts multi-line TypeScript and await, and sends typed functions to the workers', async () => {
   await using session = await open()
   session.type('const factor: number = 3')
   await session.expect(PROMPT)
@@ -47,19 +47,19 @@ test('it greets with the peer, takes TypeScript over several lines, awaits, and 
   await session.expect(/(?<!\d)100\s+shoal> $/)
 })
 
-test('what tasks print stays on the screen when the progress line below it goes', async () => {
+test('the progress line does not overwrite task output', async () => {
   await using session = await open()
   session.type(
     'await mesh.range(0, 6, 1, 6).map(n => { for (const end = Date.now() + 300; Date.now() < end;); console.log(`saw ${n}`); return n }).sum()',
   )
   await session.expect(/6 tasks[^]*saw \d[^]*(?<!\d)15\s+shoal> $/)
-  // The line saves the cursor's place and goes back there: what was written between would be written over.
+  // The progress line saves and restores the cursor, so output in between would be overwritten.
   const drawn = session.written.split('\u001B7').slice(1)
   expect(drawn.length).toBeGreaterThan(1)
   for (const line of drawn) expect(line.split('\u001B8')[0]).not.toContain('saw')
 })
 
-test('a dataset alone says what it would do; errors are short and the session goes on', async () => {
+test('evaluating a dataset prints its lineage, and errors are short and do not end the session', async () => {
   await using session = await open()
   session.type('const small = mesh.range(3, 30).filter(n => n % 2 === 0)')
   await session.expect(PROMPT)
@@ -79,7 +79,7 @@ test('a dataset alone says what it would do; errors are short and the session go
   await session.expect(/error: ReferenceError: missing is not defined\s+at REPL4:1:1\s+shoal> $/)
 })
 
-test('Ctrl-C cancels the job that runs, and the prompt comes back; so does it for a loop and a promise', async () => {
+test('Ctrl-C interrupts a job, a pending promise or a busy loop, and returns to the prompt', async () => {
   await using session = await open()
   session.type('await mesh.range(0, 2, 1, 2).map(n => { while (true); return n }).sum({ name: "spinning" })')
   await session.expect(/spinning .*0 of 2 tasks, .*running/)
@@ -105,7 +105,7 @@ test('Ctrl-C cancels the job that runs, and the prompt comes back; so does it fo
   await session.expect(/(?<!\d)4\s+shoal> $/)
 })
 
-test('a line that begins with a dot is explained; .editor takes it', async () => {
+test('a line that starts with a method call gets a hint to use .editor, which accepts it', async () => {
   await using session = await open()
   session.type('mesh.range(4)')
   await session.expect(PROMPT)
@@ -119,7 +119,7 @@ test('a line that begins with a dot is explained; .editor takes it', async () =>
   await session.expect(/\[ 0, 2, 4, 6 \]\s+shoal> $/)
 })
 
-test('Tab completes members, what operators give, and paths of the mesh', async () => {
+test('Tab completes members, methods of operator results, and paths in the mesh', async () => {
   const mesh = await cluster().connect()
   await mesh.fs.put('/books/whale.txt', 'Ishmael\n', { parents: true, overwrite: true })
   await using session = await open()
@@ -139,7 +139,7 @@ test('Tab completes members, what operators give, and paths of the mesh', async 
   await session.expect(/\[ 'Ishmael' \]\s+shoal> $/)
 })
 
-test('Ctrl-D leaves with 0, and the history is there the next time', async () => {
+test('Ctrl-D exits with 0, and the history is available in the next session', async () => {
   {
     await using session = await open()
     session.type('6 * 7 * 101')
@@ -155,7 +155,7 @@ test('Ctrl-D leaves with 0, and the history is there the next time', async () =>
   await session.expect(/\n4242\s+shoal> $/)
 })
 
-test('input from a pipe runs to its end; an error in it is the exit code', async () => {
+test('piped input runs to its end, and an error in it sets the exit code to 1', async () => {
   const fine = await shoal(['repl'], {
     cwd,
     env,

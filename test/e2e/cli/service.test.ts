@@ -8,7 +8,7 @@ import { waitFor } from '../../support/wait-for.ts'
 
 const EXAMPLE = fileURLToPath(new URL('../../../examples/service/peer.conf', import.meta.url))
 
-test('a peer runs by its settings file, and ends well when it is stopped and when it was replaced', async () => {
+test('a peer starts from a config file, and exits with 0 when it is stopped or drained', async () => {
   await using folder = await tempFolder('service')
   const { path: cwd } = folder
   const data = join(cwd, 'data')

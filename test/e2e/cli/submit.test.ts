@@ -10,7 +10,7 @@ import { useCluster } from '../../support/cluster/use-cluster.ts'
 const cluster = useCluster(1, { workers: 1 })
 const project = files => new SubmitProject(cluster(), files)
 
-test('what cannot run is refused, and leaves nothing behind', async () => {
+test('submit rejects invalid programs and options, and stores nothing in the mesh', async () => {
   using folder = project({
     'ok.ts': `throw new Error('submitting must not run it')`,
     'syntax.ts': `import './lib/broken.ts'`,
@@ -120,7 +120,7 @@ test('a program outside the working directory finds its packages, and changes on
   }
 })
 
-test('a project with tsx, and one in CommonJS', async () => {
+test('submit runs a tsx project and a CommonJS project', async () => {
   using folder = project({
     'base.json': '{ "compilerOptions": { "paths": { "@/*": ["./app/lib/*"] } } }',
     'app/tsconfig.json': '{\n  // shared\n  "extends": "../base.json"\n}',
@@ -142,7 +142,7 @@ test('a project with tsx, and one in CommonJS', async () => {
   expect(await folder.submit('--wait', 'old/job.js')).toBe('11 undefined')
 })
 
-test('a program that throws has failed, even if a timer is left, unless it has retries', async () => {
+test('a program that throws fails despite a pending timer, and runs again with --retries', async () => {
   using folder = project({
     'job.ts': `import { currentRun } from 'shoal'
       if (currentRun().attempt === 1) {
@@ -172,7 +172,7 @@ test('a program that hangs fails after its timeout', async () => {
 test.each([
   ['objects', 'new Array(1e5).fill(1.5)'],
   ['buffers', 'Buffer.alloc(1e6, 1)'],
-])('too many %s end the program, and not its peer', async (_, value) => {
+])('exceeding --memory with %s kills the program, and not its peer', async (_, value) => {
   using folder = project({ 'job.js': `for (const all = []; ; ) all.push(${value})` })
   expect(await folder.shoal(['submit', '--wait', '--memory', '300m', 'job.js'])).toMatchObject({
     code: 1,
@@ -180,7 +180,7 @@ test.each([
   })
 })
 
-test('a fifth run waits, and cancelling ends a program with its subprocesses', async () => {
+test('a fifth concurrent run is queued, and cancelling kills a program and its subprocesses', async () => {
   using folder = project({
     'job.js': `import { spawn } from 'node:child_process'
       console.log('pids', process.pid, spawn('sleep', ['600']).pid)
@@ -199,7 +199,7 @@ test('a fifth run waits, and cancelling ends a program with its subprocesses', a
   expect(await runOf(mesh, ids[0])).toMatchObject({ status: 'cancelled', reason: 'asked to' })
 })
 
-test('a schedule outlives its folder and the sweeping of packages, and its name replaces its program', async () => {
+test('a schedule survives the removal of its folder and package cleanup, and is replaced by name', async () => {
   await using mesh = await cluster().connect()
   for (const version of ['one', 'two']) {
     using folder = project({ 'job.ts': `import word from 'word'\nconsole.log(word)` })
@@ -207,7 +207,7 @@ test('a schedule outlives its folder and the sweeping of packages, and its name 
     await folder.submit('job.ts', '--name', 'yearly', '--schedule', '0 0 29 2 *', '--env', 'TOKEN=s3cret')
     expect(await folder.shoal(['submit', 'job.ts', '--name', 'yearly'])).toMatchObject({ code: 2 })
     folder[Symbol.dispose]()
-    // As a week without use would.
+    // Simulates a week without use.
     await mesh.fs.rm('/.packages/bundles', { recursive: true })
     const sweeper = new BundleSweeper({ files: mesh.fs, running: () => [], log: silentLogger })
     for (let sweeps = 0; sweeps < 2; sweeps++) await sweeper.sweep(0)

@@ -88,30 +88,33 @@ const STARTS: Record<string, (project: OwnProject) => Promise<unknown[]>> = {
   ),
 }
 
-test.each(Object.keys(STARTS))('a program runs after %s, and its stacks follow source maps', async name => {
-  using project = new OwnProject()
-  for (const [file, text] of Object.entries(FILES)) project.write(file, text)
-  const at = (place: string): unknown => expect.stringContaining(`${project.directory}/${place}:`)
-  for (const report of await STARTS[name]!(project))
-    expect(report).toEqual({
-      rows: [
-        [1, 2],
-        [
-          [true, '11-01/s', true],
-          [false, '11-02/s', true],
+test.each(Object.keys(STARTS))(
+  'a program compiled by %s runs, and its stack traces use source maps',
+  async name => {
+    using project = new OwnProject()
+    for (const [file, text] of Object.entries(FILES)) project.write(file, text)
+    const at = (place: string): unknown => expect.stringContaining(`${project.directory}/${place}:`)
+    for (const report of await STARTS[name]!(project))
+      expect(report).toEqual({
+        rows: [
+          [1, 2],
+          [
+            [true, '11-01/s', true],
+            [false, '11-02/s', true],
+          ],
+          ['Low', 'High'],
         ],
-        ['Low', 'High'],
-      ],
-      failures: [
-        [at('day.ts:11'), at('day.ts:11'), null],
-        [at('schema.ts:8'), at('schema.ts:8'), 'E8'],
-      ],
-      quiet: [],
-      counted: [1, 2],
-    })
-})
+        failures: [
+          [at('day.ts:11'), at('day.ts:11'), null],
+          [at('schema.ts:8'), at('schema.ts:8'), 'E8'],
+        ],
+        quiet: [],
+        counted: [1, 2],
+      })
+  },
+)
 
-describe('advice', () => {
+describe('the fix that an error message suggests', () => {
   test.each(['esm', 'cjs'])('for a schema in a bundle of format %s works', async format => {
     using project = new OwnProject()
     project.write(

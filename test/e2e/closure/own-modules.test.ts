@@ -43,18 +43,21 @@ async function run(project: OwnProject, runner: keyof typeof PROGRAMS, text: str
 
 const runners = ['node', 'tsx', 'vitest'] as const
 
-test.each(runners)('the idioms are right under %s, and the one that reads a variable warns', async runner => {
-  using project = new OwnProject()
-  const [{ got, want, warnings, plan }] = await run(project, runner, ALL_IDIOMS)
-  expect(want[0]['env-file.ts']).toBe(19)
-  expect(got).toEqual(want.map(row => ({ ...row, 'env-file.ts': 0 })))
-  expect(warnings).toEqual([
-    expect.stringMatching(/env-file\.ts:\d+: process\.env\.TAX_RATE is set in the program/),
-  ])
-  expect(plan).toMatch(/shipped packages: ajv \d.*, zod \d/)
-  expect(plan).toMatch(/modules that run on workers: .*idioms\/dayjs-plugin\.ts/)
-  expect(plan).not.toMatch(/idioms\/(lodash|date-fns|file-at-start|env-file)\.ts/)
-})
+test.each(runners)(
+  'common module patterns work on workers under %s, and reading an unsent env variable warns',
+  async runner => {
+    using project = new OwnProject()
+    const [{ got, want, warnings, plan }] = await run(project, runner, ALL_IDIOMS)
+    expect(want[0]['env-file.ts']).toBe(19)
+    expect(got).toEqual(want.map(row => ({ ...row, 'env-file.ts': 0 })))
+    expect(warnings).toEqual([
+      expect.stringMatching(/env-file\.ts:\d+: process\.env\.TAX_RATE is set in the program/),
+    ])
+    expect(plan).toMatch(/shipped packages: ajv \d.*, zod \d/)
+    expect(plan).toMatch(/modules that run on workers: .*idioms\/dayjs-plugin\.ts/)
+    expect(plan).not.toMatch(/idioms\/(lodash|date-fns|file-at-start|env-file)\.ts/)
+  },
+)
 
 test.each(runners)(
   'under %s, modules and everywhere() run once, and each job has its own values',
@@ -126,12 +129,14 @@ test.each(runners)(
   },
 )
 
-describe('the rest', () => {
-  test.each(runners)('under %s, warnings and guards name the lines as they were written', async runner => {
-    using project = new OwnProject()
-    project.write(
-      'lines.ts',
-      `import { writeFileSync } from 'node:fs'
+describe('user modules', () => {
+  test.each(runners)(
+    'under %s, warnings and side-effect errors report the original source lines',
+    async runner => {
+      using project = new OwnProject()
+      project.write(
+        'lines.ts',
+        `import { writeFileSync } from 'node:fs'
       interface Row {
         n: number
       }
@@ -140,20 +145,21 @@ describe('the rest', () => {
       const seen = new WeakSet<Row>()
       export const f = (n: number) => seen.has({ n })
       export const mark = (row: Row) => seen.add(row)`,
-    )
-    const main = `async function main() {
+      )
+      const main = `async function main() {
       await using mesh = await open()
       report([await mesh.range(1).map(f).count().catch(error => error.message), ...warnings])
     }`
-    expect(await run(project, runner, `${OPEN}import { f } from './lines.ts'\n${main}`)).toEqual([
-      [
-        expect.stringContaining('lines.ts:5 changes a file'),
-        expect.stringMatching(/^lines\.ts:9: .* seen \(lines\.ts:7\)/),
-      ],
-    ])
-  })
+      expect(await run(project, runner, `${OPEN}import { f } from './lines.ts'\n${main}`)).toEqual([
+        [
+          expect.stringContaining('lines.ts:5 changes a file'),
+          expect.stringMatching(/^lines\.ts:9: .* seen \(lines\.ts:7\)/),
+        ],
+      ])
+    },
+  )
 
-  test('the REPL names packages by their imports, runs own modules, and has everywhere()', async () => {
+  test('the REPL can send imported packages and user modules to workers, and supports everywhere()', async () => {
     using project = new OwnProject()
     project.install(
       'waiting',
@@ -172,7 +178,7 @@ describe('the rest', () => {
     ])
   })
 
-  test('a notebook has everywhere(), and a cell that runs again replaces its value', async () => {
+  test('a notebook supports everywhere(), and rerunning a cell replaces its value', async () => {
     using project = new OwnProject()
     const peer = cluster().running()[0]!
     const env = commandEnvironment({
@@ -193,7 +199,7 @@ describe('the rest', () => {
     }
   })
 
-  test('a callback that is stopped beside a setting only warns', async () => {
+  test("a blocked file write in a callback only warns, and the module's settings still apply", async () => {
     using project = new OwnProject()
     project.write(
       'logging.ts',
@@ -212,7 +218,7 @@ describe('the rest', () => {
     ])
   })
 
-  test('tsx runs a project of CommonJS', async () => {
+  test('user modules work in a CommonJS project under tsx', async () => {
     using project = new OwnProject()
     project.write('package.json', '{}')
     project.write(
@@ -269,7 +275,7 @@ describe('the rest', () => {
     expect(await mesh.detachedJob(jobId).result()).toEqual([['2026-11-01', '13kg']])
   })
 
-  test('of the hard cases, only settings whose result is used or that stand in callbacks are silently wrong', async () => {
+  test('among the hard cases, only settings whose result is used or that are in callbacks go silently wrong', async () => {
     using project = new OwnProject()
     const verdicts = await runHardCases(project, 'node', cluster())
     const withOutcome = (wanted: Verdict['outcome']): string[] =>

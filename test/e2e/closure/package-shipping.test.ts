@@ -31,7 +31,7 @@ async function frontAndBack(folder: PackageFolder, answer: string): Promise<Prog
   return await folder.program('program.mjs', `import { ask } from 'front'\nexport const f = n => ask(n)`)
 }
 
-test('packages reach bare peers once, and two programs keep their versions apart', async () => {
+test('packages are uploaded once to peers that lack them, and two programs keep separate versions', async () => {
   using first = new PackageFolder()
   using second = new PackageFolder()
   using copy = new PackageFolder()
@@ -50,7 +50,7 @@ test('packages reach bare peers once, and two programs keep their versions apart
   expect(await run(await frontAndBack(copy, 'a'))).toEqual({ rows: a.rows, uploaded: 0 })
 })
 
-test("pnpm's links lead each package to its own version of a dependency", async () => {
+test('with pnpm symlinks, each package resolves its own version of a dependency', async () => {
   using folder = new PackageFolder()
   const link = (from: string, to: string): void => {
     const path = join(folder.directory, 'node_modules', from)
@@ -79,7 +79,7 @@ test("pnpm's links lead each package to its own version of a dependency", async 
   expect(await mesh.range(1).map(f).collect()).toEqual(['v1v2'])
 })
 
-test('an undeclared package is named in the error, and runtimeEnv sends it, and files', async () => {
+test('an undeclared package is named in the error, and runtimeEnv can send packages and files', async () => {
   using folder = new PackageFolder()
   folder.install('host', {}, { 'index.js': `exports.load = name => require(name)` })
   folder.install('plug-in', {}, { 'index.js': `module.exports = 'plugged'` })
@@ -109,7 +109,7 @@ test('an undeclared package is named in the error, and runtimeEnv sends it, and 
   expect(await computed.collect()).toEqual(['plugged'])
 })
 
-test('an undeclared package that the peers have is found there, as in 0.2.0', async () => {
+test('an undeclared package that is installed on the peers is resolved there, as in 0.2.0', async () => {
   using folder = new PackageFolder()
   for (const each of [folder, own]) each.install('phantom', {}, { 'index.js': `module.exports = 'boo'` })
   folder.install(

@@ -18,7 +18,7 @@ const seenBy = mesh =>
     .map(() => ({ rate: process.env.SHOAL_TEST_RATE ?? 'unset', pid: process.pid }))
     .first()
 
-test('programs do not see the variables of each other, and two that take turns keep their workers', async () => {
+test('programs have isolated environment variables, and two that alternate reuse their workers', async () => {
   vi.stubEnv('SHOAL_TEST_RATE', 'not named')
   await using a = await connect({ SHOAL_TEST_RATE: '19' })
   await using b = await connect({ SHOAL_TEST_RATE: '7' })
@@ -30,7 +30,7 @@ test('programs do not see the variables of each other, and two that take turns k
   expect(together.map(({ rate }) => rate)).toEqual(['unset', '19', '7'])
 })
 
-test('SHOAL_ENV_VARS names variables for commands', async () => {
+test('SHOAL_ENV_VARS selects the environment variables that a command sends to tasks', async () => {
   const [peer] = cluster().running()
   const place = { SHOAL_PEER: peer.addresses[0], SHOAL_KEY: join(peer.dataDirectory, 'mesh.key') }
   const repl = env =>
@@ -55,7 +55,7 @@ test('tasks run in the time zone of the program', async () => {
   }
 })
 
-test('a detached job has its variables after a restart, and nothing shows them', async () => {
+test('a detached job keeps its variables across a restart, and its plan, events and logs hide them', async () => {
   const secret = 'sesame-4711'
   const gate = join(cluster().directory, 'gate')
   await using mesh = await connect({ SHOAL_TEST_TOKEN: secret })

@@ -36,12 +36,12 @@ describe.each([1, 4])('generated programs on peers with %i workers', workers => 
     return { victim: victim!, count: programs.length, expectAgreement }
   }
 
-  test('mean what they mean with iterators', async () => {
+  test('give the same results as plain iterators', async () => {
     const { expectAgreement } = await prepare()
     await expectAgreement()
   })
 
-  test('mean the same when a peer is killed between actions, with its cached partitions', async () => {
+  test('give the same results when a peer with cached partitions is killed between actions', async () => {
     const { victim, count, expectAgreement } = await prepare()
     const arrivals = Array.from({ length: count }, () => Promise.withResolvers<void>())
     const killed = Promise.all(arrivals.map(({ promise }) => promise)).then(() => victim.kill())
@@ -52,7 +52,7 @@ describe.each([1, 4])('generated programs on peers with %i workers', workers => 
     await killed
   })
 
-  test('mean the same when a peer is killed during actions', async () => {
+  test('give the same results when a peer is killed during actions', async () => {
     const { victim, count, expectAgreement } = await prepare()
     let results = 0
     let killed: Promise<void> | undefined

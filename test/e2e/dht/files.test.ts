@@ -18,7 +18,7 @@ function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-describe('what goes in comes out, byte for byte', () => {
+describe('put and get round-trip byte for byte', () => {
   const longLine = Buffer.concat([Buffer.alloc(300 * KIB, 'x'), Buffer.from('\nshort\n')])
   const invalidUtf8 = Buffer.from([0x66, 0xff, 0xfe, 0x0a, 0xc3, 0x28, 0x0a, 0x00, 0x80, 0x0a])
   const cases: [
@@ -47,7 +47,7 @@ describe('what goes in comes out, byte for byte', () => {
   })
 })
 
-test('an existing path is refused and keeps its bytes, unless overwriting is asked for', async () => {
+test('put rejects an existing path and leaves it unchanged, unless overwrite is set', async () => {
   const [mesh] = await cluster().clients(1)
   await mesh!.fs.put(own('/once.txt'), bytesOf('first\n'))
   await expect(mesh!.fs.put(own('/once.txt'), bytesOf('second\n'))).rejects.toMatchObject({
@@ -58,7 +58,7 @@ test('an existing path is refused and keeps its bytes, unless overwriting is ask
   expect(await textOf(mesh!.fs.get(own('/once.txt')))).toBe('third\n')
 })
 
-test('an unknown path is NOT_FOUND, and names itself', async () => {
+test('an unknown path fails with NOT_FOUND, and the error includes the path', async () => {
   const [mesh] = await cluster().clients(1)
   await expect(gatherBytes(mesh!.fs.get(own('/no/such')))).rejects.toMatchObject({
     code: 'NOT_FOUND',
@@ -67,7 +67,7 @@ test('an unknown path is NOT_FOUND, and names itself', async () => {
   await expect(mesh!.fs.put(own('/no/such'), bytesOf('x'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-test('a source that fails leaves nothing visible', async () => {
+test('a put whose source stream fails creates no file', async () => {
   const [mesh] = await cluster().clients(1)
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield Buffer.alloc(100 * KIB, 'a\n')
@@ -77,7 +77,7 @@ test('a source that fails leaves nothing visible', async () => {
   await expect(mesh!.fs.stat(own('/broken.txt'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-test('a peer killed during a put: the file is whole or not there, and what was acknowledged is there', async () => {
+test('when a peer is killed during a put, the file is complete if acknowledged and absent otherwise', async () => {
   const [witness, ...rest] = cluster().running()
   const mesh = await cluster().connect(witness)
   const victim = rest.at(-1)!
@@ -102,7 +102,7 @@ test('a peer killed during a put: the file is whole or not there, and what was a
   await cluster().ready()
 })
 
-test('copies of a killed peer are made again elsewhere; meanwhile the status says what lacks', async () => {
+test('the replicas of a killed peer are reported as under-replicated, and then repaired on other peers', async () => {
   const [witness, ...rest] = cluster().running()
   const mesh = await cluster().connect(witness)
   const bytes = randomBytes(4 * MIB)
@@ -127,7 +127,7 @@ test('copies of a killed peer are made again elsewhere; meanwhile the status say
   await cluster().ready()
 })
 
-test('all peers killed in the middle of a put and started again: all acknowledged files are back, nothing half-written', async () => {
+test('after all peers are killed during a put, acknowledged files survive and the partial file is absent', async () => {
   const mesh = await cluster().connect(cluster().peers[0])
   const files = new Map<string, string>()
   for (let i = 0; i < 5; i++) {

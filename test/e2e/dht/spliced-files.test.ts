@@ -63,7 +63,7 @@ async function build({ seed, path, format, partitionBytes }: Recipe, bytes: Buff
     return bytes.subarray(start, size)
   }
   await fs.put(path, next(), { format, partitionBytes, parents: true, replication: 1 })
-  // Every third file has no concat, which may cost a CSV file its format.
+  // Every third file has no concat, which may make a CSV file lose its format.
   const kinds = seed % 3 === 0 ? 7 : 9
   while (size < bytes.length) {
     const kind = below(random, kinds)
@@ -92,35 +92,41 @@ const recipes = Array.from({ length: runs(1, 18) }, (_, at) => ({
   ...(at % 4 < 2 ? { partitionBytes: 300, rows: 200 } : { partitionBytes: 30_000, rows: 5_000 }),
 }))
 
-test.for(recipes)('CSV records are read whole and once, seed $seed', async ({ rows: count, ...recipe }) => {
-  const rows = rowsOf(recipe.seed, count)
-  const records = rows.map(({ id, note }) => `${id},"${note.replaceAll('"', '""')}"\n`)
-  const bytes = Buffer.from(`id,note\n${records.join('')}`)
-  const path = `/csv/${recipe.seed}.csv`
-  await build({ ...recipe, path, format: 'csv' }, bytes)
-  const csv = mesh.csv(path, { header: true })
-  expect(await csv.collect()).toEqual(rows)
-  if (recipe.seed % 3 === 0) expect(await csv.getNumPartitions()).toBeGreaterThan(1)
-  expect(await mesh.textFile(path, 7).collect()).toEqual(linesOf(bytes))
-  expect(await select(`read_csv('${path}', header = true)`)).toEqual(rows)
-})
+test.for(recipes)(
+  'each CSV record is read intact and exactly once, seed $seed',
+  async ({ rows: count, ...recipe }) => {
+    const rows = rowsOf(recipe.seed, count)
+    const records = rows.map(({ id, note }) => `${id},"${note.replaceAll('"', '""')}"\n`)
+    const bytes = Buffer.from(`id,note\n${records.join('')}`)
+    const path = `/csv/${recipe.seed}.csv`
+    await build({ ...recipe, path, format: 'csv' }, bytes)
+    const csv = mesh.csv(path, { header: true })
+    expect(await csv.collect()).toEqual(rows)
+    if (recipe.seed % 3 === 0) expect(await csv.getNumPartitions()).toBeGreaterThan(1)
+    expect(await mesh.textFile(path, 7).collect()).toEqual(linesOf(bytes))
+    expect(await select(`read_csv('${path}', header = true)`)).toEqual(rows)
+  },
+)
 
-test.for(recipes)('lines are read whole and once, seed $seed', async ({ rows: count, ...recipe }) => {
-  const rows = rowsOf(recipe.seed, count)
-  const bytes = Buffer.from(rows.map(row => `${JSON.stringify(row)}\n`).join(''))
-  const path = `/lines/${recipe.seed}.jsonl`
-  await build({ ...recipe, path, format: recipe.seed % 5 === 0 ? 'binary' : 'lines' }, bytes)
-  expect(await mesh.textFile(path, 5).collect()).toEqual(linesOf(bytes))
-  expect(await mesh.jsonLines(path).collect()).toEqual(rows)
-  expect(await mesh.wholeTextFiles(path).values().collect()).toEqual([bytes.toString()])
-  const pieces = await mesh.binaryRecords(path, 1).count()
-  expect(pieces).toBe(bytes.length)
-  expect(linesOf(Buffer.from(await mesh.fs.tail(path, 50)))).toEqual(linesOf(bytes).slice(-50))
-  expect(await select(`read_json('${path}')`)).toEqual(rows)
-})
+test.for(recipes)(
+  'each line is read intact and exactly once, seed $seed',
+  async ({ rows: count, ...recipe }) => {
+    const rows = rowsOf(recipe.seed, count)
+    const bytes = Buffer.from(rows.map(row => `${JSON.stringify(row)}\n`).join(''))
+    const path = `/lines/${recipe.seed}.jsonl`
+    await build({ ...recipe, path, format: recipe.seed % 5 === 0 ? 'binary' : 'lines' }, bytes)
+    expect(await mesh.textFile(path, 5).collect()).toEqual(linesOf(bytes))
+    expect(await mesh.jsonLines(path).collect()).toEqual(rows)
+    expect(await mesh.wholeTextFiles(path).values().collect()).toEqual([bytes.toString()])
+    const pieces = await mesh.binaryRecords(path, 1).count()
+    expect(pieces).toBe(bytes.length)
+    expect(linesOf(Buffer.from(await mesh.fs.tail(path, 50)))).toEqual(linesOf(bytes).slice(-50))
+    expect(await select(`read_json('${path}')`)).toEqual(rows)
+  },
+)
 
 test.for(recipes.slice(0, 6))(
-  'gzip members are read whole, seed $seed',
+  'concatenated gzip members are read completely, seed $seed',
   async ({ rows: count, ...recipe }) => {
     const rows = rowsOf(recipe.seed, count)
     const text = Buffer.from(rows.map(row => `${JSON.stringify(row)}\n`).join(''))
@@ -136,13 +142,13 @@ test.for(recipes.slice(0, 6))(
   },
 )
 
-/** In many tasks, however small the file is. */
+/** Runs in many tasks, however small the file is. */
 async function select(source: string): Promise<unknown[]> {
   const query = `select id, note from ${source} order by id[2:]::int`
   return await mesh.sql(query, { tuning: { wholeBytes: 1 } }).collect()
 }
 
-test('a job keeps what it saw when its file is merged, joined to another and truncated', async () => {
+test('an RDD keeps its original content after its file is appended to, concatenated and truncated', async () => {
   const { fs } = mesh
   const lines = (name: string): string => `${name} ${'x'.repeat(5_000)}\n`
   await fs.put('/kept/log', lines('put'), { parents: true })
@@ -167,7 +173,7 @@ test('a job keeps what it saw when its file is merged, joined to another and tru
   expect(await names(mesh.textFile('/kept/all'))).toEqual(['bef'])
 })
 
-test('a job reads a large first block of appends on its own, also after that block is merged', async () => {
+test('a large first block of appends is its own partition, and stays readable after it is merged', async () => {
   const { fs } = mesh
   const path = '/grown.log'
   const lines = (count: number): string => `${'x'.repeat(99)}\n`.repeat(count)

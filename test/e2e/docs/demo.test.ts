@@ -11,7 +11,7 @@ import { Screen } from '../../../scripts/demo/screen.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const DEMO = fileURLToPath(new URL('../../../scripts/demo/demo.ts', import.meta.url))
-/** A minute is what it promises on two idle cores; a test may find them busy. */
+/** The demo takes a minute on two idle cores, but other tests may keep them busy. */
 const DEMO_TIMEOUT_MS = 180_000
 
 let folder = ''
@@ -37,7 +37,7 @@ async function leftovers(): Promise<string[]> {
   return stdout.split('\n').filter(line => line.includes(folder))
 }
 
-test('the demo finds every answer right although it kills the leader and another peer, and leaves nothing', async () => {
+test('the demo passes all checks while it kills the leader and another peer, and cleans up', async () => {
   const child = startDemo()
   const ended = once(child, 'close') as Promise<[number | null]>
   const [output, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), ended])
@@ -52,7 +52,7 @@ test('the demo finds every answer right although it kills the leader and another
   expect(await leftovers()).toEqual([])
 })
 
-test('the demo interrupted among its questions ends with 130 and leaves nothing', async () => {
+test('the demo exits with 130 and cleans up when it is interrupted during its jobs', async () => {
   const child = startDemo()
   const ended = once(child, 'close') as Promise<[number | null]>
   let output = ''
@@ -70,7 +70,7 @@ test('the demo interrupted among its questions ends with 130 and leaves nothing'
   expect(await leftovers()).toEqual([])
 })
 
-test('an answer that differs is shown with both sides and counted', () => {
+test('a failed demo check prints the actual and the expected value, and is counted', () => {
   const lines: string[] = []
   const write = vi.spyOn(process.stdout, 'write').mockImplementation(chunk => lines.push(String(chunk)) > 0)
   const screen = new Screen()

@@ -38,7 +38,7 @@ test('every guide begins with code', () => {
   expect(guides.filter(page => openingOf(page).length === 0)).toEqual([])
 })
 
-describe('beside a mesh of three peers', () => {
+describe('with a mesh of three peers', () => {
   let mesh: CliMesh
   beforeAll(async () => {
     mesh = new CliMesh('guides')
@@ -53,18 +53,18 @@ describe('beside a mesh of three peers', () => {
   }
 
   const shared = pages.filter(page => page !== S3_GUIDE && !startsMesh(page) && stepsOf(page).length > 0)
-  test.each(shared)('%s works as it is printed', follow)
+  test.each(shared)('%s works as written', follow)
 
   describe.runIf(hasS3 && pages.includes(S3_GUIDE))('and an S3 server', () => {
     const s3 = useS3()
-    test(`${S3_GUIDE} works as it is printed`, async () => {
+    test(`${S3_GUIDE} works as written`, async () => {
       await s3.direct.createBucket({ Bucket: 'reports' })
       await follow(S3_GUIDE)
     })
   })
 })
 
-test.for(pages.filter(startsMesh))('%s works as it is printed, with a mesh of its own', async page => {
+test.for(pages.filter(startsMesh))('%s works as written, with a mesh of its own', async page => {
   await using mesh = new CliMesh(basename(page, '.md'))
   await createProject(mesh.cwd)
   try {

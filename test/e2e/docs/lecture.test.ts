@@ -11,7 +11,7 @@ import { commandEnvironment, PROGRAM, shoal } from '../../support/cli/cli-proces
 
 const ONE_PEER = ['--peers', '1', '--workers', '1', '--no-http']
 
-test('the next steps reach a mesh that was started in another folder', async () => {
+test('the cd command that up --dir prints leads to the mesh that it started', async () => {
   const outer = new CliMesh('lecture-steps')
   const dir = "Pip's lecture"
   onTestFinished(async () => {

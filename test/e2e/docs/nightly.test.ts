@@ -22,7 +22,7 @@ test('the unit tests of examples/nightly pass without a warning', async () => {
 describe.runIf(testsPostgres)('with PostgreSQL', () => {
   const postgres = usePostgres()
 
-  test('the commands of its README give the report, and no warning', async () => {
+  test('the commands in the README of examples/nightly produce the report without a warning', async () => {
     const run = (args: string[], env = {}) =>
       shoal(args, {
         cwd: cluster().directory,

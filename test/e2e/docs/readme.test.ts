@@ -15,7 +15,7 @@ async function stepsOf(page: string): Promise<ReadmeBlock[]> {
   )
 }
 
-test('the job of the README prints what it shows', async () => {
+test('the job in the README prints the documented output', async () => {
   await using mesh = new CliMesh('readme')
   await createProject(mesh.cwd)
   await copyFile(join(ROOT, 'LICENSE'), join(mesh.cwd, 'LICENSE'))
@@ -24,7 +24,7 @@ test('the job of the README prints what it shows', async () => {
   expect(await followBlocks(steps, mesh.cwd)).toContain(`${shown}\n`)
 })
 
-test('Getting started works as it is printed', async () => {
+test('Getting started works as written', async () => {
   await using mesh = new CliMesh('getting-started')
   await createProject(mesh.cwd)
   await symlink(join(ROOT, 'node_modules/@stdlib'), join(mesh.cwd, 'node_modules/@stdlib'))

@@ -12,7 +12,7 @@ function setInterfaces(addresses: readonly string[]): void {
   vi.spyOn(os, 'networkInterfaces').mockReturnValue({ eth0 })
 }
 
-test('a peer with more addresses than a record holds joins; when they change, the members know only the new one', async () => {
+test('a peer with more addresses than its member record holds can join, and a new address replaces them', async () => {
   const dataDirectory = await mkdtemp(join(os.tmpdir(), 'shoal-moving-'))
   onTestFinished(async () => {
     vi.restoreAllMocks()
@@ -36,6 +36,6 @@ test('a peer with more addresses than a record holds joins; when they change, th
   await expect.poll(async () => (await first.mesh.status()).members.at(-1)?.addresses).toEqual(moved)
   const stored = (): Promise<string> => readFile(join(mesh.dataDirectory(first), 'addresses.json'), 'utf8')
   await expect.poll(stored).toContain('/127.0.8.1/')
-  // Those beyond the record came with the hello alone.
+  // Addresses that did not fit in the member record were sent only in the hello message.
   await expect.poll(stored).not.toMatch(/127\.0\.7\.[1-8]\//)
 })

@@ -8,7 +8,7 @@ const ROWS = 6_000
 const KEYS = 97
 
 /** Delay makes executors queue tasks and prefetch buckets, and this many rows stay with the client. */
-test('a shuffle of large rows between far peers is right when the attached peer dies during its reduce stage', async () => {
+test("a shuffle of large rows over high-latency links survives the attached peer's death while reducing", async () => {
   const { peers, links } = cluster()
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)

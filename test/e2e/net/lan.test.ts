@@ -63,7 +63,7 @@ async function setUp(context: TestContext) {
   return { start, stopAll, moveAll, untilMembersAt, hasMdns }
 }
 
-test('members of a LAN find each other after all addresses changed, while they ran and while they did not', async context => {
+test('peers on a LAN find each other after all addresses change, whether they were running or stopped', async context => {
   const { start, stopAll, moveAll, untilMembersAt, hasMdns } = await setUp(context)
   const printed = await start(1, '--listen 0.0.0.0:4001')
   expect(printed).toContain('10.9.0.1')
@@ -79,7 +79,7 @@ test('members of a LAN find each other after all addresses changed, while they r
   await untilMembersAt('10.9.2')
 })
 
-test('mDNS is off for a peer on loopback, and where the option or the variable says so', async context => {
+test('mDNS is off for a peer on loopback, and with --no-mdns or SHOAL_NO_MDNS', async context => {
   const { start, stopAll, untilMembersAt, hasMdns } = await setUp(context)
   await start(1, '--listen 0.0.0.0:4001 --no-mdns')
   await start(2, '--listen 0.0.0.0:4001 --join 10.9.0.1:4001', { SHOAL_NO_MDNS: '1' })

@@ -31,7 +31,7 @@ test('no host sends a broadcast twice', async () => {
   expect(Math.max(...sent)).toBeLessThan(1.5)
 })
 
-test('rows of parallelize leave the client once for all actions, and no host sends them twice', async () => {
+test('the client uploads parallelize() rows once for all actions, and no host sends them twice', async () => {
   const mesh = await cluster().connect()
   const rows = noise()
   const rdd = mesh.parallelize(rows, 6)
@@ -56,7 +56,7 @@ test('rows of parallelize leave the client once for all actions, and no host sen
   expect(later).toBeLessThan(0.5)
 })
 
-test('large rows serve as a table of SQL, and as the source of a persisted RDD', async () => {
+test('a large parallelize() RDD works as a SQL table and as the source of a persisted RDD', async () => {
   const mesh = await cluster().connect()
   const rows = noise().map(([n, text]) => ({ n, text }))
   const table = mesh.parallelize(rows, 4)
@@ -66,9 +66,9 @@ test('large rows serve as a table of SQL, and as the source of a persisted RDD',
   for (const _ of [1, 2]) expect(await persisted.collect()).toEqual(rows.map(({ n }) => n))
 })
 
-test('a detached job has its rows in replicated files, and needs its client no more', async () => {
+test('a detached job stores its parallelize() rows in replicated files, and runs without its client', async () => {
   const mesh = await cluster().connect()
-  // More than one block, and a slice that lies in two.
+  // More than one block, and a slice that spans two blocks.
   const rows = noise()
   const { jobId } = await mesh.parallelize(rows, 4).detached().collect()
   const stored = await mesh.fs.ls(`/.jobs/${jobId.replace('/', '-')}`)

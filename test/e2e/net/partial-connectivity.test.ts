@@ -14,7 +14,7 @@ afterEach(async () => {
   await cluster().heal()
 })
 
-test('a peer that is cut from the leader is named by the others, and its client moves on', async () => {
+test('a peer that is cut off from the leader is reported by the others, and its client fails over', async () => {
   const leader = await cluster().leader()
   const [cutOff, witness] = await cluster().followers()
   const [stranded, watching] = await Promise.all([cluster().connect(cutOff), cluster().connect(witness)])
@@ -37,7 +37,7 @@ test('a peer that is cut from the leader is named by the others, and its client 
   await waitFor('the mesh to be well', async () => checkOf(await watching.report()).state === 'well')
 })
 
-test('a running job moves with its client when the peer loses all others in silence', async () => {
+test('a client and its running job fail over when the links of their peer to all others stall', async () => {
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)
   const events: string[] = []

@@ -29,7 +29,7 @@ function hasNamespace(): boolean {
   }
 }
 
-test('peers on public addresses tell each other where they are, and go on without the first one', async context => {
+test('peers on public addresses discover each other, and elect a leader after the first one is killed', async context => {
   if (!hasNamespace()) return context.skip('needs root, and `ip` to make a network namespace')
   const directory = mkdtempSync(join(tmpdir(), 'shoal-public-'))
   const meshKeyHex = randomBytes(32).toString('hex')

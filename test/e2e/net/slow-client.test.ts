@@ -9,7 +9,7 @@ const BYTES_PER_SECOND = 75_000
 describe('a large plan', () => {
   const cluster = useCluster(2, { throughProxies: true })
 
-  test.each(['client', 'relay'])('crosses a slow link from the %s once', async slow => {
+  test.each(['client', 'relay'])('is sent only once over a slow link from the %s', async slow => {
     const { links } = cluster()
     const leader = await cluster().leader()
     const [relay] = await cluster().followers()

@@ -20,7 +20,7 @@ async function fourPeersWithFile(): Promise<InProcessMesh> {
   return started
 }
 
-test('a plan for a death names every copy that would be made, and who dies is nowhere in it', async () => {
+test('planIfPeerDies lists every replica to be copied, and never uses the dying peer', async () => {
   await using started = await fourPeersWithFile()
   const [{ mesh }, dying] = started.peers as [(typeof started.peers)[0], (typeof started.peers)[0]]
   await waitFor('all slots to rest', async () => (await mesh.status()).files.slotsMoving === 0)
@@ -42,7 +42,7 @@ test('a plan for a death names every copy that would be made, and who dies is no
   await expect(mesh.planIfPeerDies('nobody')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
 })
 
-test('a peer that has just joined finds the members before it has applied the log', async () => {
+test('a peer that has just joined resolves member names before it has applied the log', async () => {
   await using started = await InProcessMesh.start(1)
   await using folder = await tempFolder('joining')
   const first = started.peers[0]!
@@ -58,7 +58,7 @@ test('a peer that has just joined finds the members before it has applied the lo
   await expect(mesh.drainStatus('nobody')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
 })
 
-test('a drained peer, be it the leader, gives everything away, is voted out, leaves and may stop; nothing is lost', async () => {
+test('draining the leader moves its replicas, removes it from the voters, and loses no data', async () => {
   await using started = await fourPeersWithFile()
   const { leader } = await started.peers[0]!.mesh.status()
   const drained = started.peers.find(peer => peer.id === leader)!
@@ -84,7 +84,7 @@ test('a drained peer, be it the leader, gives everything away, is voted out, lea
   expect(await mesh.drain(drained.name)).toMatchObject({ name: drained.name, state: 'left' })
 })
 
-test('a dead peer is forgotten at once, by forget or drain, unless it has the last copy of something', async () => {
+test('forget or drain removes a dead peer at once, unless it holds the last replica of a block', async () => {
   await using started = await InProcessMesh.start(4, { ...SOON, membership: { restartMs: 300 } })
   const [first, ...others] = started.peers
   const { mesh } = first!
@@ -121,7 +121,7 @@ test('a dead peer is forgotten at once, by forget or drain, unless it has the la
   expect(await mesh.drain(other!.name)).toMatchObject({ state: 'left' })
 })
 
-test('with too few other peers for all copies a drain is refused and says how to go on', async () => {
+test('drain is refused when too few peers would remain for all replicas, and suggests --degraded', async () => {
   await using started = await InProcessMesh.start(2)
   const [asked, other] = started.peers
   await expect(asked!.mesh.drain(other!.name)).rejects.toMatchObject({

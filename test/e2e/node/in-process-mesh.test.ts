@@ -69,7 +69,7 @@ function randomProgram(random: Random): Program {
   }
 }
 
-test('random programs give on three peers what they give on one, to the last element and its place', async () => {
+test('random programs give the same elements in the same order on three peers as in local mode', async () => {
   const local = createLocal()
   for (let seed = 1; seed <= 20; seed++) {
     const program = randomProgram(seededRandom(seed))
@@ -91,13 +91,13 @@ test('a second action on a cached dataset reads what the first one cached', asyn
   kept.unpersist()
 })
 
-test('a second action on the same lineage skips the map stage, whose outputs are there', async () => {
+test('a second action on the same lineage reuses the map outputs and skips the map stage', async () => {
   const { mesh } = started.peers[1]!
   const sums = mesh
     .range(0, 100, 1, 5)
     .map(n => [n % 3, Math.random()] as const)
     .reduceByKey((a, b) => a + b, 2)
-  // What the map side drew tells whether it ran again.
+  // The random values would change if the map stage ran again.
   const first = await sums.collect()
   expect(await sums.collect()).toEqual(first)
   const others = await mesh
@@ -109,7 +109,7 @@ test('a second action on the same lineage skips the map stage, whose outputs are
   expect(others).not.toEqual(first)
 })
 
-test('two requesters use one mesh at once, each with its own answers', async () => {
+test('several clients run jobs on one mesh concurrently, and each gets its own result', async () => {
   const answers = await Promise.all(
     started.peers.map(({ mesh }, index) =>
       mesh

@@ -55,7 +55,7 @@ async function start(name: string): Promise<void> {
   await isWhole()
 }
 
-test('the old key opens nothing and its holder is thrown out, while a job of the owner goes on', async () => {
+test('after a rotation the old key and its clients are rejected, while a job of the owner continues', async () => {
   const old = copyOfKey()
   await using outsider = await connectControl({ from, keyFile: old, waitMs: 0 })
   await using owner = await connect({ from })
@@ -99,7 +99,7 @@ test('the key is neither printed nor in any log', async () => {
 })
 
 test.for(['offer', 'use'])(
-  'a rotation that stops after %s locks nobody out, and the next one retires its keys',
+  'a rotation interrupted after the %s step leaves its keys valid, and the next one retires them',
   async last => {
     const keyFile = copyOfKey()
     const onStep = (step: string) => {
@@ -120,13 +120,13 @@ test.for([
   [['--without', 'p9'], 'no member is called p9; there are p1, p2, p3'],
   [['--without', 'p2', '--without', 'p3'], 'no majority'],
   [['--without', 'p1'], 'name another peer with --peer'],
-] as const)('%j is refused, and the key stays', async ([args, text]) => {
+] as const)('key rotate %j is refused, and the key is unchanged', async ([args, text]) => {
   const before = await local.meshKey()
   expect((await cli.run('key', 'rotate', '--peer', 'p1', ...args)).stderr).toContain(text)
   expect(await local.meshKey()).toEqual(before)
 })
 
-test('a dead peer stops a rotation from afar, and gets the key from one beside its folder', async () => {
+test('a dead peer blocks a remote rotation, but a local rotation writes the key to its data directory', async () => {
   const afar = { from: '/', peer: (await local.peers())[0]!.addresses[0]!, keyFile: local.keyFile }
   await expect(rotateKey({ ...afar, onStep: () => kill('p3') })).rejects.toThrow(/p3 does not answer.*again/)
   await cli.run('fs', 'mkdir', `/${randomUUID()}`)
@@ -135,7 +135,7 @@ test('a dead peer stops a rotation from afar, and gets the key from one beside i
   await start('p3')
 })
 
-test('a peer that is left out loses its connections, and returns with a copy of the key', async () => {
+test('a peer excluded by --without is disconnected, and rejoins with a copy of the new key', async () => {
   expect((await cli.run('key', 'rotate', '--peer', 'p1', '--without', 'p3')).stdout).toContain(
     'p3 is shut out',
   )

@@ -15,7 +15,7 @@ async function learnerInTree() {
   return { mesh, learner: cluster().peers.find(({ id }) => !voters.includes(id))! }
 }
 
-test('reads, writes and tasks of a learner in the tree see the newest entries', async () => {
+test('reads, writes and tasks on a learner in the replication tree see the latest log entries', async () => {
   const { mesh, learner } = await learnerInTree()
   const attached = await cluster().connect(learner)
   for (let round = 0; round < 3; round++) {
@@ -28,7 +28,7 @@ test('reads, writes and tasks of a learner in the tree see the newest entries', 
   }
 })
 
-test('a learner returns to the tree after a restart', async () => {
+test('a learner rejoins the replication tree after a restart', async () => {
   await (await learnerInTree()).learner.kill()
   await cluster().heal()
   const { mesh, learner } = await learnerInTree()

@@ -19,7 +19,7 @@ const cluster = useCluster(3, { slowdown: 1 })
 // Restarts the peers that an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 
-test('three peers agree on one leader, three voters and each other', async () => {
+test('three peers agree on the leader, the voters and the members', async () => {
   const statuses = await Promise.all(cluster().peers.map(peer => peer.status()))
   const [first] = statuses
   for (const status of statuses) {
@@ -37,7 +37,7 @@ test('an attached client gets the history of every peer', async () => {
     .toEqual(['p1', 'p2', 'p3'])
 })
 
-test('the leader is killed mid-job: the result is right, and the peer rejoins with its identity and catches up', async () => {
+test('a job survives the death of the leader, which then rejoins with the same id and catches up', async () => {
   const victim = await cluster().leader()
   const { id, pid } = victim
   const mesh = await cluster().connect(cluster().peers.find(peer => peer !== victim))
@@ -84,7 +84,7 @@ test('a client with the wrong secret is not admitted', async () => {
   await expect(attached).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
 })
 
-test('without a majority writes and jobs, also one under way, end in NO_QUORUM and stale reads go on; with it again, all goes on', async () => {
+test('without a majority, writes and jobs fail with NO_QUORUM until it returns, and stale reads work', async () => {
   const [survivor, ...others] = cluster().running()
   const options = { waitMs: 3_000 }
   const mesh = await cluster().connectWith(options, survivor)
@@ -124,7 +124,7 @@ test('without a majority writes and jobs, also one under way, end in NO_QUORUM a
   ])
   expect(read).toBe('kept\n')
   const { asOf } = await mesh.fs.stat(own('/kept.txt'), { consistency: 'stale' })
-  // Nobody has led since the others were killed.
+  // There has been no leader since the others were killed.
   expect(asOf?.ageMs).toBeGreaterThan(3_000)
   expect(asOf?.index).toBeGreaterThan(0)
   // By default a client retries for 10 s, and then fails when its last attempt does.
@@ -138,7 +138,7 @@ test('without a majority writes and jobs, also one under way, end in NO_QUORUM a
   expect((await mesh.fs.ls('/')).map(entry => entry.name)).not.toContain('refused.txt')
 })
 
-test('peers that are stopped leave nothing that runs, and end with 0', async () => {
+test('stopped peers exit with 0', async () => {
   const codes = await Promise.all(
     cluster()
       .running()

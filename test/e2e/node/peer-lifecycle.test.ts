@@ -49,12 +49,12 @@ async function startMesh(names: readonly [string, ...string[]]): Promise<Peer[]>
   return [first, ...others]
 }
 
-/** As the log has it, by this peer. */
+/** The member's state in the log of the peer `at`. */
 async function stateOf(name: string, at: Peer): Promise<string | undefined> {
   return (await at.mesh.status()).members.find(member => member.name === name)?.state
 }
 
-test('a founder that was killed before it had noted its mesh founds it at the next start, once', async () => {
+test('a first peer that was killed before it wrote mesh.json starts again as the only voter', async () => {
   const first = await start('a')
   await first.ready()
   await first.stop()
@@ -66,7 +66,7 @@ test('a founder that was killed before it had noted its mesh founds it at the ne
   await again.mesh.fs.mkdir('/works')
 })
 
-test('a peer that was killed while it drew the name of its directory draws another, and is admitted', async () => {
+test('a peer whose directory.id was left empty by a crash generates a new one, and is admitted', async () => {
   const meta = join(directory, 'a', 'meta')
   mkdirSync(meta, { recursive: true })
   await writeFile(join(meta, 'directory.id'), '')
@@ -86,7 +86,7 @@ test('a peer that left comes back as a member when it is started again', async (
   expect(await again.mesh.range(0, 10, 1, 4).sum()).toBe(45)
 })
 
-test('a peer that was drained for good is told so when it is started again, until the drain is called off', async () => {
+test('a permanently drained peer is rejected when it restarts, until the drain is cancelled', async () => {
   const [first, second] = await startMesh(['a', 'b'])
   await first!.mesh.drain('b', { degraded: true, forGood: true })
   await second!.drained
@@ -101,9 +101,9 @@ test('a peer that was drained for good is told so when it is started again, unti
   await (await start('b')).ready({ peers: 2 })
 })
 
-test('a peer that was stopped before the log of its mesh had come finds the mesh again at its next start', async () => {
+test('a peer that was stopped before it received the log reconnects to its mesh at the next start', async () => {
   const secret = newMeshKey()
-  // All that a joiner meets: it is let in, and told nothing.
+  // A bare transport that admits the joining peer, but sends it no log.
   const { key } = ephemeralIdentity()
   const meshId = asMeshId('0123456789abcdef'.repeat(2))
   await using gate = await PeerTransport.open({
@@ -127,7 +127,7 @@ test('a peer that was stopped before the log of its mesh had come finds the mesh
   await waitFor('it to come back', () => came.length === 2, 20_000)
 })
 
-test('peers that were all stopped together find each other again, each at its last port', async () => {
+test('peers that were all stopped together restart on their previous ports and reconnect', async () => {
   const before = await startMesh(['a', 'b', 'c'])
   const addresses = before.map(peer => peer.addresses())
   await Promise.all(before.map(peer => peer.stop()))
@@ -136,7 +136,7 @@ test('peers that were all stopped together find each other again, each at its la
   expect(after.map(peer => peer.addresses())).toEqual(addresses)
 })
 
-test('when all addresses have changed, --join brings peers with data together, with host and port alone', async () => {
+test('after all addresses change, existing peers reconnect through --join with only host and port', async () => {
   const before = await startMesh(['a', 'b', 'c'])
   await Promise.all(before.map(peer => peer.stop()))
   // Other loopback addresses stand for those of other machines.
@@ -150,7 +150,7 @@ test('when all addresses have changed, --join brings peers with data together, w
   await first.mesh.fs.mkdir('/works')
 })
 
-test('of two machines from one image the second is turned away and told why; the mesh goes on without it', async () => {
+test('a peer with a cloned data directory is rejected with IDENTITY_TAKEN, and the mesh keeps working', async () => {
   const [first, second, third] = await startMesh(['a', 'b', 'c'])
   await second!.stop()
   cpSync(join(directory, 'b'), join(directory, 'copy'), { recursive: true })
@@ -167,7 +167,7 @@ test('of two machines from one image the second is turned away and told why; the
   await original.mesh.fs.mkdir('/works/here-too')
 })
 
-test('when all peers were down and one never comes back, it is found dead though nobody has heard of it', async () => {
+test('a peer that does not return after a restart of the whole mesh is marked as down', async () => {
   const mesh = await startMesh(['a', 'b', 'c', 'd'])
   await mesh[0]!.mesh.fs.mkdir('/kept')
   const listened = mesh.slice(0, 3).map(peer => ({
@@ -180,7 +180,7 @@ test('when all peers were down and one never comes back, it is found dead though
   expect((await back[0]!.mesh.fs.stat('/kept')).type).toBe('directory')
 })
 
-test('a peer whose data directory is removed or replaced under it stops, and says why', async () => {
+test('a peer stops with DATA_DIR_LOST when its data directory is removed or replaced', async () => {
   const [first, second] = [await start('a'), await start('b')]
   await Promise.all([first.ready(), second.ready()])
   rmSync(join(directory, 'a'), { recursive: true })
@@ -192,7 +192,7 @@ test('a peer whose data directory is removed or replaced under it stops, and say
   expect(reasons[1].message).toContain('is not what it was')
 })
 
-test('the process of a peer whose data directory is removed ends with one line that says so', async () => {
+test('a peer process exits with 1 and a single error line when its data directory is removed', async () => {
   const data = join(directory, 'c')
   const peer = startShoal(['peer', '--data', data], { cwd: directory })
   await waitFor('the peer to serve', () => peer.output().includes('serves at'))

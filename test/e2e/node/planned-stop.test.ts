@@ -70,7 +70,7 @@ test('a rolling restart under load fails no client, and applies each write once'
   )
 }, 240_000)
 
-test('a client leaves a peer whose disk is full; a stream that outlasts a stop names it, and frees its file', async () => {
+test('a client fails over from a peer with a full disk, and an append cut off by a stop releases its lease', async () => {
   const [full, healthy] = await cluster.followers()
   const other = await cluster.connect(healthy)
   await other.fs.put('/seven', '7')

@@ -88,7 +88,7 @@ async function lifeOf(mesh: CliMesh, name: string): ReturnType<typeof readLife> 
 }
 
 test(
-  'a restored voter is noticed, catches up, gets its replicas again and votes',
+  'a voter restored from a backup is detected, catches up, regains its replicas and votes',
   async () => {
     await using mesh = new CliMesh('restore')
     const operator = new Operator(mesh)
@@ -111,7 +111,7 @@ test(
 )
 
 test(
-  'a restored leader that is marked has no vote from its start, and a restored learner is settled too',
+  'recover --restored makes a leader start without a vote, and a restored learner catches up too',
   async () => {
     await using mesh = new CliMesh('restore-marked')
     const operator = new Operator(mesh)
@@ -149,7 +149,7 @@ test(
 )
 
 test(
-  'a peer ends rather than mix its newer log with that of a restored majority',
+  'a peer exits instead of mixing its newer log with that of a majority restored from backups',
   async () => {
     await using mesh = new CliMesh('restore-majority')
     const operator = new Operator(mesh)
@@ -165,7 +165,7 @@ test(
 )
 
 test(
-  'status is well again when the operator has deleted a damaged log',
+  'status --check stops reporting a damaged log once the operator has deleted it',
   async () => {
     await using mesh = new CliMesh('restore-damaged')
     const operator = new Operator(mesh)

@@ -10,19 +10,19 @@ import type { PeerProcess } from '../../support/cluster/peer-process.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** Scenarios of test/chaos, once each and short: what a change may have broken shows before the long runs. */
+/** Short versions of the scenarios in test/chaos, which catch regressions before the chaos suite runs. */
 const SEED = 20
 const FILE_BYTES = 200_000
 
 const cluster = useCluster(5, { repair: { graceMs: 1_000 } })
 
-// Whatever the test before did, or left undone.
+// Undoes the faults of the previous test.
 beforeEach(async () => {
   for (const peer of cluster().peers) peer.setClock(0)
   await cluster().heal()
 })
 
-test('a flipped byte is found by a reader of the very peer that has it, who reads the right ones; it is repaired', async () => {
+test('a read on the peer with a corrupt replica returns the correct bytes, and the replica is repaired', async () => {
   const files = new KnownFiles(seededRandom(SEED))
   const writer = await cluster().connect()
   const path = uniquePath('flipped')
@@ -52,7 +52,7 @@ test('a flipped byte is found by a reader of the very peer that has it, who read
   await Promise.all([writer.close(), reader.close()])
 })
 
-test('the leader is killed during changes, and the answers that clients got have one order', async () => {
+test('client operations stay linearizable when the leader is killed during writes', async () => {
   await using load = new ClusterLoad(cluster(), {
     name: uniquePath('killed').slice(1),
     clients: 6,
@@ -67,7 +67,7 @@ test('the leader is killed during changes, and the answers that clients got have
   await load.audit()
 })
 
-test('a peer whose log cannot be synced stops, the others go on, and it comes back', async () => {
+test('a peer stops when fsync of its log fails, the others continue, and it can restart', async () => {
   await using load = new ClusterLoad(cluster(), {
     name: uniquePath('eio').slice(1),
     clients: 4,
@@ -85,7 +85,7 @@ test('a peer whose log cannot be synced stops, the others go on, and it comes ba
   await cluster().heal()
 })
 
-test('wall clocks jump by days: nobody votes, nothing expires', async () => {
+test('wall clock jumps of 40 days trigger no election and do not expire the trash', async () => {
   const mesh = await cluster().connect()
   const files = new KnownFiles(seededRandom(SEED))
   const path = uniquePath('removed')
@@ -105,7 +105,7 @@ test('wall clocks jump by days: nobody votes, nothing expires', async () => {
   await mesh.close()
 })
 
-test('two of three holders die: everything can still be read, and has three copies again', async () => {
+test('when two of five peers die, all files stay readable and are repaired to three replicas', async () => {
   const files = new KnownFiles(seededRandom(SEED))
   const writer = await cluster().connect()
   const directory = uniquePath('last')

@@ -16,7 +16,7 @@ afterEach(async ({ task }) => {
   cluster = undefined
 })
 
-test('one peer is a mesh: files with one copy, jobs, and all of it back after a kill', async () => {
+test('a single peer stores files with one replica, runs jobs, and keeps its files after a kill', async () => {
   const { peers } = await start(1)
   const [only] = peers
   const mesh = await cluster!.connect()
@@ -39,7 +39,7 @@ test('one peer is a mesh: files with one copy, jobs, and all of it back after a 
   expect(await textOf(again.fs.get('/alone.txt'))).toBe('a b\nb\n')
 })
 
-test('two peers keep two copies with one voter; the copies of an earlier lone peer are topped up', async () => {
+test('two peers have one voter and two replicas, and files written before the second joined are replicated', async () => {
   await start(1, { repair: { graceMs: 1_000 } })
   const mesh = await cluster!.connect()
   await mesh.fs.put('/early.txt', bytesOf('early\n'))
@@ -53,11 +53,11 @@ test('two peers keep two copies with one voter; the copies of an earlier lone pe
   })
   await second.kill()
   expect(await textOf(mesh.fs.get('/early.txt'))).toBe('early\n')
-  // The other one was the sole voter's learner: writes go on.
+  // The killed peer was only a learner, so writes still succeed.
   await mesh.fs.mkdir('/still-writing')
 })
 
-test('a peer with a full disk refuses a file with DISK_FULL and goes on serving', async () => {
+test('a peer with a full disk rejects a file with DISK_FULL and keeps serving', async () => {
   await start(1, { diskReserveBytes: Number.MAX_SAFE_INTEGER })
   const mesh = await cluster!.connect()
   const refused = await mesh.fs.put('/big.txt', bytesOf('some bytes\n')).catch((error: unknown) => error)
@@ -67,7 +67,7 @@ test('a peer with a full disk refuses a file with DISK_FULL and goes on serving'
   expect(await mesh.range(10).sum()).toBe(45)
 })
 
-test('a data directory in use is DATA_DIR_LOCKED and a taken port PORT_TAKEN, and both name the culprit', async () => {
+test('a data directory in use fails with DATA_DIR_LOCKED and the pid, a used port with PORT_TAKEN', async () => {
   const { peers } = await start(1)
   const [first] = peers
   const log = first!.logFile

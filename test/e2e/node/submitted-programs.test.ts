@@ -33,7 +33,7 @@ async function peerOf(mesh, id) {
   return cluster().peers.find(peer => peer.id === attempts.at(-1).peer)
 }
 
-test('a run outlasts a leader, and restarts after a crash, a planned stop and a restart of the mesh', async () => {
+test('a run survives a leader change, and restarts after a crash, a planned stop and a mesh restart', async () => {
   using folder = new SubmitProject(cluster(), { 'job.ts': WRITER })
   const id = await folder.submit('job.ts', '/a')
   folder[Symbol.dispose]()
@@ -71,7 +71,7 @@ test('a run outlasts a leader, and restarts after a crash, a planned stop and a 
   expect([first, second, third].filter(isRunning)).toEqual([])
 })
 
-test('a program whose peer hangs goes on through another peer, but is fenced', async () => {
+test('a run whose peer hangs restarts on another peer, and the writes of the old attempt are fenced', async () => {
   using folder = new SubmitProject(cluster(), { 'job.ts': WRITER })
   const evidence = folder.write('evidence', '')
   const id = await folder.submit('job.ts', '/b', '--env', `EVIDENCE=${evidence}`)
@@ -94,7 +94,7 @@ test('a program whose peer hangs goes on through another peer, but is fenced', a
   await mesh.cancelJob(id)
 })
 
-test('each due time starts one run or is counted as missed, whoever leads', async () => {
+test('each scheduled time starts one run or is counted as missed, across leader changes', async () => {
   using folder = new SubmitProject(cluster(), {
     'job.ts': `import { currentRun } from 'shoal'\nconsole.log(currentRun().scheduledAt.getTime())`,
   })

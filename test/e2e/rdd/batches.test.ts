@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.ts'
 const own = useUniquePaths()
 const cluster = useCluster(3, { workers: 1, tasks: 'processes' })
 
-/** A setup that notes the process in which it runs. */
+/** A setup function that records its process id. */
 function loader(file: string): () => { pid: number } {
   return () => {
     appendFileSync(file, `${process.pid}\n`)
@@ -43,7 +43,7 @@ test('three actions load a model once in each worker, and another program loads 
   expect((await workersOf(other)).filter(pid => workers.has(pid))).toEqual([])
 })
 
-test('a setup follows the variables of a module that runs on workers', async () => {
+test('setup runs again when a variable of a module that runs on workers changes', async () => {
   await using local = createLocal({ onWarning() {} })
   const mesh = await cluster().connectWith({ onWarning() {} })
   for (const program of [local, mesh]) {

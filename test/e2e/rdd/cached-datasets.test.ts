@@ -11,7 +11,7 @@ import { waitFor } from '../../support/wait-for.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 6
-/** Of 20,000 numbers with fractions. */
+/** The size of 20,000 doubles. */
 const PARTITION_BYTES = 160_000
 
 /** Memory for some three partitions a peer; a task may hold less than one partition of the large dataset below. */
@@ -29,7 +29,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
 
   let records = 0
 
-  /** Partitions that note when they are computed. */
+  /** Partitions that record each time they are computed. */
   function noted(mesh: Mesh, partitions = PARTITIONS): { numbers: RDD<number>; computed: () => number } {
     const record = join(cluster().directory, `kept-${++records}`)
     const numbers = mesh
@@ -48,7 +48,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     return (n * (n - 1)) / 2 + n / 2
   }
 
-  /** The follower that keeps most on its disk. */
+  /** The follower with the most cache files on disk. */
   async function keeper(): Promise<PeerProcess> {
     const followers = await cluster().followers()
     const counts = await Promise.all(followers.map(async peer => (await keptFiles([peer])).length))
@@ -67,12 +67,12 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     return lists.flat()
   }
 
-  test('what does not fit into memory goes to disk, and goes from there with unpersist', async () => {
+  test('partitions that do not fit in memory are cached on disk, and unpersist deletes them', async () => {
     const mesh = await cluster().connect()
     const { numbers, computed } = noted(mesh, 16)
     numbers.persist('MEMORY_AND_DISK')
     expect(await numbers.sum()).toBe(sumOf(16))
-    // Results may reach the program before the leader has heard what their tasks keep.
+    // Results may reach the program before the leader has learned what their tasks cached.
     await waitFor('all to be kept', async () =>
       (await numbers.toDebugString()).includes('CachedPartitions: 16;'),
     )
@@ -87,7 +87,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     await waitFor('the files to go', async () => (await keptFiles(cluster().running())).length === 0)
   })
 
-  test('one copy that dies with its peer is computed again, unless the lineage was cut: then an action says so', async () => {
+  test('a lost cached partition is recomputed, but fails with CHECKPOINT_LOST after localCheckpoint', async () => {
     const leader = await cluster().leader()
     const mesh = await cluster().connect(leader)
     const { numbers, computed } = noted(mesh, 12)
@@ -108,10 +108,10 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     numbers.unpersist()
   })
 
-  // What follows does not depend on how many there are.
+  // The remaining tests do not depend on the number of workers.
   if (workers > 1) return
 
-  test('a partition larger than the memory of its task and of the cache is computed through, or cached on disk', async () => {
+  test('a partition larger than task memory and the cache works with MEMORY_ONLY and DISK_ONLY', async () => {
     const mesh = await cluster().connect()
     // 16 MB in one partition.
     const large = mesh.range(0, 2_000_000, 1, 1).map(n => n + 0.5)
@@ -123,7 +123,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     }
   })
 
-  test('two copies outlive the death of a peer: nothing is computed again', async () => {
+  test('with DISK_ONLY_2, nothing is recomputed when a peer dies', async () => {
     const leader = await cluster().leader()
     const mesh = await cluster().connect(leader)
     const { numbers, computed } = noted(mesh)
@@ -137,7 +137,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     numbers.unpersist()
   })
 
-  test('a new leader knows what is cached where, and a damaged file is computed again', async () => {
+  test('a new leader finds the cached partitions, and corrupt cache files are recomputed', async () => {
     const leader = await cluster().leader()
     const [attached] = await cluster().followers()
     const mesh = await cluster().connect(attached)
@@ -147,7 +147,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const once = computed()
     await leader.kill()
     expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
-    // A new leader waits half a second for what executors keep: a starved one may say it later.
+    // A new leader waits half a second for executors to report their caches; an overloaded one may be later.
     expect(computed()).toBeLessThan(once + PARTITIONS)
     const undamaged = computed()
     for (const path of await keptFiles(cluster().running())) {

@@ -27,7 +27,7 @@ function runsIn(log: string): Map<number, number> {
   return runs
 }
 
-test('results of detached jobs are what attached actions give, and wait until somebody takes them', async () => {
+test('detached actions give the same results as attached ones, stored until a client fetches them', async () => {
   const [mesh, other] = await cluster().clients(2)
   const numbers = mesh!.range(1, 1_001, 1, 6)
   const jobs = {
@@ -65,7 +65,7 @@ test('results of detached jobs are what attached actions give, and wait until so
   expect(await resultOf('aggregate')).toEqual([1_000, 500_500])
   expect(await resultOf('nothing')).toBe(7)
   await expect(resultOf('empty')).rejects.toMatchObject({ code: 'EMPTY_RDD' })
-  // Taken is taken, and nothing of it stays in the mesh.
+  // Fetching a result deletes it from the mesh.
   await expect(resultOf('count')).rejects.toMatchObject({ code: 'RESULT_GONE' })
   await expect(other!.detachedJob('nobody/1').wait()).rejects.toMatchObject({ code: 'JOB_UNKNOWN' })
   const listed = (await other!.jobs()).find(({ jobId }) => jobId === jobs.count.jobId)
@@ -76,7 +76,7 @@ test('results of detached jobs are what attached actions give, and wait until so
   )
 })
 
-test('what is done for each element, or for each partition, is done without its client', async () => {
+test('detached forEach and forEachPartition finish after their client has closed', async () => {
   await using folder = await tempFolder('done')
   const { path } = folder
   const [mesh, other] = await cluster().clients(2)
@@ -94,7 +94,7 @@ test('what is done for each element, or for each partition, is done without its 
   expect(readdirSync(path).toSorted()).toEqual(['0', '0-1', '1', '2', '2-3', '3', '4', '4-5', '5'])
 })
 
-test('a broadcast goes along with a detached job, and is there after its client has gone', async () => {
+test('a detached job can read a broadcast after its client has closed', async () => {
   const [mesh, other] = await cluster().clients(2)
   const names = mesh!.broadcast(new Map([[1, { name: 'one' }]]))
   const named = mesh!.range(0, 2, 1, 2).map(each => names.value.get(each)?.name ?? 'none')
@@ -113,7 +113,7 @@ test('a broadcast goes along with a detached job, and is there after its client 
   ])
 })
 
-test('what a detached job saves has as many copies as were asked for', async () => {
+test('a detached save uses the requested replication factor', async () => {
   const [mesh] = await cluster().clients(1)
   const numbers = mesh!.range(0, 4, 1, 2)
   const replicationIn = async (path: string): Promise<(number | undefined)[]> => {
@@ -128,7 +128,7 @@ test('what a detached job saves has as many copies as were asked for', async () 
   expect(await replicationIn(own('/as-ever'))).toEqual([3, 3])
 })
 
-test('the command line hands over what a module returns, lists it, and fetches its result once', async () => {
+test('the CLI submits a returned dataset as a detached job, lists it, and fetches its result', async () => {
   const cwd = cluster().directory
   const [peer] = cluster().running()
   const env = {
@@ -188,7 +188,7 @@ test('a failure, a cancellation and an existing output are reported to any clien
     code: 'JOB_CANCELLED',
     message: expect.stringContaining('no more') as string,
   })
-  // Every worker was busy for ever; this can only end when they are free.
+  // Every worker was in an endless loop, so this finishes only if they were freed.
   expect(await mesh!.range(0, 300, 1, 6).count()).toBe(300)
   const words = mesh!.parallelize(['a', 'b'], 2)
   await (await words.detached().saveAsJsonLines(own('/words'))).wait()
@@ -203,7 +203,7 @@ test('a failure, a cancellation and an existing output are reported to any clien
   await (await words.detached().saveAsTextFile(own('/words'), { overwrite: true })).wait()
   expect(await textOf(mesh!.fs.get(own('/words/part-00001')))).toBe('b\n')
   await expect(mesh!.fs.stat(own('/broken'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
-  // It would keep its parts for a day.
+  // Otherwise the failed save keeps its parts for a day.
   await broken.cancel()
   await waitFor('all workers to be free and all directories gone', async () => {
     const running = (await mesh!.jobs()).filter(({ status }) => status === 'running')
@@ -212,7 +212,7 @@ test('a failure, a cancellation and an existing output are reported to any clien
   })
 })
 
-test('a job goes on without its client while leaders die, and after all peers were killed; finished parts never run again', async () => {
+test('a detached job survives the death of the leader and of all peers without rerunning finished parts', async () => {
   const [mesh] = await cluster().clients(1)
   const log = join(cluster().directory, 'runs')
   writeFileSync(log, '')
@@ -297,7 +297,7 @@ test('results expire while the mesh runs, and not while it is down', async () =>
   expect(await mesh.detachedJob(long.jobId).result()).toBe(100)
 })
 
-test('a detached save infers its columns without its client, and calls each row once', async () => {
+test('a detached save infers its columns without its client, and computes each row once', async () => {
   const mesh = await cluster().connect()
   const file = join(cluster().directory, own('/calls'))
   const gate = `${file}.open`
@@ -320,7 +320,7 @@ test('a detached save infers its columns without its client, and calls each row 
   expect(await other.parquet(own('/parquet')).map(Object.values).collect()).toEqual(expected(null))
 })
 
-test('an attached save calls each row once, too', async () => {
+test('an attached save that infers its columns computes each row once', async () => {
   const file = join(cluster().directory, own('/calls'))
   await countedRows(await cluster().connect(), file).saveAsParquet(own('/out'))
   expect(callsIn(file)).toBe(600)

@@ -10,7 +10,7 @@ import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** One to be attached to, one to kill, and still a majority. */
+/** One peer to attach to and one to kill, which leaves a majority. */
 const cluster = useCluster(3)
 
 const PARTITIONS = 24
@@ -21,7 +21,7 @@ function recordFile(): string {
   return join(cluster().directory, `attempts-${++records}`)
 }
 
-/** Sums by key in two stages that take about `PARTITIONS` × 150 ms ÷ workers each; every attempt notes itself. */
+/** Sums by key in two stages that take about `PARTITIONS` × 150 ms ÷ workers each; every attempt is recorded. */
 function sumsByKey(mesh: Mesh, record: string): Promise<Pair<number, number>[]> {
   return mesh
     .range(0, PARTITIONS * 100, 1, PARTITIONS)
@@ -51,7 +51,7 @@ function expectSums(sums: Pair<number, number>[]): void {
 /** A stage that ran again would show in each of its partitions. */
 const REPEATS_MAX = PARTITIONS / 6
 
-/** A client on a follower, and a follower that is not it. */
+/** A client attached to one follower, and the other follower as the victim. */
 async function attachedAndVictim(): Promise<{ mesh: Mesh; victim: PeerProcess }> {
   const [attached, victim] = await cluster().followers()
   return { mesh: await cluster().connect(attached), victim: victim! }
@@ -62,7 +62,7 @@ afterEach(async () => {
   await cluster().heal()
 })
 
-test('an executor killed in a map stage: the answer is right, and only what it had done or held ran again', async () => {
+test('when an executor is killed in a map stage, the result is correct and only its tasks run again', async () => {
   const { mesh, victim } = await attachedAndVictim()
   const record = recordFile()
   const { pid } = victim
@@ -76,7 +76,7 @@ test('an executor killed in a map stage: the answer is right, and only what it h
   expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
 })
 
-test('an executor killed in a reduce stage: only its map outputs are computed again', async () => {
+test('when an executor is killed in a reduce stage, only its map outputs are recomputed', async () => {
   const { mesh, victim } = await attachedAndVictim()
   const record = recordFile()
   const { pid } = victim
@@ -87,7 +87,7 @@ test('an executor killed in a reduce stage: only its map outputs are computed ag
   expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
 })
 
-test('the leader killed in the middle of a job: another serves, the answer is right, what was done stays done', async () => {
+test('when the leader is killed mid-job, the next leader finishes it without repeating finished tasks', async () => {
   const leader = await cluster().leader()
   const { mesh } = await attachedAndVictim()
   const record = recordFile()
@@ -101,7 +101,7 @@ test('the leader killed in the middle of a job: another serves, the answer is ri
   expect(repeatsElsewhere(record, 'map', pid)).toBeLessThan(REPEATS_MAX)
 })
 
-test('the leader killed while a client iterates: the stream goes on without a gap, a repeat or an error', async () => {
+test('when the leader is killed while a client iterates, no element is lost or repeated', async () => {
   const leader = await cluster().leader()
   const { mesh } = await attachedAndVictim()
   const stream = mesh
@@ -121,7 +121,7 @@ test('the leader killed while a client iterates: the stream goes on without a ga
   expect(seen).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, number) => number))
 })
 
-test('the leader killed while results are large: every sealed byte arrives once', async () => {
+test('when the leader is killed while large results stream, every row arrives exactly once', async () => {
   const leader = await cluster().leader()
   const { mesh } = await attachedAndVictim()
   const rows = mesh.range(0, 16 * 40, 1, 16).mapPartitionsWithIndex((partition, numbers) => {
@@ -140,7 +140,7 @@ test('the leader killed while results are large: every sealed byte arrives once'
   expect([...lengths.values()].every(length => length === 10_000)).toBe(true)
 })
 
-test('saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once', async () => {
+test('saveAsTextFile writes every part and each line exactly once when a peer is killed', async () => {
   const { mesh, victim } = await attachedAndVictim()
   const record = recordFile()
   const path = uniquePath('saved-under-fire')
@@ -162,7 +162,7 @@ test('saveAsTextFile while a peer is killed: the directory appears once, whole, 
   )
 })
 
-test('a peer with a full disk refuses copies and the others take them', async () => {
+test('a peer with a full disk rejects replicas, and the other peers store them', async () => {
   const { mesh } = await attachedAndVictim()
   const full = await cluster().add({ diskReserveBytes: Number.MAX_SAFE_INTEGER })
   await cluster().ready()

@@ -29,13 +29,13 @@ function viewed(jobId: string, events: readonly JobEvent[]): JobView {
   return view
 }
 
-test('the events of a job say what its stages, tasks and peers did; a second one like it skips what is there', async () => {
+test('job events describe stages, tasks, peers and skew, and a repeated job skips its map stage', async () => {
   const [mesh, other] = await cluster().clients(2)
   const heard: JobEvent[] = []
   using _ = mesh!.onJobEvent(event => heard.push(event))
   let runs = 0
-  // The leader writes the end of a job half a second after its result, heard of all tasks or not: a starved peer may say
-  // later that its task has ended, or get a second attempt beside it.
+  // The leader writes the end of a job half a second after its result, even if task reports are missing. An overloaded
+  // peer may report late, or its task may get a speculative attempt.
   // Each run computes again, as its functions differ.
   const { groups, jobId, events } = await waitFor(
     'a job whose tasks were all heard of, and ran once',
@@ -75,7 +75,7 @@ test('the events of a job say what its stages, tasks and peers did; a second one
   const ids = new Set(cluster().peers.map(({ id }) => id))
   expect(view.peers.every(({ peer }) => ids.has(peer))).toBe(true)
   expect(view.peers.reduce((sum, { done }) => sum + done, 0)).toBe(11)
-  // One key has 50,000 of the values: its partition is named, to listeners too.
+  // One key has 50,000 of the values: its partition is reported as skewed, to listeners too.
   expect(reduces!.skew).toMatchObject([{ of: 'records', largestGroup: 50_000, largestKey: String(-runs) }])
   await waitFor('the requester to be told of the skew', () =>
     heard.find(event => event.type === 'stage-ended' && event.skew !== undefined),
@@ -135,12 +135,12 @@ test('events say which file a stage reads, where and when a task ran, and at whi
   })
 })
 
-test('an executor and the leader are killed: a listener sees all of it, and the events of the dead leader outlive it', async () => {
+test('a listener sees the deaths of an executor and the leader, whose events survive in replicas', async () => {
   const leader = await cluster().leader()
   const { members } = await leader.status()
   const isVoter = (id: string): boolean =>
     members.some(({ peerId, role }) => peerId === id && role === 'voter')
-  // Of four peers three vote: the fourth may go besides the leader.
+  // Three of the four peers vote, so the learner can be killed as well as the leader.
   const victim = cluster()
     .running()
     .find(({ id }) => id !== leader.id && !isVoter(id))!
@@ -221,7 +221,7 @@ test('an executor and the leader are killed: a listener sees all of it, and the 
     const now = await mesh.jobHistory(jobId)
     return now.silent.includes(leader.id) ? undefined : now
   })
-  // What it had not yet written is lost, and nothing else.
+  // Only the events that the old leader had not yet written are lost.
   expect(whole.events.filter(({ term }) => term === terms[0]).length).toBeGreaterThan(10)
   expect(viewJob(jobId, whole.events)).toMatchObject({ status: 'done', gaps: [] })
   expect(readdirSync(join(leader.dataDirectory, 'events'))).toContain(`${jobId.replace('/', '-')}.jsonl`)

@@ -45,7 +45,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     expect(await few.reduce((a, b) => a + b)).toBe(6)
   })
 
-  test('saveAsTextFile saves what comes out of a shuffle', async () => {
+  test('saveAsTextFile saves the output of a shuffle', async () => {
     const [mesh] = await cluster().clients(1)
     await mesh!
       .range(0, 1_000, 1, 8)
@@ -76,14 +76,14 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     await running.promise
     abort.abort(new Error('enough'))
     expect(await ended).toMatchObject({ message: expect.stringMatching(/enough|cancelled/) as string })
-    // Every worker was busy for ever; this can only end when they are free.
+    // Every worker was in an endless loop, so this finishes only if they were freed.
     expect(await mesh!.range(0, 300, 1, 12).count()).toBe(300)
     await waitFor('the job to be listed as cancelled', async () =>
       (await mesh!.jobs()).some(job => job.name === 'endless' && job.status === 'cancelled'),
     )
   })
 
-  test('a task that takes longer than it may is ended on two peers, then its job says so; others go on', async () => {
+  test('a task that exceeds taskTimeoutMs fails its job with TASK_TIMEOUT, and later jobs still run', async () => {
     const [mesh] = await cluster().clients(1)
     const endless = mesh!
       .range(0, 4, 1, 4)
@@ -97,12 +97,12 @@ describe.each([4, 1])('on peers with %i workers', workers => {
       code: 'TASK_TIMEOUT',
       details: { partition: 3, timeoutMs: 2_000 },
     })
-    // Every worker that had it is free, or has been replaced.
+    // Every worker that ran the task is free, or has been replaced.
     expect(await mesh!.range(0, 300, 1, 12).count({ taskTimeoutMs: 60_000 })).toBe(300)
     await expect(mesh!.range(3).count({ taskTimeoutMs: 0.5 })).rejects.toMatchObject({ code: 'PLAN_INVALID' })
   })
 
-  test('many tiny jobs and many tiny partitions are done, and every peer is alive', async () => {
+  test('200 tiny jobs and a job of 1,000 tiny partitions finish, and every peer stays alive', async () => {
     const [mesh] = await cluster().clients(1)
     for (let job = 0; job < 200; job++) expect(await mesh!.parallelize([0, 1, 2, 3], 8).count()).toBe(4)
     const partitions = 1_000
@@ -117,7 +117,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
 
   // The rest does not depend on the number of workers, so each test runs once. These two need the small memory limits.
   if (workers > 1) {
-    test('groups, sums and sorts of more than the memory of a task go to disk and come out right', async () => {
+    test('groupByKey, reduceByKey and sortByKey are correct for data that exceeds task memory', async () => {
       const [mesh] = await cluster().clients(1)
       const pairs = mesh!
         .range(0, 198_000, 1, 2)
@@ -158,7 +158,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
       expect(heavy).toEqual([[130_000, 'value 0', 'value 129999']])
     })
 
-    test('a closure that eats the heap of its worker ends that worker only, and fails its job with a code', async () => {
+    test('a closure that exhausts the heap of its worker fails its job with TASK_OOM, and the peers survive', async () => {
       const [mesh] = await cluster().clients(1)
       const eaten = mesh!
         .range(0, 2, 1, 1)
@@ -174,7 +174,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     return
   }
 
-  test('lines of an empty file, of one without a final newline and of invalid UTF-8 are what Node says', async () => {
+  test('textFile reads an empty file, a missing final newline, and invalid UTF-8 as Node decodes it', async () => {
     const [mesh] = await cluster().clients(1)
     const invalid = Buffer.from([0x61, 0xff, 0x62, 0x0a, 0xc3, 0x28])
     await mesh!.fs.put('/empty.txt', bytesOf(''))
@@ -218,12 +218,12 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     expect(cluster().peers.map(peer => peer.id)).toContain(details.peer)
   })
 
-  test('an unknown file fails the action, not the mesh', async () => {
+  test('an action on a missing file fails with NOT_FOUND', async () => {
     const [mesh] = await cluster().clients(1)
     await expect(mesh!.textFile('/no/such').count()).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 
-  test('saveAsTextFile makes the directory appear whole, and refuses one that is there', async () => {
+  test('saveAsTextFile creates its directory atomically, and rejects an existing one', async () => {
     const [mesh, other] = await cluster().clients(2)
     const saving = mesh!
       .range(0, 1_000, 1, 8)

@@ -3,7 +3,7 @@ import { createLocal } from '../../../src/sql/index.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { useSharedCluster } from '../../support/cluster/use-shared-cluster.ts'
 
-/** Operators that do something of their own in plans and workers. What each gives is settled by unit tests. */
+/** Operators that need special handling in plans and workers. Unit tests cover their semantics. */
 
 describe.each([
   { peers: 3, workers: 1 },
@@ -33,7 +33,7 @@ describe.each([
     expect(results[0]).toEqual(results[1])
   })
 
-  test('operators that ask their parents first run their jobs on the mesh', async () => {
+  test('zipWithIndex, zipByIndex and filterByRange run their preliminary jobs on the mesh', async () => {
     const [mesh] = await cluster().clients(1)
     const words = mesh!.parallelize(['d', 'a', 'c', 'b', 'e', 'f', 'g'], 3)
     const upper = mesh!.parallelize(['D', 'A', 'C', 'B', 'E', 'F', 'G'], 5)
@@ -56,7 +56,7 @@ describe.each([
     expect(await within.getNumPartitions()).toBeLessThan(8)
   })
 
-  test('datasets without partitions come to nothing, also through shuffles', async () => {
+  test('datasets without partitions give empty results, also through shuffles', async () => {
     const [mesh] = await cluster().clients(1)
     const none = mesh!
       .range(0, 100, 1, 4)
@@ -70,7 +70,7 @@ describe.each([
     expect(await none.keys().union(mesh!.range(3)).distinct().count()).toBe(3)
   })
 
-  test('sets, groups, trees and sketches shuffle between peers', async () => {
+  test('intersection, subtract, groupWith, treeReduce and countApproxDistinct work on a mesh', async () => {
     const [mesh] = await cluster().clients(1)
     const [evens, threes] = [mesh!.range(0, 60, 2, 4), mesh!.range(0, 60, 3, 3)]
     expect((await evens.intersection(threes).collect()).sort((a, b) => a - b)).toEqual([
@@ -99,7 +99,7 @@ describe.each([
     expect(Math.abs(distinct - 10_000)).toBeLessThan(900)
   })
 
-  test('functions that wait and commands run in the workers, and are let go when they are cancelled', async () => {
+  test('async functions and pipe() commands run in the workers, and cancelling them frees the workers', async () => {
     const [mesh] = await cluster().clients(1)
     const waited = mesh!.range(0, 200, 1, 6).mapAsync(async n => {
       await new Promise(resolve => setTimeout(resolve, n % 3))

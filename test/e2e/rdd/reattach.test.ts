@@ -6,7 +6,7 @@ import { recordAttempt, readAttempts, repeatsElsewhere } from '../../support/rdd
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** One may be gone, whether it leads or not. */
+/** Three peers tolerate the loss of any one. */
 const cluster = useCluster(3)
 
 const PARTITIONS = 24
@@ -20,7 +20,7 @@ afterEach(async () => {
   await cluster().heal()
 })
 
-test('the peer that a client is attached to is killed in a job: the job goes on, and no task that lives runs again', async () => {
+test('when the attached peer is killed, the job continues and tasks on other peers do not run again', async () => {
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)
   const moved: string[] = []
@@ -40,12 +40,12 @@ test('the peer that a client is attached to is killed in a job: the job goes on,
   expect(await job).toEqual(Array.from({ length: PARTITIONS * 10 }, (_, i) => i))
   expect(moved).toContain('reattached')
   expect(repeatsElsewhere(record, 'only', pid)).toBeLessThan(PARTITIONS / 6)
-  // And so do the next job and the files.
+  // Later jobs and file operations work too.
   expect(await mesh.range(0, 10).count()).toBe(10)
   await mesh.fs.mkdir(uniquePath('after'))
 })
 
-test('it is killed while the client reads a stream of large results: no gap, no repeat', async () => {
+test('when the attached peer is killed while large results stream, no element is lost or repeated', async () => {
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)
   const perPartition = 30_000
@@ -55,7 +55,7 @@ test('it is killed while the client reads a stream of large results: no gap, no 
     .toLocalIterator()
   let seen = 0
   for await (const number of stream) {
-    // expect() would take longer than all else.
+    // An expect() per element would dominate the run time.
     if (number !== seen) expect.fail(`${number} came in place of ${seen}`)
     seen += 1
     if (seen === 5 * perPartition) await attached!.kill()
@@ -63,7 +63,7 @@ test('it is killed while the client reads a stream of large results: no gap, no 
   expect(seen).toBe(PARTITIONS * perPartition)
 })
 
-test('the leader is the peer that one is attached to, and is killed: the job goes on under the next one', async () => {
+test('when the attached peer is the leader and is killed, the job continues under the next leader', async () => {
   const leader = await cluster().leader()
   const mesh = await cluster().connect(leader)
   const record = recordFile()
@@ -83,7 +83,7 @@ test('the leader is the peer that one is attached to, and is killed: the job goe
   expect(new Map(await job)).toEqual(sums)
 })
 
-test('it stands still instead: the client leaves it, and the job goes on', async () => {
+test('when the attached peer hangs, the client fails over and the job continues', async () => {
   const [attached] = await cluster().followers()
   const mesh = await cluster().connect(attached)
   const record = recordFile()

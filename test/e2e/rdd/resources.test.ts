@@ -28,7 +28,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     file = join(cluster().directory, `tasks-${++tests}`)
   })
 
-  /** Each task notes its start and its end, with its peer and its worker. It ends once the gate is open. */
+  /** Each task records its start and its end, with its peer and its worker. It ends once the gate is open. */
   function noted(tasks: number, isGated = false): RDD<number> {
     const path = file
     const task = async (n: number): Promise<number> => {
@@ -46,7 +46,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     expect(lines).toEqual(Array.from({ length: tasks }, () => [`start ${place}`, `end ${place}`]).flat())
   }
 
-  test('tasks of all jobs run there one at a time, in one worker, beside other work', async () => {
+  test('GPU tasks of all jobs run on that peer one at a time in one worker, alongside other jobs', async () => {
     const detached = await noted(4).detached().count()
     const counts = [noted(6).repartition(2).count(), noted(5).count(), mesh.range(0, 60, 1, 60).count()]
     expect(await Promise.all([...counts, detached.result()])).toEqual([6, 5, 60, 4])
@@ -67,7 +67,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     expect(readFileSync(path, 'utf8')).toBe('.')
   })
 
-  test('status shows the label and its use, and other jobs pass those that wait for it', async () => {
+  test('status shows the resource and its use, and other jobs overtake those that wait for it', async () => {
     const gated = noted(50, true).take(1)
     await waitFor('a task to start', () => existsSync(file))
     const { status, peers } = await mesh.report()
@@ -96,12 +96,12 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     expect(existsSync(file)).toBe(false)
   })
 
-  test('createPeer refuses a wrong amount', async () => {
+  test('createPeer rejects a resource amount of 0', async () => {
     const starting = createPeer({ dataDirectory: file, resources: { gpu: 0 } })
     await expect(starting).rejects.toMatchObject({ code: 'CONFIG_INVALID', details: { option: 'resources' } })
   })
 
-  test('a job waits for the killed peer to return', async () => {
+  test('a GPU job waits for the killed GPU peer to return', async () => {
     const sum = noted(3, true).sum()
     await waitFor(
       'the job to run',
@@ -113,7 +113,7 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     expect(await sum).toBe(3)
   })
 
-  test('a new leader counts the task that still runs', async () => {
+  test('a new leader accounts for the GPU held by a task that is still running', async () => {
     if ((await cluster().leader()) === gpuPeer) {
       await gpuPeer.stop()
       await cluster().leader()
@@ -140,7 +140,7 @@ describe('the command line', () => {
 
   afterAll(() => local[Symbol.asyncDispose]())
 
-  test('starts peers with labels, shows them, and starts a stopped peer with the same', async () => {
+  test('starts peers with --resources, shows the resources, and keeps them across a restart', async () => {
     await expect(local.up('--resources', 'gpu')).rejects.toThrow('ended with 2')
     expect(
       await local.up('--peers', '1', '--no-http', '--resources', 'gpu=1', '--resources', 'ssd=2'),

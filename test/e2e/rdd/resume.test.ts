@@ -99,7 +99,7 @@ test('a failed save keeps its parts, and resuming computes only the rest, once',
   await isRemoved(mesh, job)
 })
 
-test('changed inputs are refused by name, and cancelling removes the parts', async () => {
+test('resume is refused with the name of a changed input file, and cancelling removes the parts', async () => {
   const mesh = await cluster().connect()
   const input = own('/in,put')
   await mesh.fs.put(`${input}/empty`, Buffer.from(''), { parents: true })
@@ -118,7 +118,7 @@ test('changed inputs are refused by name, and cancelling removes the parts', asy
   await expect(job.resume()).rejects.toMatchObject(refused('expired or were removed'))
 })
 
-test('a recomputed shuffle must fit the finished parts, also after all peers were killed', async () => {
+test('a recomputed shuffle must match the finished parts, also after all peers were killed', async () => {
   const before = await cluster().connect()
   const same = await failedSave(counted(before).repartition(2), 'same')
   const other = await failedSave(random(before), 'other')
@@ -139,7 +139,7 @@ test('a recomputed shuffle must fit the finished parts, also after all peers wer
     })
     await expect(mesh.fs.stat(path)).rejects.toMatchObject({ code: 'NOT_FOUND' })
   }
-  // Without parts there is nothing to fit.
+  // Without finished parts, the shuffle has nothing to match.
   await mesh.fs.rm(`/.jobs/${other.job.jobId.replace('/', '-')}/out/part-00000.jsonl`)
   await mesh.detachedJob(other.job.jobId).resume()
   await mesh.detachedJob(other.job.jobId).wait()
@@ -150,8 +150,8 @@ test('a recomputed shuffle must fit the finished parts, also after all peers wer
   expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 200 }, (_, n) => n))
 })
 
-describe('in full', () => {
-  test('the command line shows and resumes a save whose commit failed, under another leader', async () => {
+describe('resuming a failed save', () => {
+  test('the CLI shows and resumes a save whose commit failed, after a leader change', async () => {
     const mesh = await cluster().connect()
     const { job, path, order } = await heldSave(mesh.range(0, 2, 1, 2), 'out')
     await mesh.fs.mkdir(path)
@@ -171,7 +171,7 @@ describe('in full', () => {
     expect(await run('resume')).toContain('cannot be resumed: it is done')
   })
 
-  test('variables and queries work in a resumed run, and files added to a table are refused', async () => {
+  test('a resumed save keeps its variables and query, and is refused if its table has new files', async () => {
     const mesh = await cluster().connectWith({ runtimeEnv: { envVars: { RATE: '19' } } })
     const table = own('/table')
     await mesh

@@ -28,7 +28,7 @@ describe('on three peers', () => {
     })
   }
 
-  test.each(TWO_PASSES)('%s calls and counts each row once', async (_name, action) => {
+  test.each(TWO_PASSES)('%s computes and counts each row once', async (_name, action) => {
     const counted = mesh.accumulator(0)
     const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
     await action(rows, own('/out'))
@@ -60,7 +60,7 @@ describe('on three peers', () => {
   })
 
   test.each(['mapAsync', 'forEachPartition', 'speculation: false'])(
-    'a slow task gets no second attempt: %s',
+    'a slow task gets no speculative attempt: %s',
     async kind => {
       const calls = file
       const call = async (id: number): Promise<void> => {

@@ -15,7 +15,7 @@ class Tariff {
   }
 }
 
-test('a broadcast reaches the tasks of every peer, with its maps, typed arrays and classes, and ends by unpersist and destroy', async () => {
+test('a broadcast delivers maps, typed arrays and classes, survives unpersist, and fails after destroy', async () => {
   const [mesh] = await cluster().clients(1)
   const bytes = new Float64Array(1_500_000).map((_, i) => i)
   const shared = mesh!.broadcast({ names: new Map([[1, 'one']]), bytes, tariff: new Tariff(3) })
@@ -33,7 +33,7 @@ test('a broadcast reaches the tasks of every peer, with its maps, typed arrays a
   await expect(used.collect()).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
 })
 
-test('accumulators count each task once, in results, in shuffles and where tasks are tried again, and are read by the requester only', async () => {
+test('accumulators count each task once across shuffles and retries, and cannot be read in tasks', async () => {
   const [mesh] = await cluster().clients(1)
   const rows = mesh!.accumulator(0)
   const large = mesh!.accumulator(0n)
@@ -69,7 +69,7 @@ test('accumulators count each task once, in results, in shuffles and where tasks
       tried.add(1)
       yield n
     }
-    // Only the first attempt of each partition can make it.
+    // Only the first attempt of each partition creates the directory.
     const isFirst = mkdirSync(`${marks}/${partition}`, { recursive: true }) !== undefined
     if (isFirst) throw new Error('the first try of each partition fails, with all that it added')
   })
@@ -85,7 +85,7 @@ test('accumulators count each task once, in results, in shuffles and where tasks
   })
 })
 
-test('what tasks print arrives before the action resolves, labelled, and what is left out is counted to the line', async () => {
+test('task output arrives labelled before the action resolves, and dropped lines are counted exactly', async () => {
   const outputs: TaskOutput[] = []
   const mesh = await cluster().connectWith({ onTaskOutput: output => outputs.push(output) })
   await mesh.parallelize(['a', 'b', 'c', 'd'], 4).forEach(console.log)
@@ -124,6 +124,6 @@ test('what tasks print arrives before the action resolves, labelled, and what is
   })
   await expect(failing.collect()).rejects.toMatchObject({ code: 'TASK_FAILED' })
   const attempts = outputs.map(output => (output.type === 'line' ? output.attempt : -1))
-  // The same error on a second peer is the function's.
+  // The same error on a second peer is blamed on the function, so there is no third attempt.
   expect(attempts).toEqual([0, 1])
 })

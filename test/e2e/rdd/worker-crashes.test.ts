@@ -54,13 +54,13 @@ const LOOPS: [name: string, crash: Deed][] = [
       for (;;) if (new Array<number>(1e7).fill(0)[3] === 1) return 1
     },
   ],
-  ['of a regular expression', () => /^(a+)+$/.test(`${'a'.repeat(40)}b`)],
+  ['in a regular expression', () => /^(a+)+$/.test(`${'a'.repeat(40)}b`)],
 ]
 
 describe.each([1, 4])('on peers with %i workers that are processes', workers => {
   const cluster = useCluster(3, { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
 
-  test('a function that ends its worker fails its own job and nothing else', async () => {
+  test('a function that crashes its worker fails only its own job', async () => {
     const [crashing, bystander] = await cluster().clients(2)
     const cached = bystander!
       .range(0, 60_000, 1, 6)
@@ -82,7 +82,7 @@ describe.each([1, 4])('on peers with %i workers that are processes', workers => 
     expect(cluster().running()).toEqual(cluster().peers)
   })
 
-  test.each(LOOPS)('an endless loop %s ends with its job', async (_, crash) => {
+  test.each(LOOPS)('an endless loop %s is stopped when its job is aborted', async (_, crash) => {
     const [mesh] = await cluster().clients(1)
     const abort = new AbortController()
     const looping = mesh!.range(0, 6, 1, 6).map(crash).count({ signal: abort.signal })

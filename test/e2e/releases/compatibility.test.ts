@@ -17,8 +17,8 @@ import { WebHdfsClient } from '../../support/web/webhdfs-client.ts'
 import { findMesh } from '../../../src/node/client/find-mesh.ts'
 
 /**
- * docs/reference/compatibility.md: what a release stored opens, whole, however long ago that was. The README of each fixture says what it
- * holds.
+ * docs/reference/compatibility.md: data stored by any earlier release stays readable. The README of each
+ * fixture lists its contents.
  */
 
 const FIXTURES = new URL('../../fixtures/', import.meta.url)
@@ -78,7 +78,7 @@ describe('a mesh of 0.4.0', () => {
     await stored[Symbol.asyncDispose]()
   })
 
-  test('files have the content that they had, in every replica', async () => {
+  test('files keep their content, in every replica', async () => {
     await expectChecksums('mesh-0.4', 6)
     await run('fs', 'verify', '/')
   })
@@ -100,8 +100,8 @@ describe('a mesh of 0.4.0', () => {
       updatedAt: '2026-12-29T10:14:05.813Z',
       dueAt: '2026-12-29T10:14:53.000Z',
     },
-  ])('written $when the snapshot of the log', ({ when, jobs, runs, open: openRuns, updatedAt, dueAt }) => {
-    test('packed files, the trash and a quota', async () => {
+  ])('state written $when the Raft snapshot', ({ when, jobs, runs, open: openRuns, updatedAt, dueAt }) => {
+    test('packed files, the trash and a quota are preserved', async () => {
       await mesh.fs.undelete(`/${when}/small/12.txt`)
       const small = upTo(23).map(n => `${when} ${n + 1}`)
       expect((await mesh.textFile(`/${when}/small`).collect()).sort()).toEqual(small.sort())
@@ -170,7 +170,7 @@ describe('a mesh of 0.4.0', () => {
       ])
     })
 
-    test('a waiting result with its events, and the error of a failed job', async () => {
+    test('an unfetched result, its events and the error of a failed job are preserved', async () => {
       const sums = await mesh.detachedJob<[number, number][]>(jobs.result).result({ keep: true })
       expect(Object.fromEntries(sums)).toEqual({ 0: 1_683, 1: 1_617, 2: 1_650 })
       const types = (await mesh.jobHistory(jobs.result)).events.map(({ type }) => type)
@@ -216,7 +216,7 @@ describe('a mesh of 0.4.0', () => {
       }
     })
 
-    test('an overdue schedule makes up its latest time, and a paused one stays paused', async () => {
+    test('an overdue schedule runs for its latest missed time, and a paused one stays paused', async () => {
       const { jobId, submitted } = await waitFor('the overdue run', async () =>
         (await mesh.jobs()).find(job => job.name === `${when}-overdue` && job.jobId !== openRuns.interrupted),
       )
@@ -250,7 +250,7 @@ describe('a mesh of 0.4.0', () => {
     )
   })
 
-  test('unfinished jobs read deletion vectors, mapped columns, widened types and instants', async () => {
+  test('unfinished jobs read deletion vectors, mapped columns, widened types and timestamps', async () => {
     expect(await mesh.detachedJob('3b1343e5b8d7/1').result({ keep: true })).toEqual([
       { id: 3, town: 'Bergen', at: '1970-01-01 12:00:00+09' },
     ])
@@ -304,7 +304,7 @@ describe('a mesh of 0.3.0', () => {
     await stored[Symbol.asyncDispose]()
   })
 
-  test('files have the content that they had, in every replica', async () => {
+  test('files keep their content, in every replica', async () => {
     await expectChecksums('mesh-0.3', 9)
     await run('fs', 'verify', '/')
   })
@@ -322,7 +322,7 @@ describe('a mesh of 0.3.0', () => {
     expect(saved.filter(({ early }) => early)).toHaveLength(29)
   })
 
-  test('an unfinished query ends', async () => {
+  test('an unfinished query completes with the right rows', async () => {
     await mesh.detachedJob('ffc987e6ab3c/1').wait()
     expect(await mesh.jsonLines('/later/query').collect()).toEqual([
       { town: 'Ys/Bay é', n: 7, total: 98 },
@@ -335,8 +335,8 @@ describe('a mesh of 0.3.0', () => {
   describe.each([
     ['before', 'b2cdd94a3583/1', 'f410951bcedc/1', 'd19fdb3089cc/1'],
     ['after', 'bdaa1b6fb48d/1', '9cfc01196d59/1', '7c484814729e/1'],
-  ])('written %s the snapshot of the log', (when, sumsJob, queryJob, failedJob) => {
-    test('packed, appended, concatenated, truncated and renamed files', async () => {
+  ])('state written %s the Raft snapshot', (when, sumsJob, queryJob, failedJob) => {
+    test('packed, appended, concatenated, truncated and renamed files are readable', async () => {
       const files = `/${when}/files`
       const small = upTo(60).flatMap(n => (n % 12 === 0 ? [] : `${when} ${n}`))
       expect((await mesh.textFile(`/${when}/small`).collect()).sort()).toEqual(small.sort())
@@ -352,7 +352,7 @@ describe('a mesh of 0.3.0', () => {
       expect(String(await read(`${files}/renamed`))).toBe('new\nmore\n')
     })
 
-    test('saved datasets, and a dropped table', async () => {
+    test('saved datasets are readable, and a dropped table can be restored', async () => {
       for (const format of ['parquet', 'csv', 'jsonl'])
         expect(await query(`select n, town from '/${when}/${format}' order by n`), format).toEqual(ROWS)
       expect(String(await read(`/${when}/named/a/b.bin`))).toBe('A\0B')
@@ -362,7 +362,7 @@ describe('a mesh of 0.3.0', () => {
       expect(await query(`from ${when}_dropped order by n`)).toEqual([{ n: 1 }, { n: 2 }])
     })
 
-    test('waiting results, and their events', async () => {
+    test('unfetched results and their events are preserved', async () => {
       expect(Object.fromEntries(await mesh.detachedJob(sumsJob).result({ keep: true }))).toEqual({
         0: 1_683,
         1: 1_617,
@@ -405,7 +405,7 @@ describe('a mesh of 0.3.0', () => {
     expect(await insert(104)).toMatchObject({ version: 105 })
   })
 
-  test('used invitations stay used', async ({ skip }) => {
+  test('used invitations are still rejected', async ({ skip }) => {
     const { peers } = await findMesh({ from: stored.cwd })
     skip(
       !peers.some(address => address.includes('/tcp/36297/')),
@@ -419,7 +419,7 @@ describe('a mesh of 0.3.0', () => {
       })
   })
 
-  test('commands print the fields, and end with the codes, that scripts of a release know', async () => {
+  test('commands keep the output fields and exit codes of earlier releases', async () => {
     const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
       cwd: stored.cwd,
       env: commandEnvironment(),
@@ -436,11 +436,11 @@ describe('a mesh of 0.2.0', () => {
   beforeAll(() => open('mesh-0.2'))
   afterAll(() => stored[Symbol.asyncDispose]())
 
-  test('files, those of a snapshot too, have the content that they had', async () => {
+  test('files keep their content, also in snapshots', async () => {
     await expectChecksums('mesh-0.2', 6)
   })
 
-  test('what WebHDFS set is kept, and what it removed comes back from the trash', async () => {
+  test('attributes set through WebHDFS are preserved, and a file it removed can be restored', async () => {
     await using mesh = await connect({ from: stored.cwd })
     const { fs } = mesh
     expect(await fs.stat('/web/use.csv')).toMatchObject({
@@ -454,11 +454,11 @@ describe('a mesh of 0.2.0', () => {
     await run('fs', 'undelete', '/web/removed.csv')
     const { sizeBytes } = await fs.stat('/web/removed.csv')
     expect((await run('fs', 'cat', '/web/removed.csv')).stdoutBytes).toHaveLength(sizeBytes)
-    // A second try finds it where the first one did.
+    // Puts the file back in the trash, for a retry of this test.
     await fs.rm('/web/removed.csv')
   })
 
-  test('data sets that SQL and jobs saved have the rows that they had', async () => {
+  test('datasets saved by SQL and by jobs keep their rows', async () => {
     await using mesh = await connect({ from: stored.cwd })
     expect(await mesh.sql("from '/sql/parquet' order by id").collect()).toEqual(
       Array.from({ length: 300 }, (_, n) => ({
@@ -482,7 +482,7 @@ describe('a mesh of 0.2.0', () => {
     )
   })
 
-  test('the results of detached jobs still wait, and their events are known', async () => {
+  test('unfetched results of detached jobs and their events are preserved', async () => {
     await using mesh = await connect({ from: stored.cwd })
     const sums = mesh.detachedJob<[number, number][]>('b7b87e977e15/1')
     await waitFor('its expiry to be postponed', async () => {
@@ -499,7 +499,7 @@ describe('a mesh of 0.2.0', () => {
     expect([events.length, events[0]?.type, events.at(-1)?.type]).toEqual([24, 'job-started', 'job-ended'])
   })
 
-  test('unfinished detached jobs end well', async () => {
+  test('unfinished detached jobs complete with the right rows', async () => {
     await using mesh = await connect({ from: stored.cwd })
     // Three of its four parts were saved already, so keys must go to the partitions that they went to then.
     await mesh.detachedJob('ef63c8f745af/1').wait()
@@ -511,7 +511,7 @@ describe('a mesh of 0.2.0', () => {
     expect(await mesh.jsonLines('/later/query').collect()).toEqual(SUMS)
   })
 
-  test('only the token of the rotated key opens WebHDFS, and the key can be rotated again', async () => {
+  test('WebHDFS accepts only the token of the current key, and the key can be rotated again', async () => {
     await using mesh = await connect({ from: stored.cwd })
     const url = await waitFor('HTTP', async () => (await mesh.report()).peers[0]?.vitals?.http)
     const statusWith = async (token: string): Promise<number> => {
@@ -538,7 +538,7 @@ describe('a mesh of 0.1.0', () => {
   }))
   const strangers: Server[] = []
 
-  /** Somebody else has the port by now, takes connections and never answers. The test itself: no real stranger is bothered. */
+  /** Holds an old port and never answers, so that the peers dial this test and not an unrelated program. */
   async function takePort(port: number): Promise<void> {
     await waitFor(`port ${port} of this machine, which another program has`, async () => {
       const server = createServer().listen(port, '127.0.0.1')
@@ -557,11 +557,11 @@ describe('a mesh of 0.1.0', () => {
     await stored[Symbol.asyncDispose]()
   })
 
-  test('files, those of a snapshot too, have the content that they had', async () => {
+  test('files keep their content, also in snapshots', async () => {
     await expectChecksums('mesh-0.1', 4)
   })
 
-  test('saved data sets of every format have the rows that they had', async () => {
+  test('saved datasets of every format keep their rows', async () => {
     await using mesh = await connect({ from: stored.cwd })
     const objects = await mesh.objectFile<{ n: number }>('/saved/objects').collect()
     expect(objects.toSorted((a, b) => a.n - b.n)).toEqual(
@@ -588,7 +588,7 @@ describe('a mesh of 0.1.0', () => {
       )
   })
 
-  test('the result of a detached job still waits, and its events are known', async () => {
+  test('the unfetched result of a detached job and job events are preserved', async () => {
     const { stdout } = await run('job', 'result', DETACHED_JOB, '--keep', '--json')
     const result = Array.from({ length: 10 }, (_, n) => ({ n, when: new Date(n * 1_000).toISOString() }))
     expect(JSON.parse(stdout)).toEqual({ result })
@@ -604,12 +604,12 @@ describe('a mesh of 0.1.0', () => {
     })
   })
 
-  test('the trash, a quota, a snapshot and numbers of copies are kept', async () => {
+  test('the trash, a quota, a snapshot and replication factors are preserved', async () => {
     await run('fs', 'undelete', '/saved/csv/part-00000.csv')
     await using mesh = await connect({ from: stored.cwd })
     const cells = ROWS.map(({ n, square, text, odd }) => [String(n), String(square), text, String(odd)])
     expect(await mesh.csv('/saved/csv').collect()).toEqual(cells)
-    // A second try finds it where the first one did.
+    // Puts the file back in the trash, for a retry of this test.
     await mesh.fs.rm('/saved/csv/part-00000.csv')
     expect(await mesh.fs.quota('/books')).toMatchObject({
       names: { limit: 50 },
@@ -623,10 +623,10 @@ describe('a mesh of 0.1.0', () => {
   })
 })
 
-test('a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job', async () => {
+test('a killed peer of 0.1.0 recovers from its snapshot and log, and finishes a detached job', async () => {
   await using alone = await tempFolder('compatibility-alone')
   await unpack('peer-0.1/peer.tar.zst', alone.path)
-  // What the last part of the job waits for; worker threads begin with a copy.
+  // The last part of the job waits for this variable, which worker threads inherit.
   process.env['RELEASED'] = 'yes'
   await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
   await peer.ready()

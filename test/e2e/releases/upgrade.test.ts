@@ -13,7 +13,7 @@ const mesh = new CliMesh('upgrade')
 const { cwd } = mesh
 afterAll(() => mesh[Symbol.asyncDispose]())
 
-/** The next version: it writes quotas in a way that this one has never heard of. */
+/** The next version: it writes quotas with a command that this version does not know. */
 const QUOTA = ["'set-quota'", "'set-quota-2'"] as const
 const NEXT = {
   'package.json': [[`"version": "${VERSION}"`, '"version": "99.0.0"']],
@@ -29,7 +29,7 @@ const NEXT = {
   'src/dht/command-schemas.ts': [QUOTA],
 } as const
 
-test('a mesh is upgraded peer by peer: it uses what is new when all know it, and turns away who is too old', async () => {
+test('a rolling upgrade enables new commands once all peers support them, and then rejects old peers', async () => {
   await using folder = await tempFolder('next-version')
   const program = await otherBuild(folder.path, NEXT)
   const next = async (...args: string[]): Promise<CommandResult> => await shoal(args, { cwd, program })
@@ -47,7 +47,7 @@ test('a mesh is upgraded peer by peer: it uses what is new when all know it, and
     expect(await mesh.run('fs', 'cat', '/data/monday')).toMatchObject({ stdout: 'tide 1.20\n' })
     expect(await next('fs', 'cp', '/data/monday', `/data/${name}`)).toMatchObject({ code: 0 })
     if (name === 'p3') continue
-    // A leader of the old version does not know the entry, one of the new version knows that others do not.
+    // An old leader does not know the command, and a new leader knows that some peers do not.
     const refused = await setQuota(name)
     expect(refused.code).toBe(1)
     expect(refused.stderr).toMatch(/error (TOO_OLD|BAD_MESSAGE)/)

@@ -118,7 +118,7 @@ print('checked')`
     expect(await texts('partitions')).toEqual(await texts('columns'))
   })
 
-  test('reads the results of row changes and of the options of saves', async () => {
+  test('reads the results of UPDATE, DELETE, MERGE and a save with replaceWhere and mergeSchema', async () => {
     await using folder = await tempFolder('delta')
     const mesh = createLocal()
     await mesh.execute(`

@@ -7,7 +7,7 @@ describe('a query on several peers', () => {
   const cluster = useCluster(3, { workers: 1 })
   const { signal } = new AbortController()
 
-  test('stays one entry with its plan when the leader dies, and another client cancels it', async () => {
+  test('keeps its id and plan when the leader dies, and another client can cancel it', async () => {
     const leader = await cluster().leader()
     const others = cluster()
       .running()

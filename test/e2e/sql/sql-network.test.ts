@@ -33,13 +33,13 @@ describe('SQL between machines', () => {
   }, 60_000)
   afterAll(() => duck[Symbol.asyncDispose]())
 
-  /** Checks the answer. @returns the bytes between peers, as a part of the size of these tables */
+  /** Checks the answer. @returns the bytes between peers, as a fraction of the size of these tables */
   async function moved(sql, names, more = {}) {
     const { peers, links } = cluster()
     const sent = () =>
       peers.flatMap(from => peers.map(to => links.sentBytes(from.name, to.name))).reduce((a, b) => a + b)
     const table = mesh.sql(sql, { tables, tuning: { ...tuning, ...more } })
-    // The planner's reads of footers are not the join's.
+    // Plans first, so that the planner's reads of footers are not counted.
     await table.columns()
     const before = sent()
     // On a loaded machine any task may be slow, and a second attempt would fetch its input again.
@@ -47,7 +47,7 @@ describe('SQL between machines', () => {
     return (sent() - before) / names.reduce((sum, name) => sum + sizes.get(name), 0)
   }
 
-  test('a scan moves little, and needs no Bloom filter from the last block', async () => {
+  test('a filtered scan transfers under 15% of the table, and does not fetch Bloom filters', async () => {
     const sql = `select max(a) as a, max(b) as b, max(c) as c, min(id) as id from large where kind = 7`
     expect(await moved(sql, ['large'], { wholeBytes: 0 })).toBeLessThan(0.15)
   })
@@ -67,13 +67,13 @@ describe('SQL between machines', () => {
       `${all('l', 'm')} from large l join medium m using (id) where m.kind < 95`,
       ['large', 'medium'],
     ],
-    ['that is full', `${all('m', 's')} from medium m full join small s using (id)`, ['medium', 'small']],
+    ['of type FULL', `${all('m', 's')} from medium m full join small s using (id)`, ['medium', 'small']],
     [
       'on two keys',
       `${all('l', 's')}, max(m.a) as m from large l join medium m using (id) left join small s on s.id = m.a % 300000`,
       ['large', 'medium', 'small'],
     ],
-  ])('a join %s moves less than three quarters of them', async (_shape, sql, names) => {
+  ])('a join %s transfers less than three quarters of its input', async (_shape, sql, names) => {
     expect(await moved(sql, names)).toBeLessThan(0.75)
   })
 })

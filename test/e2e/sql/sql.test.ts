@@ -9,7 +9,7 @@ import { Duck } from '../../support/sql/duckdb.ts'
 import { useCluster } from '../../support/cluster/use-cluster.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
-/** What only a mesh has: files in several blocks, damaged copies, limits of memory, peers that die or differ. */
+/** Cases that need a mesh: multi-block files, corrupt replicas, memory limits, dead or mismatched peers. */
 describe('SQL on a mesh', () => {
   const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 384 * 2 ** 20 })
   const tuning = { wholeBytes: 0, mergeRows: 0, parts: 4, reuse: false }
@@ -47,7 +47,7 @@ describe('SQL on a mesh', () => {
       })
 
   test.each(['csv', 'jsonl', 'parquet'])(
-    'the blocks of a %s file are read side by side, and keep their order',
+    'the blocks of a %s file are read in parallel, and rows keep their order',
     async ending => {
       expect(sorted(await mesh.sql(groups(`'/t.${ending}'`), { tuning }).collect())).toEqual(expected)
       const some = mesh.sql(`from '/t.${ending}' where id % 999 = 0`, { tuning })
@@ -56,14 +56,14 @@ describe('SQL on a mesh', () => {
     },
   )
 
-  test('a bad value is told by its line in the whole file', async () => {
+  test('an invalid CSV value is reported with its line number in the file, not in its block', async () => {
     await mesh.fs.put('/bad.csv', Buffer.from(`a,b\r\n${'1234,5678\r\n'.repeat(90_000)}x,1\r\n`), stored)
     await expect(mesh.sql(`select sum(a) from '/bad.csv'`, { tuning }).collect()).rejects.toThrow(
       /\/bad.csv: .*Line: 90002/,
     )
   })
 
-  test('local files, datasets and saved tables meet', async () => {
+  test('a query joins a mesh file, a local file and a dataset, and its saved result can be read', async () => {
     const path = duck.newPath('.csv')
     await writeFile(path, 'id,town\n3,Oslo\n4,Rome\n')
     const tables = { even: mesh.range(0, 9, 2, 2).map(id => ({ id })) }
@@ -77,7 +77,7 @@ describe('SQL on a mesh', () => {
     expect(await mesh.sql(`from '/out'`).collect()).toEqual([{ town: 'Rome' }])
   })
 
-  test('a damaged copy is not read in place', async () => {
+  test('a query does not read a corrupt local replica', async () => {
     const { partitions } = await mesh.fs.locate('/t.csv')
     for (const { blockId, holders } of partitions) {
       const path = blockDataPath(
@@ -91,7 +91,7 @@ describe('SQL on a mesh', () => {
     expect(sorted(await mesh.sql(groups(`'/t.csv'`), { tuning }).collect())).toEqual(expected)
   })
 
-  test('groups beyond the memory use the disk, and a list says that it cannot', async () => {
+  test('DISTINCT spills to disk when it exceeds memory, and list() fails with TASK_MEMORY', async () => {
     const wide = `(select repeat('x', 100) || range as text from range(2500000))`
     expect(await mesh.sql(`select distinct text from ${wide}`).count()).toBe(2_500_000)
     await expect(mesh.sql(`select len(list(text)) from ${wide}`).collect()).rejects.toMatchObject({
@@ -99,7 +99,7 @@ describe('SQL on a mesh', () => {
     })
   })
 
-  test('a fragment leaves nothing behind when its worker dies, or when it is cancelled', async () => {
+  test("a fragment's scratch directory is removed when its worker dies or it is cancelled", async () => {
     await waitFor('earlier fragments to end', () => scratch().length === 0)
     const stop = new AbortController()
     const ended = mesh
@@ -114,7 +114,7 @@ describe('SQL on a mesh', () => {
     await waitFor('their directories to go', () => scratch().length === 0)
   })
 
-  test('a dead peer costs its exchanges, and one with another DuckDB leaves fragments to the others', async () => {
+  test("a query survives the loss of a peer's shuffle data, and avoids a peer with another DuckDB version", async () => {
     const table = mesh.sql(groups(`'/t.parquet'`), { tuning })
     await table.explain({ analyze: true })
     const victim = await cluster().leader()

@@ -21,7 +21,7 @@ async function restartAll() {
   await cluster().heal()
 }
 
-test('tables that are not deterministic keep their rows through the death of all peers, and then of one', async () => {
+test('nondeterministic tables keep their rows after a restart of all peers and the death of the leader', async () => {
   await using mesh = await cluster().connect()
   await mesh.fs.put('/source.csv', 'id\n1\n2\n3\n')
   mesh.registerTable('drawn', mesh.sql(RANDOM))
@@ -54,7 +54,7 @@ test('tables that are not deterministic keep their rows through the death of all
   await cluster().heal()
 })
 
-test('a stored result goes with its name, or with its connection', async () => {
+test('a stored result is deleted when its table is unregistered or its connection closes', async () => {
   await using observer = await cluster().connect()
   await using mesh = await cluster().connect()
   for (const name of ['a', 'b']) mesh.registerTable(name, mesh.sql(RANDOM))
@@ -68,8 +68,8 @@ test('a stored result goes with its name, or with its connection', async () => {
   expect((await observer.fs.trash()).filter(({ path }) => path.startsWith('/.sessions'))).toEqual([])
 })
 
-describe('in time', () => {
-  test('a detached job reads the first result after its program and all peers have gone', async () => {
+describe('the lifetime of stored data', () => {
+  test('a detached job reads the stored result after its program has closed and all peers have restarted', async () => {
     await using mesh = await cluster().connect()
     mesh.registerTable('drawn', mesh.sql(RANDOM))
     const rows = await mesh.sql('from drawn').collect()
@@ -98,7 +98,7 @@ describe('in time', () => {
     expect(await read()).toEqual(first)
   })
 
-  test('a peer that runs nothing removes old copies of Parquet columns', async () => {
+  test('an idle peer removes old copies of Parquet columns', async () => {
     const copies = join(cluster().running()[0].dataDirectory, 'output', 'kept', 'copies')
     mkdirSync(copies, { recursive: true })
     for (const name of ['old', 'new']) writeFileSync(join(copies, name), 'PAR1')

@@ -16,32 +16,38 @@ describe('writes to tables on a mesh', () => {
     mesh = await cluster().connect()
   })
 
-  test.each(['mesh', 'memory'])('the store of the %s keeps its contract', async kind => {
-    const store = kind === 'mesh' ? new MeshStore(mesh.fs) : new LocalFiles().store
-    const content = Buffer.from('abc')
-    const fails = (request: Promise<unknown>, code: string) => expect(request).rejects.toMatchObject({ code })
-    await fails(store.put('/s/a/f', content), 'NOT_FOUND')
-    await store.put('/s/a/f', content, { parents: true })
-    await store.put('/s/b/f', content, { parents: true })
-    await fails(store.put('/s/a/f', content), 'ALREADY_EXISTS')
-    await fails(store.rename('/s/none', '/s/a/f'), 'NOT_FOUND')
-    await fails(store.rename('/s/b/f', '/s/a/f'), 'ALREADY_EXISTS')
-    await fails(store.rename('/s/b', '/s/c/b'), 'NOT_FOUND')
-    await fails(store.rename('/s/b', '/s/a', { overwrite: true }), 'DIRECTORY_NOT_EMPTY')
-    await fails(store.rename('/s/b', '/s/a/f', { overwrite: true }), 'NOT_A_DIRECTORY')
-    const [{ modifiedMs } = {}] = await store.list('/s/b')
-    await store.rename('/s/b', '/s/c/*', { parents: true })
-    expect(await store.list('/s/c/*')).toEqual([{ name: 'f', isDirectory: false, sizeBytes: 3, modifiedMs }])
-    expect(Buffer.from((await store.read('/s/c/*/f'))!)).toEqual(content)
-    expect([await store.list('/s/b'), await store.list('/s/a/f'), await store.read('/s/b/f')]).toEqual([
-      [],
-      [],
-      undefined,
-    ])
-    expect([await store.remove('/s'), await store.remove('/s')]).toEqual([true, false])
-  })
+  test.each(['mesh', 'memory'])(
+    'the %s store meets the contract for put, rename, list, read and remove',
+    async kind => {
+      const store = kind === 'mesh' ? new MeshStore(mesh.fs) : new LocalFiles().store
+      const content = Buffer.from('abc')
+      const fails = (request: Promise<unknown>, code: string) =>
+        expect(request).rejects.toMatchObject({ code })
+      await fails(store.put('/s/a/f', content), 'NOT_FOUND')
+      await store.put('/s/a/f', content, { parents: true })
+      await store.put('/s/b/f', content, { parents: true })
+      await fails(store.put('/s/a/f', content), 'ALREADY_EXISTS')
+      await fails(store.rename('/s/none', '/s/a/f'), 'NOT_FOUND')
+      await fails(store.rename('/s/b/f', '/s/a/f'), 'ALREADY_EXISTS')
+      await fails(store.rename('/s/b', '/s/c/b'), 'NOT_FOUND')
+      await fails(store.rename('/s/b', '/s/a', { overwrite: true }), 'DIRECTORY_NOT_EMPTY')
+      await fails(store.rename('/s/b', '/s/a/f', { overwrite: true }), 'NOT_A_DIRECTORY')
+      const [{ modifiedMs } = {}] = await store.list('/s/b')
+      await store.rename('/s/b', '/s/c/*', { parents: true })
+      expect(await store.list('/s/c/*')).toEqual([
+        { name: 'f', isDirectory: false, sizeBytes: 3, modifiedMs },
+      ])
+      expect(Buffer.from((await store.read('/s/c/*/f'))!)).toEqual(content)
+      expect([await store.list('/s/b'), await store.list('/s/a/f'), await store.read('/s/b/f')]).toEqual([
+        [],
+        [],
+        undefined,
+      ])
+      expect([await store.remove('/s'), await store.remove('/s')]).toEqual([true, false])
+    },
+  )
 
-  test('appends of several clients all succeed, beyond a checkpoint', async () => {
+  test('concurrent appends of several clients all succeed, across a log checkpoint', async () => {
     const clients = await Promise.all([0, 1, 2, 3].map(() => cluster().connect()))
     const append = (first: number, end: number) =>
       Promise.all(
@@ -68,13 +74,13 @@ describe('writes to tables on a mesh', () => {
     ])
   })
 
-  test('a PIVOT keeps its rows, and a float its sign', async () => {
+  test('a saved PIVOT keeps its rows and the sign of negative zero', async () => {
     const query = `pivot (select i, 'k' k, if(i % 2 = 0, '0', '-0')::double v from range(100) r(i)) on k using first(v)`
     await mesh.sql(query).saveAsTable('pivoted')
     expect(await mesh.sql('select count_if(signbit(k))::int n from pivoted').collect()).toEqual([{ n: 50 }])
   })
 
-  test('a dataset replaces partitions, and a query outlives VACUUM', async () => {
+  test('a dataset overwrites partitions, and an earlier query still works after VACUUM', async () => {
     await mesh.fs.mkdir('/tables/days', { parents: true })
     const rows = (days: number, amount: number) =>
       mesh.parallelize(
@@ -102,7 +108,7 @@ describe('writes to tables on a mesh', () => {
     await expect(mesh.table('days', { version: 0 }).collect()).rejects.toThrow('VACUUM')
   })
 
-  test('a query that is not planned yet finds vacuumed folders in the trash, but no lost file', async () => {
+  test('a bound but unplanned query reads vacuumed files from the trash, and a missing live file fails', async () => {
     await mesh.execute('create table gone as select 1 id')
     const bound = mesh.table('gone')
     await bound.columns()
@@ -113,7 +119,7 @@ describe('writes to tables on a mesh', () => {
     await expect(mesh.table('gone').collect()).rejects.toThrow('is missing')
   })
 
-  test('OPTIMIZE runs beside appends, and earlier versions stay readable by their time', async () => {
+  test('OPTIMIZE runs concurrently with appends, and earlier versions stay readable by timestamp', async () => {
     await mesh.execute('create table busy as select 0 id; insert into busy values (1)')
     const appends = [2, 3, 4].map(id => mesh.execute('insert into busy values ($1)', { values: [id] }))
     await Promise.all([mesh.execute('optimize busy'), ...appends])

@@ -30,11 +30,11 @@ describe('TPC-H on three peers', () => {
     expect(difference(given, await judge.answer(sql))).toBeUndefined()
   }
 
-  test.for(QUESTIONS)('question $number has the answer of one DuckDB', async ({ number, sql }) => {
+  test.for(QUESTIONS)('query $number gives the same result as a single DuckDB', async ({ number, sql }) => {
     await check(sql, (['by key', 'by range', 'in place'] as const)[number % 3]!)
   })
 
-  test('a query with an inner query, cuts by key and a merge survives a death in each of its steps', async () => {
+  test("a query with a subquery, shuffles by key and a merge survives a peer's death in each step", async () => {
     const ask = () => check(QUESTIONS[17]!.sql, 'by key')
     const times = await stepTimesMs(mesh, ask)
     expect(times.length).toBeGreaterThan(2)

@@ -53,18 +53,18 @@ test('`shoal token` issues tokens with a scope and a lifetime', async () => {
     expect(await mesh.run('token', ...args), args.join(' ')).toMatchObject({ code: 2, stdout: '' })
 })
 
-test('the JSON of the opening query is what the page shows', async () => {
+test("the guide's first query returns the documented JSON", async () => {
   const response = await post(`select shop, sum(amount) as total from '${SALES}' group by all order by all`)
   expect(await response.text()).toBe(BLOCKS.find(({ language }) => language === 'json')!.code)
 })
 
-test.runIf(hasDeltalake)('the example with pandas prints what the page shows', async () => {
+test.runIf(hasDeltalake)("the guide's pandas example prints the documented output", async () => {
   const { code, output } = example('python')
   const setup = "import os, sys; os.environ.update(SHOAL_TOKEN=sys.argv[1], no_proxy='*')"
   expect(await python(`${setup}\n${code}`, token)).toBe(output)
 })
 
-test('a rotated key gives a token that runs queries', async () => {
+test('after a key rotation, the old token is rejected and the new one runs queries', async () => {
   await mesh.json('key', 'rotate')
   expect((await post('select 1')).status).toBe(401)
   ;({ token } = await mesh.json<{ token: string }>('open'))

@@ -10,7 +10,7 @@ import { waitFor } from '../../support/wait-for.ts'
 const open = useBrowser()
 
 test.runIf(hasBrowser)(
-  'the timeline keeps its beginning when the leader dies that serves the page',
+  'the job timeline keeps its early events when the leader that serves the web UI dies',
   async () => {
     await using local = new CliMesh('page-failover')
     await local.up('--peers', '3', '--workers', '1', '--http', '127.0.0.1:0')

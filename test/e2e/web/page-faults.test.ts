@@ -9,7 +9,7 @@ import { waitFor } from '../../support/wait-for.ts'
 const open = useBrowser()
 
 test.runIf(hasBrowser)(
-  'the page follows five processes through the deaths of its own, the leader, and the majority',
+  'the web UI keeps working as its own peer, the leader and then the majority of five peers die',
   async () => {
     await using local = new CliMesh('page')
     // Ports that the system chooses: another mesh must not take that of a killed peer.

@@ -44,7 +44,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
     expect(await ui.mesh.jobs()).toEqual([])
   })
 
-  test('makes, renames, removes and restores by keyboard', async () => {
+  test('creates, renames, removes and restores entries by keyboard', async () => {
     const folder = uniquePath('changed')
     await ui.mesh.fs.mkdir(folder)
     await ui.mesh.fs.put(`${folder}/a.txt`, 'a')
@@ -105,7 +105,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
     await ui.mesh.fs.expunge()
   })
 
-  test('sorts and filters, and keeps both in the address', async () => {
+  test('sorts and filters, and keeps both in the URL', async () => {
     const folder = uniquePath('sorted')
     await ui.mesh.fs.mkdir(folder)
     for (const name of ['ab', 'abc', 'x']) await ui.mesh.fs.put(`${folder}/${name}`, name)
@@ -124,7 +124,7 @@ describe.runIf(hasBrowser)('the file browser', () => {
     expect(await page.locator('[aria-sort=descending]').textContent()).toContain('Size')
   })
 
-  test('offers no changes to anonymous readers, nor inside the trash', async () => {
+  test('hides the controls that change files from anonymous readers and inside the trash', async () => {
     const path = `${uniquePath('public')}.csv`
     await ui.mesh.fs.put(path, 'a,b\nfirst,2\n')
     const page = await ui.open('files')

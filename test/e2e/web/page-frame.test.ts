@@ -36,7 +36,7 @@ describe.runIf(hasBrowser)('the frame of the web UI', () => {
     return page
   }
 
-  test('a dialog shows a refusal as text, keeps what was typed, and runs once for two presses of Enter', async () => {
+  test('a dialog shows an error as text, keeps its input, and submits once for two presses of Enter', async () => {
     await ui.mesh.fs.put(`/${MARKUP}`, 'a file\n')
     const page = await withDialog()
     await page.keyboard.type(MARKUP)
@@ -67,7 +67,7 @@ describe.runIf(hasBrowser)('the frame of the web UI', () => {
     expect(await page.evaluate('runs')).toBe(0)
   })
 
-  test('a dialog that is closed while its change is under way comes back with the failure', async () => {
+  test('a dialog that is closed while its request is pending reopens if the request fails', async () => {
     await ui.mesh.fs.put('/untitled', 'a file\n')
     const page = await withDialog()
     await page.keyboard.press('Enter')
@@ -89,7 +89,7 @@ describe.runIf(hasBrowser)('the frame of the web UI', () => {
     expect(scrolled).toBe(100)
   })
 
-  test('only a reader without the token is told that the web UI is read-only', async () => {
+  test('the read-only label is shown to an anonymous reader, and not with the full token', async () => {
     await using forAll = await ui.serve({ open: 'read' })
     const page = await ui.open('')
     await sees(page, 'seen by')

@@ -136,7 +136,7 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
     await sees(page, 'Nothing is cached.')
   })
 
-  test('a job is cancelled by keyboard, and a reader is not offered that', async () => {
+  test('a job can be cancelled by keyboard, and anonymous readers get no Cancel button', async () => {
     const waiting = ui.mesh.range(0, 1, 1, 1).mapAsync(() => new Promise(done => setTimeout(done, 300_000)))
     const stop = new AbortController()
     onTestFinished(() => stop.abort())
@@ -160,7 +160,7 @@ describe.runIf(hasBrowser)('jobs in the web UI', () => {
     await sees(page, /cancelled after/)
   })
 
-  test('cancelling what does not run is refused, and a failed save stays resumable', async () => {
+  test('cancelling an unknown or ended job is rejected, and a failed save stays resumable', async () => {
     expect((await cancel('nobody/1')).status).toBe(404)
     const failing = ui.mesh.range(0, 1, 1, 1).map(() => {
       throw new Error('failed')

@@ -39,7 +39,7 @@ async function seesCells(page: Page, name: string | RegExp, count: number): Prom
   await expect.poll(() => cells.count(), { timeout: 90_000, message: String(name) }).toBe(count)
 }
 
-test.runIf(hasBrowser)('a pair is shown as direct, then relayed, then slow', async () => {
+test.runIf(hasBrowser)('the link between two peers is shown as direct, then relayed, then slow', async () => {
   // Peers that lack processor time report no slow links, and other tests may overload this machine.
   await using cluster = await LocalCluster.start(3, { throughProxies: true, slowdown: 1 })
   await using watching = await watch(cluster)
@@ -59,7 +59,7 @@ test.runIf(hasBrowser)('a pair is shown as direct, then relayed, then slow', asy
   await sees(page, 'One peer may fail')
 })
 
-test.runIf(hasBrowser)('a pair without a relay is shown as cut, until it is back', async () => {
+test.runIf(hasBrowser)('a broken link without a relay is shown as cut until it recovers', async () => {
   await using cluster = await LocalCluster.start(3, { throughProxies: true, relay: false })
   await using watching = await watch(cluster)
   const { page } = watching

@@ -11,7 +11,7 @@ group by s.shop order by total`
 describe.runIf(hasBrowser)('a query in the web UI', () => {
   const ui = useWebUi()
 
-  test('is one entry, whose page has its text and its plan with rows and bytes', async () => {
+  test('is listed once, and its page shows its text and its plan with rows and bytes', async () => {
     for (const folder of ['/sales', '/rates']) await ui.mesh.fs.mkdir(folder)
     for (const name of ['a', 'b']) {
       await ui.mesh.fs.put(`/sales/${name}.csv`, 'shop,amount\nnorth,3\nsouth,4\nwest,1\n')
@@ -50,7 +50,7 @@ describe.runIf(hasBrowser)('a query in the web UI', () => {
     await page.locator('h1 .pill.cancelled').waitFor()
   })
 
-  test('is named as unknown when the mesh does not remember it', async () => {
+  test('is reported as not found when its id is unknown', async () => {
     await sees(await ui.open('jobs/0123456789ab/q7'), 'No such query.')
   })
 })

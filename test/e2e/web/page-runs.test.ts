@@ -65,7 +65,7 @@ describe.runIf(hasBrowser)('runs in the web UI', () => {
     expect((await get('api/v1/runs/000000000000/0/output')).status).toBe(404)
   })
 
-  test('of long output, the page keeps the end', async () => {
+  test('the page shows only the end of a long output', async () => {
     const id = await submit("for (let n = 0; n < 5000; n++) console.log(`line ${n}`.padEnd(99, '.'))")
     const page = await ui.open(`jobs/${id}`)
     await sees(page, 'line 4999')
@@ -99,7 +99,7 @@ describe.runIf(hasBrowser)('runs in the web UI', () => {
     await sees(page, 'It has printed nothing.')
   })
 
-  test('a schedule whose run outlasts its due times is overdue, and then has missed some', async () => {
+  test('metrics report a schedule as overdue while its run is too long, and then as having missed runs', async () => {
     const series = (name: string) => async () =>
       Number(
         new RegExp(`^shoal_schedule_${name}\\{schedule="often"} (.*)`, 'm').exec(

@@ -38,7 +38,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     expect(await page.locator('img').count()).toBe(0)
   })
 
-  test('is loaded only there, and a link runs nothing', async () => {
+  test('is loaded lazily, and a link with a query does not run the query', async () => {
     const page = await ui.open('jobs')
     const asked: string[] = []
     page.on('request', request => asked.push(request.url()))
@@ -53,7 +53,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     expect(await ui.mesh.jobs()).toHaveLength(jobs)
   })
 
-  test('lists and completes tables by keyboard, and a download repeats no write', async () => {
+  test('lists tables, completes columns by keyboard, and does not repeat writes for a download', async () => {
     const page = await run('create table sales (amount int); insert into sales values (7); from sales')
     await page.getByRole('button', { name: 'amount' }).waitFor()
     expect(await readFile(await download(page, 'CSV'), 'utf8')).toBe('amount\n7\n')
@@ -81,7 +81,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     await expectAccessible(page, 'sql')
   })
 
-  test('runs only the selection, and its CSV has no formulas', async () => {
+  test('runs only the selected text, and escapes formulas in the CSV download', async () => {
     const page = await ui.open(linkWith("select nope;\nselect '=1+1' as t, -2 as n"))
     await editorOf(page).press('Control+End')
     await page.keyboard.press('Shift+Home')
@@ -99,14 +99,14 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     await page.goto('about:blank')
   })
 
-  test('marks an error in its place', async () => {
+  test('highlights the position of an error', async () => {
     const page = await run("select '😀';\nselect nope from range(1)")
     await page.getByRole('alert').waitFor()
     expect(await page.locator('.cm-fault').textContent()).toBe('nope')
     await expectAccessible(page, 'sql-error')
   })
 
-  test('shows progress, goes on in other views, and cancels', async () => {
+  test('shows progress, keeps the query running during navigation, and cancels it', async () => {
     const page = await run('select sum(hash(i)) from range(1000000000000) t(i)')
     await sees(page, /\d+ of \d+ task/)
     await page.getByRole('link', { name: 'Plan and tasks' }).click()
@@ -121,7 +121,7 @@ describe.runIf(hasBrowser)('the SQL view', () => {
     )
   })
 
-  test('reaches the last of a million rows with few elements', async () => {
+  test('scrolls to the last of a million rows with few DOM elements', async () => {
     const page = await run('from range(1000000) t(i) order by i')
     await sees(page, '1,000,000 rows in')
     await page.getByRole('grid').press('Control+End')

@@ -81,7 +81,7 @@ async function idOf(name: string): Promise<string> {
 }
 
 describe('the API', () => {
-  test('reports where partitions are, as locate does, and how a file begins', async () => {
+  test('returns the same partition placement as locate, and the head of a file', async () => {
     const path = uniquePath('placed')
     await mesh.fs.put(path, '€ä€\n'.repeat(20_000), { partitionBytes: 65_536 })
     const { partitions } = await mesh.fs.locate(path)
@@ -96,7 +96,7 @@ describe('the API', () => {
     expect(await api(`files/head?path=${path}`)).toEqual({ text: '€ä€\n'.repeat(455) })
   })
 
-  test('has samples of every peer, and who leads', async () => {
+  test('returns history samples of every peer, and leader events', async () => {
     await waitFor(
       'samples',
       async () => (await mesh.history()).peers.filter(({ samples }) => samples[0]!.rssBytes > 0).length === 2,
@@ -106,11 +106,11 @@ describe('the API', () => {
     )
   })
 
-  test('tells the links between peers', async () => {
+  test('reports the connectivity between peers', async () => {
     expect((await api('mesh')).connectivity).toMatchObject({ pairs: expect.any(Array), mayBeLost: 0 })
   })
 
-  test('streams each event of a job once, and goes on behind the last that a reader has', async () => {
+  test('streams each event of a job once, and resumes after Last-Event-ID', async () => {
     const name = uniquePath('streamed')
     await mesh.range(0, 300, 1, 300).count({ name })
     const id = await idOf(name)
@@ -126,7 +126,7 @@ describe('the API', () => {
     )
   })
 
-  test('gives tickets only for the token', async () => {
+  test('issues login tickets only to requests with the token', async () => {
     await using forAll = await httpServerOf({ open: 'read' })
     expect((await live(`${forAll.url}api/v1/live`, 'doors'))('doors')[0]).not.toHaveProperty('ticket')
     expect((await live(address('api/v1/live', forAll), 'doors'))('doors')[0]).toHaveProperty('ticket')
@@ -145,8 +145,8 @@ describe('the API', () => {
   })
 })
 
-describe.runIf(hasBrowser)('the page', () => {
-  test('shows the mesh, a job from start to end, and takes and gives a file', async () => {
+describe.runIf(hasBrowser)('the web UI', () => {
+  test('shows the mesh and a job from start to end, and uploads and downloads a file', async () => {
     const page = await open(`${httpServer.url}?token=wrong`)
     await sees(page, 'shoal open')
     await page.goto(address(''))
@@ -185,7 +185,7 @@ describe.runIf(hasBrowser)('the page', () => {
     expect(await page.locator('img').count()).toBe(0)
   })
 
-  test('tells what failed, shows markup as text, and suits everybody in every view', async () => {
+  test('shows why a job failed, and every view escapes markup and is accessible and responsive', async () => {
     const path = `${uniquePath('bad')}${MARKUP}`
     await mesh.fs.put(path, `${MARKUP}\n`)
     const failing = mesh.textFile(path).map(line => {
@@ -214,7 +214,7 @@ describe.runIf(hasBrowser)('the page', () => {
     }
   })
 
-  test('is used with the keyboard alone', async () => {
+  test('can be used with the keyboard alone', async () => {
     const name = uniquePath('keys')
     await mesh.fs.put(name, 'a\nb\n')
     await mesh.textFile(name).count({ name })
@@ -239,7 +239,7 @@ describe.runIf(hasBrowser)('the page', () => {
     await sees(page, 'its result counts once')
   })
 
-  test('shows a large folder a page at a time', async () => {
+  test('paginates a large folder', async () => {
     const folder = uniquePath('many')
     await Promise.all(
       [1, 2, 3, 4, 5].map(async first => {
@@ -259,7 +259,7 @@ describe.runIf(hasBrowser)('the page', () => {
   test.each([
     [30, 4],
     [120, 64],
-  ])('draws 10,000 tasks on %i peers of %i workers with few elements', async (peers, workers) => {
+  ])('draws 10,000 tasks on %i peers of %i workers with few DOM elements', async (peers, workers) => {
     await using large = await httpServerOf({ mesh: await largeMesh(mesh, peers, workers) })
     const page = await open(address('', large))
     await page.getByRole('rowheader', { name: new RegExp(`worker-${peers - 1}.* gone`) }).waitFor()
@@ -276,7 +276,7 @@ describe.runIf(hasBrowser)('the page', () => {
     await expectToFitAllWindows(page)
   })
 
-  test('goes on at a peer of another host, and names the command when none is left', async () => {
+  test('fails over to a peer on another host, and suggests shoal open when no peer is left', async () => {
     const other = cluster.peers[1]!
     const first = await httpServerOf({})
     const second = await httpServerOf({ mesh: other.mesh })
@@ -301,7 +301,7 @@ describe.runIf(hasBrowser)('the page', () => {
     await page.getByRole('heading', { name: 'Files' }).waitFor()
   })
 
-  test('is shut out when the key is replaced', async () => {
+  test('loses access when the mesh key is rotated', async () => {
     let key = KEY
     await using changing = await httpServerOf({ meshKey: () => key })
     const page = await open(address('jobs', changing))

@@ -23,7 +23,7 @@ const hasPython = python('import fsspec, hdfs, pandas, pyarrow') !== undefined
 const jars =
   process.env['HADOOP_CLASSPATH'] ?? python('import pyspark; print(pyspark.__path__[0] + "/jars/*")')
 
-describe('three peers', () => {
+describe('WebHDFS on three peers', () => {
   let mesh: CliMesh
   /** The leader comes first. */
   let doors: { name: string; hdfs: WebHdfsClient }[]
@@ -57,7 +57,7 @@ describe('three peers', () => {
     return bytes.equals(await (await hdfs.ask('GET', path, 'OPEN')).bytes())
   }
 
-  test('curl stores a file at one peer, and goes on with half a download at another', async () => {
+  test('curl uploads a file to one peer, and resumes a partial download from another', async () => {
     const path = uniquePath('curl')
     await writeFile(join(mesh.cwd, 'in'), bytes)
     await writeFile(join(mesh.cwd, 'out'), bytes.subarray(0, 1_000_001))
@@ -78,58 +78,61 @@ describe('three peers', () => {
     expect(stderr).toContain('Ran 3 tests')
   })
 
-  test.runIf(jars !== undefined)('Hadoop’s shell works with the token file, past a dead peer', async () => {
-    await mesh.json('token', '--hadoop', 'token')
-    expect((await stat(join(mesh.cwd, 'token'))).mode & 0o777).toBe(0o600)
-    await writeFile(join(mesh.cwd, 'text'), 'a line\n')
-    const addresses = doors.map(({ hdfs }) => new URL(hdfs.url).host)
-    const settings = [
-      'fs.defaultFS=webhdfs://shoal',
-      'dfs.nameservices=shoal',
-      'dfs.client.failover.proxy.provider.shoal=org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider',
-      'dfs.ha.namenodes.shoal=n0,n1,n2',
-      ...addresses.map((address, at) => `dfs.namenode.http-address.shoal.n${at}=${address}`),
-    ]
-    const dir = uniquePath('hadoop')
-    const file = `${dir}/ü+€;k=v`
-    const commands = [
-      `${settings.map(setting => `-D${setting}`).join(' ')} -mkdir -p ${dir}/d`,
-      `-put text ${file}`,
-      `-appendToFile text ${file}`,
-      `-chmod 600 ${file}`,
-      `-chown ann:staff ${file}`,
-      `-cp -p ${file} ${dir}/copy`,
-      `-setrep 2 ${dir}/copy`,
-      `-mv ${dir}/copy ${dir}/d`,
-      `-cat webhdfs://${addresses[1]}${file}`,
-      `-checksum ${file}`,
-      ...['head', 'middle', 'tail'].map(name => `-put text ${dir}/${name}`),
-      `-truncate 2 ${dir}/head`,
-      `-concat ${dir}/head ${dir}/middle ${dir}/tail`,
-      `-cat ${dir}/head`,
-      ...['-ls -R', '-count -q', '-count -u', '-df', '-getfacl'].map(command => `${command} ${dir}`),
-      `-createSnapshot ${dir} s`,
-      `-deleteSnapshot ${dir} s`,
-      `-rm -r ${dir}`,
-    ]
-    mesh.kill(doors[0]!.name)
-    const words = [...commands, `-cat ${file}`].map(command => command.replaceAll(' ', '\t'))
-    const { stdout } = await run(
-      'java',
-      '-XX:TieredStopAtLevel=1',
-      '-cp',
-      jars!,
-      join(CLIENTS, 'Shell.java'),
-      ...words,
-    )
-    expect(stdout.match(/\[exit 0]/g), stdout).toHaveLength(commands.length)
-    expect(stdout).toContain('a line\na line\n')
-    expect(stdout).toContain('a a line\na line\n')
-    expect(stdout).toMatch(/-rw------- +2 ann +staff +14 .*d\/copy/)
-    expect(stdout).toContain('No such file or directory')
-  })
+  test.runIf(jars !== undefined)(
+    'Hadoop’s shell works with the token file, and fails over from a dead peer',
+    async () => {
+      await mesh.json('token', '--hadoop', 'token')
+      expect((await stat(join(mesh.cwd, 'token'))).mode & 0o777).toBe(0o600)
+      await writeFile(join(mesh.cwd, 'text'), 'a line\n')
+      const addresses = doors.map(({ hdfs }) => new URL(hdfs.url).host)
+      const settings = [
+        'fs.defaultFS=webhdfs://shoal',
+        'dfs.nameservices=shoal',
+        'dfs.client.failover.proxy.provider.shoal=org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider',
+        'dfs.ha.namenodes.shoal=n0,n1,n2',
+        ...addresses.map((address, at) => `dfs.namenode.http-address.shoal.n${at}=${address}`),
+      ]
+      const dir = uniquePath('hadoop')
+      const file = `${dir}/ü+€;k=v`
+      const commands = [
+        `${settings.map(setting => `-D${setting}`).join(' ')} -mkdir -p ${dir}/d`,
+        `-put text ${file}`,
+        `-appendToFile text ${file}`,
+        `-chmod 600 ${file}`,
+        `-chown ann:staff ${file}`,
+        `-cp -p ${file} ${dir}/copy`,
+        `-setrep 2 ${dir}/copy`,
+        `-mv ${dir}/copy ${dir}/d`,
+        `-cat webhdfs://${addresses[1]}${file}`,
+        `-checksum ${file}`,
+        ...['head', 'middle', 'tail'].map(name => `-put text ${dir}/${name}`),
+        `-truncate 2 ${dir}/head`,
+        `-concat ${dir}/head ${dir}/middle ${dir}/tail`,
+        `-cat ${dir}/head`,
+        ...['-ls -R', '-count -q', '-count -u', '-df', '-getfacl'].map(command => `${command} ${dir}`),
+        `-createSnapshot ${dir} s`,
+        `-deleteSnapshot ${dir} s`,
+        `-rm -r ${dir}`,
+      ]
+      mesh.kill(doors[0]!.name)
+      const words = [...commands, `-cat ${file}`].map(command => command.replaceAll(' ', '\t'))
+      const { stdout } = await run(
+        'java',
+        '-XX:TieredStopAtLevel=1',
+        '-cp',
+        jars!,
+        join(CLIENTS, 'Shell.java'),
+        ...words,
+      )
+      expect(stdout.match(/\[exit 0]/g), stdout).toHaveLength(commands.length)
+      expect(stdout).toContain('a line\na line\n')
+      expect(stdout).toContain('a a line\na line\n')
+      expect(stdout).toMatch(/-rw------- +2 ann +staff +14 .*d\/copy/)
+      expect(stdout).toContain('No such file or directory')
+    },
+  )
 
-  test('reads and writes go on at another peer when the leader is killed in the middle of them', async () => {
+  test('reads and writes can continue on another peer when the leader is killed during them', async () => {
     const [dying, second, third] = doors.map(({ hdfs }) => hdfs)
     const [old, broken, beside] = [uniquePath('old'), uniquePath('broken'), uniquePath('beside')]
     await dying!.ask('PUT', old, 'CREATE&data=true', { body: bytes })
@@ -155,7 +158,7 @@ describe('three peers', () => {
     expect([await hasBytes(second!, broken), await hasBytes(third!, beside)]).toEqual([true, true])
   })
 
-  test('a stopping peer finishes a running upload, and sends new requests on', async () => {
+  test('a stopping peer finishes a running upload, and rejects new requests with StandbyException', async () => {
     const [{ name, hdfs }, other] = [doors[0]!, doors[1]!.hdfs]
     const path = uniquePath('stop')
     const { body, status } = hdfs.upload(path)
@@ -170,7 +173,7 @@ describe('three peers', () => {
     expect(await hasBytes(other, path)).toBe(true)
   })
 
-  test('a peer without a leader sends clients on, and still serves stale reads and metrics', async () => {
+  test('a peer without a leader returns StandbyException, and still serves stale reads and metrics', async () => {
     const { hdfs } = doors[0]!
     const path = uniquePath('alone')
     await hdfs.ask('PUT', path, 'CREATE', { body: 'kept' })

@@ -29,7 +29,7 @@ async function stored(content: string | Uint8Array, format: 'lines' | 'csv' | 'b
   return path
 }
 
-test('files of several partitions give the rows and warnings of createLocal()', async () => {
+test('files of several partitions give the same rows and warnings as createLocal()', async () => {
   const cut = gzipSync(JSON_TEXT).subarray(0, 9_000)
   const json = await stored(JSON_TEXT, 'lines')
   const gzip = await stored(cut, 'binary')
@@ -53,7 +53,7 @@ test('a valid record that spans two partitions fails the job, and is not dropped
   await expect(mesh.csv(path, { ...DROP, header: true }).count()).rejects.toThrow('multiLine: true')
 })
 
-test('past maxErrors a save fails with true lines, attached or detached, and commits nothing', async () => {
+test('a save that exceeds maxErrors reports the right line numbers and commits nothing, also if detached', async () => {
   const path = await stored(JSON_TEXT, 'lines')
   const out = uniquePath('out')
   const limited = (maxErrors: number) => mesh.jsonLines(path, { ...DROP, maxErrors })
@@ -67,7 +67,7 @@ test('past maxErrors a save fails with true lines, attached or detached, and com
   expect(await job.result()).toBe(5_996)
 })
 
-test('failed attempts and a killed peer do not change the count', async () => {
+test('failed attempts and a killed peer do not change the count of dropped records', async () => {
   const path = await stored(JSON_TEXT, 'lines')
   const marks = `${cluster().directory}${path}`
   const flaky = mesh

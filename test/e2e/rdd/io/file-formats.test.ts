@@ -11,7 +11,7 @@ const own = useUniquePaths()
 const cluster = useSharedCluster()
 const KIB = 1024
 
-test('a compressed file of several blocks is one partition beside the splits of plain ones, by pattern', async () => {
+test('a compressed file of several blocks is one partition, and can be read together with plain files', async () => {
   const [mesh] = await cluster().clients(1)
   const lines = Array.from({ length: 20_000 }, (_, i) => `${i} ${(i * 2_654_435_761) % 1_000_003}`)
   const text = lines.join('\n') + '\n'
@@ -24,7 +24,7 @@ test('a compressed file of several blocks is one partition beside the splits of 
   expect(await mesh!.textFile(own('/in')).count()).toBe(40_000)
 })
 
-test('CSV saved by tasks is cut between records, so that its blocks are read in parallel', async () => {
+test('saved CSV round-trips, and a CSV file is split at record boundaries for parallel reads', async () => {
   const [mesh] = await cluster().clients(1)
   const rows = Array.from({ length: 3_000 }, (_, i) => ({
     id: `${i}`,
@@ -44,14 +44,14 @@ test('CSV saved by tasks is cut between records, so that its blocks are read in 
   const one = mesh!.csv(own('/one.csv'), { header: true })
   expect(await one.getNumPartitions()).toBeGreaterThan(5)
   expect(await one.collect()).toEqual(rows.slice(0, 1_000))
-  // Cut at line ends, a value with a newline may lie on both sides: never taken for something else.
+  // In a file split at line ends, a quoted value with a newline may span two blocks.
   await mesh!.fs.put(own('/lines.csv'), bytesOf('a,"b\n'.repeat(1) + `${'y'.repeat(70_000)}",c\n`), {
     partitionBytes: 4 * KIB,
   })
   expect(await mesh!.csv(own('/lines.csv'), { multiLine: true }).count()).toBe(1)
 })
 
-test('objects, JSON lines and Parquet go out and come in again, over blocks and peers', async () => {
+test('object files, JSON Lines and Parquet round-trip through the mesh', async () => {
   const [mesh] = await cluster().clients(1)
   const rows = mesh!.range(0, 5_000, 1, 4).map(i => ({ i, name: `n${i}`, big: i % 2 === 0 ? null : 1.5 * i }))
   const expected = await rows.collect()
@@ -71,7 +71,7 @@ test('objects, JSON lines and Parquet go out and come in again, over blocks and 
   ).toBe(45)
 })
 
-test('records of a fixed length that cross blocks are whole; whole files come with their paths', async () => {
+test('binaryRecords reads records that span blocks, and wholeTextFiles and binaryFiles return paths', async () => {
   const [mesh] = await cluster().clients(1)
   const bytes = Buffer.from(Array.from({ length: 30_000 }, (_, i) => i % 251))
   await mesh!.fs.put(own('/records'), bytesOf(bytes), { format: 'binary', partitionBytes: 4 * KIB })
@@ -94,7 +94,7 @@ test('records of a fixed length that cross blocks are whole; whole files come wi
   ).toEqual([[own('/small/a'), 'one']])
 })
 
-test('overwriting replaces the whole directory in one moment and keeps the old one in the trash', async () => {
+test('overwrite replaces the output directory only on success, and moves the old one to the trash', async () => {
   const [mesh] = await cluster().clients(1)
   await mesh!.range(0, 4, 1, 4).saveAsTextFile(own('/over'), { codec: 'gzip' })
   await expect(mesh!.range(3).saveAsCsv(own('/over'))).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
@@ -119,7 +119,7 @@ test('overwriting replaces the whole directory in one moment and keeps the old o
   expect(trashed).toMatchObject({ path: own('/over'), files: 5 })
 })
 
-test('a checkpoint is read from the mesh when what it was computed from is gone', async () => {
+test('a checkpointed RDD can be read after its source file is deleted', async () => {
   const [mesh] = await cluster().clients(1)
   await mesh!.fs.put(own('/gone.txt'), bytesOf('one two\ntwo\n'))
   const counts = mesh!
@@ -137,7 +137,7 @@ test('a checkpoint is read from the mesh when what it was computed from is gone'
   expect((await mesh!.fs.stat(counts.getCheckpointFile()!)).type).toBe('directory')
 })
 
-test('CSV with a title and a total is read in many partitions, and its warnings reach the program', async () => {
+test('CSV with a title line and a footer is read in many partitions, and its warnings reach the program', async () => {
   const warnings: string[] = []
   const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
   const rows = Array.from({ length: 12_000 }, (_, id) => ({ id, price: id + 0.5 }))

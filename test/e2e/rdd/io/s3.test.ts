@@ -47,7 +47,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(signersOf(() => true)).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
   })
 
-  test('a download is read from the mesh, and a detached job refuses what it could not read', async () => {
+  test('HTTP URLs can be read and copied into the mesh, and a detached job rejects those it cannot read', async () => {
     await using server = await serve(({ url }, response) => {
       if (url === '/whole') response.end('a\nb')
       else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
@@ -93,7 +93,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(await mesh.parquet(`${bucket}/out`).collect()).toEqual([{ total: 3 }])
   })
 
-  test('a detached save that fails or is cancelled leaves no upload', async () => {
+  test('a detached save that fails or is cancelled leaves no multipart upload behind', async () => {
     const bucket = await s3.bucket()
     const staged = Promise.withResolvers<'deny'>()
     s3.fault = ({ url }) => {
@@ -115,7 +115,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(await s3.keys(bucket)).toEqual([])
   })
 
-  test('saves survive a peer that is killed while it uploads, and abort what it began', async () => {
+  test('saves survive a peer that is killed while it uploads, and abort its multipart uploads', async () => {
     const bucket = await s3.bucket()
     const [victim] = await cluster.followers()
     const client = await cluster.connect(await cluster.leader())
@@ -150,7 +150,7 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(await s3.uploads(bucket)).toEqual([])
   })
 
-  test('no file of a peer has a secret', () => {
+  test('no file on a peer contains a secret', () => {
     const files = readdirSync(cluster.directory, { recursive: true, withFileTypes: true }).filter(entry =>
       entry.isFile(),
     )

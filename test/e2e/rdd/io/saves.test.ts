@@ -19,7 +19,7 @@ beforeEach(async () => {
 const filesAt = async (pattern: string): Promise<string[]> =>
   (await mesh.fs.glob(pattern)).filter(({ type }) => type === 'file').map(({ path }) => path)
 
-test('attached and detached appends at the same time all arrive in their folders', async () => {
+test('concurrent attached and detached appends all write their rows to the partition folders', async () => {
   const path = own('/out')
   const options = { mode: 'append', partitionBy: ['key'] } as const
   const rows = (from: number) => mesh.range(from, from + 30, 1, 2).map(id => ({ id, key: `k/${id % 3}` }))
@@ -39,7 +39,7 @@ test('attached and detached appends at the same time all arrive in their folders
   )
 })
 
-test('binary files of all sizes are saved, and a duplicate name leaves nothing', async () => {
+test('saveAsBinaryFiles saves files of all sizes, and a duplicate name fails without changing them', async () => {
   const path = own('/out')
   const sizeOf = (id: number): number => (id === 110 ? 3_000_000 : id)
   const files = mesh.range(0, 130, 1, 1).map(id => [`${id % 2}/${id}`, Buffer.alloc(sizeOf(id), id)] as const)
@@ -63,13 +63,13 @@ test('binary files of all sizes are saved, and a duplicate name leaves nothing',
   )
 })
 
-/** What the peers have of blocks that are being written. */
+/** The peers' temporary files for blocks that are being written. */
 const unfinishedFiles = (): string[] =>
   cluster().peers.flatMap(({ dataDirectory }) => readdirSync(join(dataDirectory, 'tmp')))
 
 const LINE = 'x'.repeat(1_399)
 
-/** 3 MB in one partition. Its first attempt meets the mishap at the last line, when the others are in a draft. */
+/** 3 MB in one partition. The first attempt fails at the last line, when the earlier lines are in a draft. */
 function linesWith(mishap: 'throws' | 'is killed' | 'hangs', marker: string) {
   const folders = cluster().peers.map(({ dataDirectory }) => join(dataDirectory, 'tmp'))
   return mesh.range(0, 2_100, 1, 1).map(id => {
@@ -81,18 +81,21 @@ function linesWith(mishap: 'throws' | 'is killed' | 'hangs', marker: string) {
   })
 }
 
-test.each(['throws', 'is killed'] as const)('an attempt that %s leaves no draft', async mishap => {
-  const [path, marker] = [own('/out'), join(cluster().directory, mishap)]
-  await linesWith(mishap, marker).saveAsTextFile(path, { replication: 1 })
-  expect(readFileSync(marker, 'utf8')).toMatch(/drafts-\w+\/0/)
-  expect(
-    await mesh
-      .textFile(path)
-      .filter(line => line === LINE)
-      .count(),
-  ).toBe(2_100)
-  await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
-})
+test.each(['throws', 'is killed'] as const)(
+  'an attempt that %s leaves no draft blocks behind',
+  async mishap => {
+    const [path, marker] = [own('/out'), join(cluster().directory, mishap)]
+    await linesWith(mishap, marker).saveAsTextFile(path, { replication: 1 })
+    expect(readFileSync(marker, 'utf8')).toMatch(/drafts-\w+\/0/)
+    expect(
+      await mesh
+        .textFile(path)
+        .filter(line => line === LINE)
+        .count(),
+    ).toBe(2_100)
+    await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
+  },
+)
 
 test('an append has each row once when the leader is killed during it', async () => {
   const path = own('/out')
@@ -110,8 +113,8 @@ test('an append has each row once when the leader is killed during it', async ()
   expect(ids.sort((a, b) => a - b)).toEqual(Array.from({ length: 240 }, (_, at) => at >> 1))
 })
 
-describe('in full', () => {
-  test('a cancelled save leaves no draft', async () => {
+describe('saves with cancellation, large parts, save modes and failures', () => {
+  test('a cancelled save leaves no draft blocks behind', async () => {
     const marker = join(cluster().directory, 'hangs')
     const stop = new AbortController()
     const saved = linesWith('hangs', marker).saveAsTextFile(own('/out'), { signal: stop.signal })
@@ -139,7 +142,7 @@ describe('in full', () => {
     },
   )
 
-  test('a table is saved in folders, and a detached save ignores nothing that is new', async () => {
+  test('a query is saved with partitionBy, and a detached save in ignore mode writes to a new path', async () => {
     await mesh
       .sql('select range as id, range % 3 as key from range(9)')
       .saveAsCsv(own('/table'), { partitionBy: 'key' })
@@ -170,7 +173,7 @@ describe('in full', () => {
   })
 
   test.each(['folders', 'binary'])(
-    'a failed detached append of %s resumes with each row once',
+    'a failed detached append (%s) can be resumed, and writes each row once',
     async kind => {
       const path = own(`/${kind}`)
       const mayFail = join(cluster().directory, `${kind}.may-fail`)

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { LocalCluster } from '../../../support/cluster/local-cluster.ts'
 import { PackageFolder } from '../../../support/closure/package-folder.ts'
 
-test('a package that the program lacks is found on every peer, and a peer without it is named before any task runs', async () => {
+test('a package installed only on the peers is used, and a peer without it is reported before tasks run', async () => {
   using folder = new PackageFolder()
   using installed = new PackageFolder()
   using bare = new PackageFolder()
@@ -29,7 +29,7 @@ test('a package that the program lacks is found on every peer, and a peer withou
       `peer p3 has no package "coins" in ${bare.directory} or above: npm install coins there, or start the peer with --packages DIR`,
     ),
   }
-  // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
+  // The leader checks only known executors, and a new peer becomes one within a second.
   await expect
     .poll(() => failureOf(mesh.range(100, undefined, 1, 50).mapAsync(late).sum()), { timeout: 30_000 })
     .toMatchObject(missing)
@@ -43,7 +43,7 @@ test('a package that the program lacks is found on every peer, and a peer withou
   expect(await mesh.range(10).count(), 'jobs without packages run').toBe(10)
 })
 
-test('local files and streams are read through the mesh, and go with their session', async () => {
+test('local files and streams are uploaded for jobs, and deleted when their session closes', async () => {
   using local = new PackageFolder()
   const lines = Array.from({ length: 5_000 }, (_, i) => `line ${i}`)
   local.write('logs/a.txt', `${lines.slice(0, 3_000).join('\n')}\n`)
@@ -128,7 +128,7 @@ test('local files and streams are read through the mesh, and go with their sessi
   )
   expect(await streamed.map(({ id }) => id).sum()).toBe(19_999_900_000)
 
-  // Classes are made once in each thread: instances of one function are those of all others.
+  // A class is created once per thread, so instanceof works across functions.
   class Money {
     cents: number
     constructor(cents: number) {
