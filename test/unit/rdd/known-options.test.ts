@@ -13,7 +13,7 @@ beforeEach(() => {
   mesh = createLocal({ files: { '/a.csv': 'a\n1\n' }, onWarning: text => warnings.push(text) })
 })
 
-/** Calls a method as JavaScript may, whatever its types say. */
+/** Calls a method without type checks, as plain JavaScript can. */
 function call(target: object, method: string, ...given: unknown[]): unknown {
   return Reflect.apply(Reflect.get(target, method), target, given)
 }
@@ -62,13 +62,16 @@ describe('an unknown option', () => {
       () =>
         call({ createLocal }, 'createLocal', { file: {}, onWarning: (text: string) => warnings.push(text) }),
     ],
-  ])('of %s, %s, gets one warning that names the line and %s', async (method, given, nearest, run) => {
-    await run()
-    expect(warnings).toHaveLength(1)
-    expect(warnings[0]).toMatch(new RegExp(`^${method}\\(\\) ${HERE}: .*"${given}".*"${nearest}"`))
-  })
+  ])(
+    'passed to %s as %s causes one warning that names the call site and suggests %s',
+    async (method, given, nearest, run) => {
+      await run()
+      expect(warnings).toHaveLength(1)
+      expect(warnings[0]).toMatch(new RegExp(`^${method}\\(\\) ${HERE}: .*"${given}".*"${nearest}"`))
+    },
+  )
 
-  test('warns once for each line that has it', async () => {
+  test('warns once per call site', async () => {
     const options = { name: 'count', retries: 3 }
     for (let round = 0; round < 3; round++) await mesh.range(3).count(options)
     await mesh.range(3).count(options)
@@ -94,7 +97,7 @@ test.each([1_000, 0, '', 'text', [], [1], {}, { sum: 0 }, { name: '', sum: 0 }, 
   },
 )
 
-test.each([true, 4, 'name', [], null, () => {}])('%o in the place of options gets a warning', async given => {
+test.each([true, 4, 'name', [], null, () => {}])('passing %o as options causes a warning', async given => {
   expect(await call(mesh.range(2), 'collect', given)).toEqual([0, 1])
   expect(warnings).toEqual([expect.stringMatching(/is ignored: options are an object with signal, name/)])
 })
@@ -120,14 +123,14 @@ test('the compiler refuses rules that lack a method or a name, or have the wrong
   expect(checkOptionsOf(target, { read: [1, { start: true, end: true }] }, warn).read('/a')).toBe(0)
 })
 
-test('connect warns before it looks for a mesh', async () => {
+test('connect warns about unknown options before it tries to connect', async () => {
   const keyFile = join(import.meta.filename, 'no.key')
   const options = { keyFile, peers: [], onWarning: (text: string) => warnings.push(text) }
   await expect(connect(options)).rejects.toThrow('no.key')
   expect(warnings).toEqual([expect.stringMatching(new RegExp(`^connect\\(\\) ${HERE}: .*"peers".*"peer"`))])
 })
 
-test('createPeer warns of its own options, and of those in their groups', async () => {
+test('createPeer warns about unknown options, including nested ones', async () => {
   using emitted = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const options = { dataDirectory: import.meta.filename, worker: 1, raft: { tickMs: 5, heartbeat: 1 } }
   await expect(createPeer(options)).rejects.toThrow(import.meta.filename)

@@ -46,12 +46,12 @@ test("a task's error is the cause, with its fields and inner errors", async () =
   }
 })
 
-test('a thrown value that is no error is the cause too', async () => {
+test('a thrown value that is not an Error also becomes the cause', async () => {
   const error = await failureOf(() => Promise.reject({ status: 429 }))
   expect(error.cause).toEqual({ status: 429 })
 })
 
-test('fields that are hidden or inherited arrive', () => {
+test('non-enumerable and inherited fields of an error are preserved', () => {
   expect(copied(z.number().safeParse('a').error)).toHaveProperty('issues.0.expected', 'number')
   expect(copied(new DOMException('late', 'TimeoutError'))).toMatchObject({ name: 'TimeoutError', code: 23 })
 })

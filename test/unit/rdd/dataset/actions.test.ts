@@ -16,7 +16,7 @@ function check<T>(
   return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
-/** Map tasks and result tasks that ran meanwhile. */
+/** Counts the map and result tasks that `work` runs. */
 async function tasksOf(work: () => Promise<unknown>): Promise<number> {
   const total = (): number => [...mesh.runner.tasksRun.values()].reduce((a, b) => a + b, 0)
   const before = total()
@@ -24,7 +24,7 @@ async function tasksOf(work: () => Promise<unknown>): Promise<number> {
   return total() - before
 }
 
-describe('elements', () => {
+describe('actions that return elements', () => {
   test('collect, count, isEmpty, for await and toLocalIterator agree with the data', async () => {
     await check(numbers, async (data, s) => {
       const rdd = mesh.parallelize(data, s)
@@ -36,7 +36,7 @@ describe('elements', () => {
     })
   })
 
-  test('take gives the first elements, first the very first', async () => {
+  test('take returns the first n elements, and first returns the first one', async () => {
     await check(fc.tuple(numbers, fc.nat(40)), async ([data, n], s) => {
       const rdd = mesh.parallelize(data, s)
       expect(await rdd.take(n)).toEqual(data.slice(0, n))
@@ -59,7 +59,7 @@ describe('elements', () => {
     expect(await endless.take(3)).toEqual([0, 1, 2])
   })
 
-  test('toLocalIterator runs a partition only when the one before is used up', async () => {
+  test('toLocalIterator computes a partition only after the previous one is consumed', async () => {
     const seen: number[] = []
     const tasks = await tasksOf(async () => {
       for await (const n of mesh.range(0, 40, 1, 10)) {
@@ -71,7 +71,7 @@ describe('elements', () => {
     expect(tasks).toBe(2)
   })
 
-  test('collectAsMap and lookup find values by content; the last of a key wins', async () => {
+  test('collectAsMap and lookup compare keys by content; collectAsMap keeps the last value of a key', async () => {
     const pairs = mesh.parallelize(
       [
         [{ id: 1 }, 'a'],
@@ -121,7 +121,7 @@ describe('folds', () => {
     })
   })
 
-  test('fold applies its zero once a partition and once more, as in PySpark', async () => {
+  test('fold applies its zero value once per partition and once for the merge, as in PySpark', async () => {
     expect(await mesh.parallelize([1, 2, 3], 2).fold(10, (a, b) => a + b)).toBe(6 + 10 * 3)
   })
 
@@ -145,13 +145,13 @@ describe('folds', () => {
     })
   })
 
-  test('variance does not cancel for large means', async () => {
+  test('variance stays precise when the mean is large', async () => {
     const numbers = mesh.parallelize([1e9 + 4, 1e9 + 7, 1e9 + 13, 1e9 + 16], 3)
     expect(await numbers.variance()).toBe(22.5)
     expect(await numbers.sampleVariance()).toBe(30)
   })
 
-  test('stats of nothing are those of PySpark', async () => {
+  test('stats of an empty RDD match those of PySpark', async () => {
     expect(await mesh.range(0).stats()).toEqual({
       count: 0,
       sum: 0,
@@ -165,7 +165,7 @@ describe('folds', () => {
     })
   })
 
-  test('min and max with a key give the first of those that tie', async () => {
+  test('min and max with a key function return the first element on a tie', async () => {
     const words = mesh.parallelize(['bb', 'a', 'c', 'dd'], 3)
     expect(await words.max(word => word.length)).toBe('bb')
     expect(await words.min(word => word.length)).toBe('a')
@@ -183,7 +183,7 @@ describe('folds', () => {
     })
   })
 
-  test('takeOrdered and top of many elements keep only the best on the way', async () => {
+  test('takeOrdered and top return the smallest and largest elements of a large RDD', async () => {
     const many = mesh.range(0, 20_000, 1, 3).map(n => (n * 7919) % 20_011)
     const all = Array.from({ length: 20_000 }, (_, n) => (n * 7919) % 20_011).sort((a, b) => a - b)
     expect(await many.takeOrdered(700)).toEqual(all.slice(0, 700))
@@ -224,9 +224,9 @@ describe('folds', () => {
   })
 })
 
-describe('effects', () => {
-  test('forEach and forEachPartition see everything once', async () => {
-    // The functions run in this process here, but as copies: the global object is what they share with the test.
+describe('actions with side effects', () => {
+  test('forEach and forEachPartition visit every element once', async () => {
+    // The functions run in this process as copies, so they share only globalThis with the test.
     const seen: number[] = []
     Reflect.set(globalThis, 'shoalTestSeen', seen)
     try {
@@ -242,7 +242,7 @@ describe('effects', () => {
     expect(seen).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8])
   })
 
-  test('saveAsTextFile writes lines that textFile reads back, one part a partition', async () => {
+  test('saveAsTextFile writes one part file per partition, which textFile reads back', async () => {
     const local = createLocal()
     await local.parallelize(['a', 'ü', '', 'd'], 3).saveAsTextFile('/out')
     expect(local.files.list('/out')).toEqual([
@@ -256,7 +256,7 @@ describe('effects', () => {
     expect(await local.textFile('/numbers').collect()).toEqual(['1', 'null', '2.5'])
   })
 
-  test('saveAsTextFile refuses a path that exists before anything runs', async () => {
+  test('saveAsTextFile rejects an existing path before any task runs', async () => {
     const local = createLocal({ files: { '/out/part-00000': 'old\n' } })
     await expect(local.range(3).saveAsTextFile('/out')).rejects.toMatchObject({
       code: 'ALREADY_EXISTS',
@@ -268,7 +268,7 @@ describe('effects', () => {
 })
 
 describe('failures', () => {
-  test('of nothing: reduce, first, min and max are EMPTY_RDD errors that name the action', async () => {
+  test('reduce, first, min and max of an empty RDD fail with EMPTY_RDD and name the action', async () => {
     const nothing = mesh.range(10).filter(() => false)
     const actions = {
       reduce: () => nothing.reduce((a, b) => a + b),
@@ -281,7 +281,7 @@ describe('failures', () => {
     }
   })
 
-  test('an RDD without partitions collects, counts, groups and sorts to nothing', async () => {
+  test('actions, shuffles and joins on an RDD without partitions return empty results', async () => {
     const none = mesh.emptyRDD<readonly [string, number]>()
     expect(await none.getNumPartitions()).toBe(0)
     expect(await none.collect()).toEqual([])
@@ -308,7 +308,7 @@ describe('failures', () => {
     })
   })
 
-  test("its stack has the function's frames, then those that called the action, and none of Shoal's", async () => {
+  test("a task error's stack has the user function's frames, then the caller's, and none of Shoal's", async () => {
     async function caller(): Promise<void> {
       await mesh
         .range(0, 4, 1, 2)
@@ -327,7 +327,7 @@ describe('failures', () => {
     expect(error.stack).not.toMatch(/\/src\/(rdd|node)\//)
   })
 
-  test('counts and partition numbers that make no sense are refused at the call', async () => {
+  test('invalid counts, partition counts and other arguments are rejected with PLAN_INVALID', async () => {
     const rdd = mesh.parallelize([['a', 1]])
     const refused = { code: 'PLAN_INVALID' }
     for (const bad of [0, -1, 1.5, Number.NaN]) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-test('a checkpoint is read in place of all that came before it, also by RDDs made earlier', async () => {
+test('a checkpoint replaces the lineage, also for RDDs derived before the checkpoint', async () => {
   const local = createLocal({ files: { '/in': 'b\na\nc\n' } })
   const sorted = local
     .textFile('/in')
@@ -22,7 +22,7 @@ test('a checkpoint is read in place of all that came before it, also by RDDs mad
   expect(await later.toDebugString()).not.toContain('textFile')
 })
 
-test('empty partitions, and none at all, stay what they are', async () => {
+test('a checkpoint preserves empty partitions and an RDD without partitions', async () => {
   const local = createLocal()
   const some = await local.parallelize([1], 3).checkpoint()
   expect(await some.glom().collect()).toEqual([[], [], [1]])
@@ -30,7 +30,7 @@ test('empty partitions, and none at all, stay what they are', async () => {
   expect(await none.collect()).toEqual([])
 })
 
-test('a checkpoint that fails changes nothing', async () => {
+test('a failed checkpoint leaves the RDD unchanged', async () => {
   const local = createLocal()
   const numbers = local.range(3)
   await numbers.saveAsTextFile('/there')

@@ -37,7 +37,7 @@ class Labelled extends Vector {
 }
 
 describe('declared classes', () => {
-  test('a row that another build of a class has stored gets the only registered class of its name', () => {
+  test('a row stored by another build of a class is decoded by class name, unless the name is ambiguous', () => {
     const registry = new ClassRegistry()
     registry.add(Vector, {})
     const [{ id }] = registry.classes
@@ -53,7 +53,7 @@ describe('declared classes', () => {
     expect(decodeRows(new Uint8Array(stored))).toStrictEqual([{ x: 1, next: undefined }])
   })
 
-  test('are what to do about a method that is missing in a row', async () => {
+  test('the error for a method that a shuffled row has lost suggests registerClass', async () => {
     const sums = createLocal()
       .range(0, 6, 1, 2)
       .map(n => [n % 2, new Vector(n)] as const)
@@ -67,7 +67,7 @@ describe('declared classes', () => {
     await expect(typo.collect()).rejects.toThrow(/half is not a function, at/)
   })
 
-  test('instances stay instances in rows, alone, inside others and in cycles', () => {
+  test('instances keep their class through the row codec, also when nested or cyclic', () => {
     const { ids } = new ClassRegistry()
     expect(ids.size).toBe(0)
     createLocal().registerClass(Vector, Labelled)
@@ -92,7 +92,7 @@ describe('declared classes', () => {
     expect(cycle).toBeInstanceOf(Vector)
   })
 
-  test('many of them side by side, and equal ones are equal bytes', () => {
+  test('instances mixed with plain objects round-trip and re-encode to the same bytes', () => {
     createLocal().registerClass(Vector)
     assert(
       property(integer({ min: 0, max: 300 }), count => {
@@ -105,7 +105,7 @@ describe('declared classes', () => {
     )
   })
 
-  test('an id that this thread does not know gives plain objects', () => {
+  test('an unknown class id is decoded as a plain object', () => {
     class Known {
       a = 1
     }
@@ -118,7 +118,7 @@ describe('declared classes', () => {
     expect(row).toEqual({ a: 1 })
   })
 
-  test('a job keeps them through shuffles, sorts, disk and results', async () => {
+  test('instances keep their class through shuffles, sorts, spills and results', async () => {
     const mesh = createLocal({ memoryLimitBytes: 256 * 1024 })
     class Plain {
       x: number
@@ -132,7 +132,7 @@ describe('declared classes', () => {
     const keyed = mesh.range(30_000, undefined, 1, 2).map(i => [i % 15_000, i] as const)
     const plain = keyed.mapValues(i => new Plain(i)).reduceByKey((a, b) => a.plus(b))
     await expect(plain.count(), 'of one that is not declared').rejects.toThrow('a.plus is not a function')
-    // 7,500 keys in one task are too many for its memory: they go to disk.
+    // 7,500 keys exceed the memory of one task, so they spill.
     mesh.registerClass(Vector, Labelled)
     const vectors = keyed.mapValues(i => new Vector(i))
     const summed = vectors.reduceByKey((a, b) => a.plus(b))
@@ -152,7 +152,7 @@ describe('declared classes', () => {
     ])
   })
 
-  test('functions of a job mean the class that the thread has, not a copy each', () => {
+  test('a class has the same id in every registry, and its closure deserializes to a copy', () => {
     const registry = new ClassRegistry()
     registry.add(Vector, {})
     const [{ id, closure }] = registry.classes as [{ id: string; closure: Uint8Array }]
@@ -164,7 +164,7 @@ describe('declared classes', () => {
     expect(again.classes[0]!.id, 'the same class is the same id').toBe(id)
   })
 
-  test('what cannot be made again of its fields is refused', () => {
+  test('registerClass rejects classes with #private or native state', () => {
     const mesh = createLocal()
     class Bag extends Map<string, number> {}
     expect(() => mesh.registerClass(Point)).toThrow(

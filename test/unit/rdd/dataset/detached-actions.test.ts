@@ -32,7 +32,7 @@ beforeEach(() => {
 })
 
 describe('the submitted job', () => {
-  test('is one part for each partition, with where it goes and what it is called', async () => {
+  test('has its name, output path, file suffix and one part per partition', async () => {
     const job = await context.range(0, 9).detached({ name: 'nine' }).saveAsCsv('/out', { overwrite: true })
     expect(job.jobId).toBe('a/1')
     expect(handed).toMatchObject([
@@ -44,7 +44,7 @@ describe('the submitted job', () => {
     ])
   })
 
-  test('has the columns of all parts, so they are not inferred later', async () => {
+  test('includes the columns inferred from all partitions', async () => {
     await context
       .parallelize<object>([{ a: null }, { a: 1n, b: 'x' }], 2)
       .detached()
@@ -57,7 +57,7 @@ describe('the submitted job', () => {
   })
 
   test.each(['reduce', 'fold', 'aggregate'] as const)(
-    'merges on the peers down to one partition: %s',
+    'merges partial results into one partition on the peers: %s',
     async action => {
       const numbers = context.range(0, 100, 1, 40).detached({ ttlMs: 5, taskTimeoutMs: 7 })
       const add = (left: number, right: number): number => left + right
@@ -75,8 +75,8 @@ describe('the submitted job', () => {
   )
 })
 
-describe('what is refused', () => {
-  test('is an output that is there, a time that is none, and everything without a mesh', async () => {
+describe('a detached action is rejected', () => {
+  test('for an existing output path, an invalid ttlMs or a local context', async () => {
     await expect(context.range(3).detached().saveAsTextFile('/there')).rejects.toMatchObject({
       code: 'ALREADY_EXISTS',
     })
@@ -85,7 +85,7 @@ describe('what is refused', () => {
     expect(handed).toEqual([])
   })
 
-  test('is what ends with its client: accumulators and local checkpoints', async () => {
+  test('if it uses state that ends with the client: accumulators, or checkpoints without a path', async () => {
     const seen = context.accumulator(0)
     const counted = context.range(3).map(each => {
       seen.add(1)

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 describe('operators', () => {
-  test('run nothing: no task, no file looked up, no function called, before an action', async () => {
+  test('are lazy: they run no task, look up no file and call no function before an action', async () => {
     const mesh = createLocal()
     const shipped = mesh
       .textFile('/missing')
@@ -17,7 +17,7 @@ describe('operators', () => {
     await expect(shipped.count()).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 
-  test('leave the RDD they are called on as it was', async () => {
+  test('do not modify the RDD they are called on', async () => {
     const mesh = createLocal()
     const base = mesh.range(0, 6, 1, 2)
     const before = await base.toDebugString()
@@ -31,7 +31,7 @@ describe('operators', () => {
     expect(await base.collect()).toEqual([0, 1, 2, 3, 4, 5])
   })
 
-  test('take local data as it is at the call: later changes do not show', async () => {
+  test('copy local data at the call, so later changes have no effect', async () => {
     const mesh = createLocal()
     const row = { n: 1 }
     const data = [row]
@@ -41,7 +41,7 @@ describe('operators', () => {
     expect(await rdd.collect()).toEqual([{ n: 1 }])
   })
 
-  test('read captured variables when the action runs, afresh for each', async () => {
+  test('read captured variables again for each action', async () => {
     const mesh = createLocal()
     let factor = 1
     const scaled = mesh.range(1, 4).map(n => n * factor)
@@ -51,7 +51,7 @@ describe('operators', () => {
     expect(await scaled.collect()).toEqual([100, 200, 300])
   })
 
-  test('read what an action captures once, at its call', async () => {
+  test("read the variables captured by an action's function once, when the action is called", async () => {
     const mesh = createLocal()
     let reads = 0
     const counted = {
@@ -70,10 +70,10 @@ describe('operators', () => {
     expect(reads).toBe(1)
   })
 
-  test('name the function that is missing', async () => {
+  test('name the missing function argument in their error', async () => {
     const mesh = createLocal()
     const add = (left: number, right: number): number => left + right
-    // @ts-expect-error PySpark asks for both, too.
+    // @ts-expect-error PySpark also requires both functions.
     const aggregated: Promise<unknown> = mesh.range(3).aggregate(0, add)
     await expect(aggregated).rejects.toMatchObject({
       code: 'PLAN_INVALID',
@@ -125,7 +125,7 @@ describe('operators', () => {
     )
   })
 
-  test('warn of assignments to captured variables, which stay on the executing peer', async () => {
+  test('warn about assignments to captured variables, which the driver does not see', async () => {
     const warnings: string[] = []
     const mesh = createLocal({ onWarning: text => warnings.push(text) })
     let total = 0
@@ -136,7 +136,7 @@ describe('operators', () => {
     expect(warnings).toEqual([expect.stringMatching(/^forEach\(\): .*total/)])
   })
 
-  test('look free names up in the globals that were given', async () => {
+  test('resolve free variables in the globals option', async () => {
     const globals = { rate: 3 }
     const mesh = createLocal({ globals })
     const scaled = mesh.range(1, 3).map(compileFunction('return n * rate', ['n']) as (n: number) => number)
@@ -144,7 +144,7 @@ describe('operators', () => {
   })
 })
 
-test('an RDD shows itself as its operator, name and line, not as its insides', () => {
+test("inspect and toString show an RDD's name, operator and call site, not its internals", () => {
   const rdd = createLocal().range(3).distinct().setName('all')
   expect(inspect({ rdd })).toMatch(/^\{ rdd: RDD "all" distinct at laziness\.test\.ts:\d+ \}$/)
   expect(rdd.toString()).toMatch(/^RDD "all" distinct at/)
@@ -173,7 +173,7 @@ describe('cache', () => {
     }
   })
 
-  test('take of a cached RDD keeps whole partitions only', async () => {
+  test('take on a cached RDD does not cache a partly read partition', async () => {
     const mesh = createLocal()
     const cached = mesh
       .range(0, 10, 1, 2)
@@ -185,7 +185,7 @@ describe('cache', () => {
 })
 
 describe('sources', () => {
-  test('a text file is read in the version of the first action', async () => {
+  test('a textFile RDD keeps reading the file version that its first action saw', async () => {
     const mesh = createLocal({ files: { '/f': 'old\n' } })
     const lines = mesh.textFile('/f')
     expect(await lines.collect()).toEqual(['old'])
@@ -194,7 +194,7 @@ describe('sources', () => {
     expect(await mesh.textFile('/f').collect()).toEqual(['new'])
   })
 
-  test('default partitions are a constant of the context', async () => {
+  test('the default partition count is defaultPartitions, or 8', async () => {
     const mesh = createLocal({ defaultPartitions: 3 })
     expect(await mesh.range(10).getNumPartitions()).toBe(3)
     expect(await mesh.parallelize([]).getNumPartitions()).toBe(3)

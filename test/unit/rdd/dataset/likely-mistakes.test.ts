@@ -9,7 +9,7 @@ async function warningsOf(program: (mesh: Local) => Promise<unknown>): Promise<s
   return warnings
 }
 
-test('a comparator in place of a key function gets a warning with the remedy', async () => {
+test('passing a comparator instead of a key function warns and suggests the fix', async () => {
   const comparator = (a: number, b?: number): number => a - b!
   const warnings = await warningsOf(async mesh => {
     const numbers = mesh.parallelize([3, 1, 2])

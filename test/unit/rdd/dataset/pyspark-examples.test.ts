@@ -13,7 +13,7 @@ describe('union', () => {
   const left = mesh.range(0, 12, 1, 3).keyBy(n => n)
   const right = mesh.range(6, 18, 1, 2).keyBy(n => n)
 
-  test('of datasets with one partitioner keeps it, and needs no shuffle afterwards', async () => {
+  test('of RDDs with the same partitioner keeps it, so reduceByKey needs no shuffle', async () => {
     const both = left.partitionBy(4).union(right.partitionBy(4))
     expect(await both.getNumPartitions()).toBe(4)
     expect(await both.partitioner()).toEqual(await left.partitionBy(4).partitioner())
@@ -26,7 +26,7 @@ describe('union', () => {
     expect((await counted.collectAsMap()).get(7)).toBe(2)
   })
 
-  test('of others puts partitions one after the other', async () => {
+  test('of RDDs with different or no partitioners concatenates their partitions', async () => {
     for (const both of [
       left.union(right),
       left.partitionBy(4).union(right.partitionBy(3)),
@@ -39,7 +39,7 @@ describe('union', () => {
   })
 })
 
-test('runJob computes the partitions that are named, in this order', async () => {
+test('runJob computes only the given partitions, in the given order', async () => {
   const numbers = mesh.range(0, 10, 1, 5).map(n => {
     if (n === 4) throw new Error('not asked for')
     return n
@@ -50,7 +50,7 @@ test('runJob computes the partitions that are named, in this order', async () =>
   await expect(mesh.runJob(numbers, part => part, [5])).rejects.toMatchObject({ code: 'PLAN_INVALID' })
 })
 
-test('portableHash of a part of the key brings together what has that part', async () => {
+test('partitioning by portableHash of a key field puts equal fields in one partition', async () => {
   const pairs = mesh.range(0, 60, 1, 4).map(n => [[`town ${n % 6}`, n] as const, n])
   const parts = await pairs
     .partitionBy(4, ([town]) => portableHash(town))
@@ -63,7 +63,7 @@ test('portableHash of a part of the key brings together what has that part', asy
   expect(await ofFunction.glom().collect()).toEqual(await ofHash.glom().collect())
 })
 
-test('toLocalIterator fails only where the loop comes to the partition that fails', async () => {
+test('toLocalIterator throws only when the iteration reaches the failed partition', async () => {
   /** Computes all partitions before it hands over the first, as peers do while a loop is busy. */
   class Eager extends LocalRunner {
     override async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult, void, undefined> {
@@ -88,7 +88,7 @@ test('toLocalIterator fails only where the loop comes to the partition that fail
   expect(seen).toEqual([0, 1, 2, 3, 0, 1, 2, 3])
 })
 
-test('many partitions into many others cost what their elements do', async () => {
+test('repartitioning 10 elements from 1,000 to 2,001 partitions takes under 4 s of CPU time', async () => {
   const began = process.threadCpuUsage()
   const elements = Array.from({ length: 10 }, (_, n) => n)
   const parts = await mesh.parallelize(elements, 1_000).repartition(2_001).glom().collect()

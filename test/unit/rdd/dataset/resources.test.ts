@@ -12,7 +12,7 @@ beforeEach(() => {
 
 afterEach(() => mesh[Symbol.asyncDispose]())
 
-/** For each job of the action, what its stages need, as a leader reads it. */
+/** The resources that each stage of each job needs, after the plan is decoded as on the leader. */
 async function needsOf(action: () => Promise<unknown>): Promise<(Resources | undefined)[][]> {
   using run = vi.spyOn(mesh.runner, 'run')
   await action()
@@ -42,7 +42,7 @@ describe('withResources', () => {
     expect(await needsOf(() => pairs.withResources({}).count())).toEqual([[undefined]])
   })
 
-  test('gives a stage the greatest amount of each label, also from nodes with equal content', async () => {
+  test('gives a stage the maximum of each resource, also across otherwise identical RDDs', async () => {
     const [left, right] = [
       mesh.range(4).withResources({ gpu: 2 }),
       mesh.range(4).withResources({ gpu: 1, ssd: 3 }),
@@ -51,7 +51,7 @@ describe('withResources', () => {
     expect(await needsOf(() => all.count())).toEqual([[{ gpu: 2, ssd: 3 }]])
   })
 
-  test('holds for helper jobs and for SQL', async () => {
+  test('applies to sampling, counting and inference jobs, and to SQL', async () => {
     const rows = (): ReturnType<typeof mesh.parallelize<{ id: number }>> =>
       mesh
         .range(0, 8, 1, 2)
@@ -71,7 +71,7 @@ describe('withResources', () => {
     expect(query.at(-1)?.at(-1)).toBeUndefined()
   })
 
-  test('holds for a cached RDD, and ends with a checkpoint', async () => {
+  test('applies to a cached RDD, but not after a checkpoint', async () => {
     const rdd = mesh.range(4).withResources(GPU).cache()
     await rdd.count()
     expect(await needsOf(() => rdd.count())).toEqual([[GPU]])
@@ -90,7 +90,7 @@ describe('withResources', () => {
     [new Map([['gpu', 1]]), 'such as { gpu: 1 }'],
     [undefined, 'such as { gpu: 1 }'],
     [Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`l${i}`, 1])), 'the limit is 32'],
-  ])('refuses wrong resources (%#)', (given, reason) => {
+  ])('rejects invalid resources (%#)', (given, reason) => {
     expect(() => mesh.range(1).withResources(given as Resources)).toThrow(reason)
   })
 })

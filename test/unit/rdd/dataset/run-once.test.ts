@@ -18,7 +18,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }))
 
-/** Gives what is still cached of all that the following jobs cache. */
+/** Returns a function that reports which RDDs cached by later jobs are still cached. */
 function watchCaches(): () => Promise<unknown[]> {
   const { calls } = vi.spyOn(mesh.runner, 'run').mock
   return () => {
@@ -28,17 +28,20 @@ function watchCaches(): () => Promise<unknown[]> {
   }
 }
 
-test.each(TWO_PASSES)('%s calls and counts each row once, and leaves no cache', async (_name, action) => {
-  const left = watchCaches()
-  const counted = mesh.accumulator(0)
-  const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
-  await action(rows, '/out')
-  expect([callsIn(file), counted.value]).toEqual([600, 600])
-  expect(await left()).toEqual([])
-  expect([rows.isCached, mesh.getPersistentRDDs().size]).toEqual([false, 0])
-})
+test.each(TWO_PASSES)(
+  '%s computes and accumulates each row once, and leaves nothing cached',
+  async (_name, action) => {
+    const left = watchCaches()
+    const counted = mesh.accumulator(0)
+    const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
+    await action(rows, '/out')
+    expect([callsIn(file), counted.value]).toEqual([600, 600])
+    expect(await left()).toEqual([])
+    expect([rows.isCached, mesh.getPersistentRDDs().size]).toEqual([false, 0])
+  },
+)
 
-describe('the cache of a save', () => {
+describe('the temporary cache of a save', () => {
   test('is released when a function fails, when a row cannot be written, and when a query is invalid', async () => {
     const left = watchCaches()
     const failing = mesh.range(9).map(id => ({ id: id < 8 ? id : JSON.parse('{') }))
@@ -57,7 +60,7 @@ describe('the cache of a save', () => {
     expect([callsIn(file), rows.getStorageLevel().name]).toEqual([600, 'MEMORY_ONLY'])
   })
 
-  test('is its own beside another save of the same rows', async () => {
+  test('is not shared with a concurrent save of the same RDD', async () => {
     const rows = countedRows(mesh, file)
     await Promise.all([rows.saveAsCsv('/a'), rows.saveAsCsv('/b')])
     expect(callsIn(file)).toBe(1_200)
@@ -72,13 +75,13 @@ describe('the cache of a save', () => {
     expect([callsIn(file), counted.value, await mesh.csv('/out').count()]).toEqual([1_200, 600, 600])
   })
 
-  test('is not made for a dataset without functions', async () => {
+  test('is not created for a dataset without user functions', async () => {
     const { calls } = vi.spyOn(mesh.runner, 'run').mock
     await mesh.parallelize([{ id: 1 }]).saveAsCsv('/out')
     expect(calls.flatMap(([plan]) => plan.nodes).some(node => node.cached)).toBe(false)
   })
 
-  test('finds a column that only the last of many rows has', async () => {
+  test('lets the save infer a column that only the last of many rows has', async () => {
     const rows = mesh.range(0, 5_000, 1, 1).map(id => (id < 4_999 ? { id } : { id, late: 1n }))
     await rows.saveAsParquet('/out')
     expect((await mesh.parquet('/out').collect()).at(-1)).toEqual({ id: 4_999, late: 1n })

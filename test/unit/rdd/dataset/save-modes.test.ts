@@ -33,7 +33,7 @@ describe('mode', () => {
     expect(await lines()).toEqual(['7'])
   })
 
-  test('is checked', async () => {
+  test('is rejected if it is unknown or contradicts the overwrite option', async () => {
     const rows = createLocal().range(1)
     await expect(rows.saveAsTextFile('/out', { mode: 'append', overwrite: true })).rejects.toThrow(
       'contradicts',
@@ -172,7 +172,7 @@ describe('partitionBy', () => {
     ])
   })
 
-  test('lists and structs stay what they are', async () => {
+  test('preserves list and struct columns', async () => {
     const local = createLocal()
     const rows = local.parallelize([{ lang: 'en', vector: Float32Array.of(1, 2), of: { tags: ['a'] } }], 1)
     const columns = { lang: 'STRING', vector: 'FLOAT[]', of: 'STRUCT(tags STRING[])' } as const
@@ -196,14 +196,14 @@ describe('partitionBy', () => {
     ])
   })
 
-  test('the partitions of a union have files of their own', async () => {
+  test('each partition of a union writes its own file', async () => {
     const local = createLocal()
     const rows = local.parallelize([{ id: 1, key: 'a' }], 1)
     await rows.union(rows).saveAsCsv('/out', { partitionBy })
     expect(namesIn(local, '/out')).toEqual(['_SUCCESS', 'key=a/part-00000.csv', 'key=a/part-00001.csv'])
   })
 
-  test('rows that do not fit into memory still make one file for each folder, in their order', async () => {
+  test('rows that exceed task memory are still written in order, one file per folder', async () => {
     const local = createLocal({ memoryLimitBytes: 2 ** 20 })
     const rows = local.range(0, 20_000, 1, 1).mapPartitions(function* (ids) {
       const row = { id: 0, key: 0, text: 'x'.repeat(200) }
@@ -218,7 +218,7 @@ describe('partitionBy', () => {
     expect(ids).toEqual(Array.from({ length: 40 }, (_, at) => 7 + 500 * at))
   })
 
-  test('mistakes and too many values are refused by name, and leave nothing', async () => {
+  test('invalid partition columns and too many distinct values are rejected, and leave no files', async () => {
     const local = createLocal()
     const rows = local.range(0, 10_001, 1, 1).map(id => ({ id, _day: 1, list: [id], long: 'x'.repeat(300) }))
     const save = (column: string): Promise<void> => rows.saveAsJsonLines('/out', { partitionBy: column })
@@ -275,7 +275,7 @@ describe('saveAsBinaryFiles', () => {
     },
   )
 
-  test('names a duplicate in a partition, between partitions and in the directory, and changes nothing', async () => {
+  test('rejects a duplicate name within a partition, across partitions or in the directory, and writes nothing', async () => {
     const local = createLocal()
     await saving(local, ['old/a'])
     for (const partitions of [1, 2]) {

@@ -24,13 +24,13 @@ describe('many small files', () => {
     expect(await text.sortBy(line => line).first()).toBe('1,0')
   })
 
-  test('have more partitions where more are asked for', async () => {
+  test('get at least minPartitions partitions', async () => {
     expect(await mesh.textFile('/many', { minPartitions: 250 }).getNumPartitions()).toBeGreaterThanOrEqual(
       250,
     )
   })
 
-  test('are named with their own line where a function fails', async () => {
+  test('report the right file and line when a function fails', async () => {
     const failed = mesh.textFile('/many').forEach(line => {
       if (line === '2,217') throw new Error('not this one')
     })
@@ -38,7 +38,7 @@ describe('many small files', () => {
   })
 })
 
-test('neighbours stay in order, in enough groups, none of which is large', () => {
+test('groupSmallParts keeps the order, the minimum group count and the group size limit', () => {
   const sizes = fc.array(fc.oneof(fc.nat(2_000), fc.nat(10_000_000)), { maxLength: 400 })
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 200 }), (parts, least) => {

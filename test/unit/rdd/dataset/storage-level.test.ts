@@ -3,7 +3,7 @@ import { StorageLevel } from '../../../../src/rdd/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 describe('storage levels', () => {
-  test('have the names and texts of PySpark', () => {
+  test('have the same names and descriptions as in PySpark', () => {
     expect(String(StorageLevel.MEMORY_ONLY)).toBe('Memory Serialized 1x Replicated')
     expect(String(StorageLevel.MEMORY_AND_DISK_2)).toBe('Disk Memory Serialized 2x Replicated')
     expect(String(StorageLevel.DISK_ONLY_3)).toBe('Disk Serialized 3x Replicated')
@@ -12,11 +12,11 @@ describe('storage levels', () => {
     expect(() => StorageLevel.of('OFF_HEAP')).toThrow(
       'OFF_HEAP is no storage level; there are NONE, MEMORY_ONLY',
     )
-    // @ts-expect-error names of other static members are none
+    // @ts-expect-error other static members are not storage levels
     expect(() => StorageLevel.of('of')).toThrow('of is no storage level')
   })
 
-  test('one is chosen once, until it is given up', () => {
+  test('cannot be changed until the RDD is unpersisted', () => {
     const local = createLocal()
     const numbers = local.range(4).setName('numbers')
     expect([numbers.isCached, numbers.getStorageLevel()]).toEqual([false, StorageLevel.NONE])
@@ -32,7 +32,7 @@ describe('storage levels', () => {
   })
 
   test.each(['MEMORY_ONLY', 'MEMORY_AND_DISK', 'DISK_ONLY'] as const)(
-    'of a dataset kept as %s each partition is computed once',
+    'each partition of an RDD persisted as %s is computed once',
     async level => {
       const local = createLocal()
       const drawn = local.range(0, 20_000, 1, 3).map(n => ({ n, drawn: Math.random(), word: `w${n % 7}` }))
@@ -46,7 +46,7 @@ describe('storage levels', () => {
     },
   )
 
-  test('a partition that does not fit is still computed: cached in memory, on disk, or not at all', async () => {
+  test('a partition too large for the memory cache is cached on disk or recomputed', async () => {
     const local = createLocal({ memoryLimitBytes: 4 << 20 })
     // About 12 MB, three times what a task may hold.
     const large = (): ReturnType<typeof local.range> => local.range(0, 1_500_000, 1, 1).map(n => n + 0.5)
@@ -65,7 +65,7 @@ describe('storage levels', () => {
     }
   })
 
-  test('the levels of two RDDs with the same data become one that serves both', async () => {
+  test('two identical RDDs with different levels are cached at a level that satisfies both', async () => {
     const local = createLocal()
     const numbers = local.range(0, 10, 1, 2)
     const twice = (): ReturnType<typeof numbers.glom> => numbers.glom()
@@ -75,7 +75,7 @@ describe('storage levels', () => {
 })
 
 describe('local checkpoints', () => {
-  test('are read in place of all that came before them, and keep the partitioner', async () => {
+  test('replace the lineage and keep the partitioner', async () => {
     const local = createLocal()
     const pairs = local
       .range(0, 100, 1, 4)
@@ -98,7 +98,7 @@ describe('local checkpoints', () => {
     expect(await pairs.join(later).explain()).not.toContain('stage 1')
   })
 
-  test('of a persisted RDD go to disk too, with as many copies', async () => {
+  test('add disk to the storage level of a persisted RDD and keep its replication', async () => {
     const local = createLocal()
     const numbers = local.range(0, 10, 1, 2).persist('MEMORY_ONLY_2')
     await numbers.count()
@@ -107,7 +107,7 @@ describe('local checkpoints', () => {
     expect(await numbers.sum()).toBe(45)
   })
 
-  test('that are lost say so, with what to do', async () => {
+  test('fail the action with CHECKPOINT_LOST once their partitions are gone', async () => {
     const local = createLocal()
     const numbers = local.range(0, 10, 1, 2).map(n => n + 1)
     await numbers.localCheckpoint()
@@ -118,7 +118,7 @@ describe('local checkpoints', () => {
     })
   })
 
-  test('that do not fit fail, and change nothing', async () => {
+  test('fail with CACHE_FULL if they do not fit, and leave the RDD unchanged', async () => {
     const local = createLocal()
     local.runner.cacheBytesMax.memory = 0
     local.runner.cacheBytesMax.disk = 0
@@ -143,7 +143,7 @@ test('a checkpoint keeps hash, range and custom partitioners', async () => {
     await partitioned.checkpoint()
     expect(await partitioned.partitioner()).toEqual(before)
     expect(await partitioned.glom().collect()).toEqual(elements)
-    // Joined with what is computed from it, nothing is shuffled.
+    // A join with a derived RDD needs no shuffle.
     expect(await partitioned.join(partitioned.mapValues(value => -value)).explain()).not.toContain('stage 1')
   }
 })

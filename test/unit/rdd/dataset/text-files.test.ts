@@ -4,14 +4,14 @@ import { createLocal } from '../../../../src/sql/index.ts'
 
 const CP1252 = Buffer.from('id,name\n1,Zo\xeb\n', 'latin1')
 
-/** What a job warns of is gathered. */
+/** A local context that collects its warnings. */
 function local(files: Record<string, string | Uint8Array>) {
   const warnings: string[] = []
   return { warnings, mesh: createLocal({ files, onWarning: text => warnings.push(text) }) }
 }
 
-describe('text as people save it', () => {
-  test('has no byte-order mark in its data, whatever reads it', async () => {
+describe('real-world text files', () => {
+  test('every reader strips the byte-order mark', async () => {
     const { mesh } = local({
       '/t': '\ufeffone\ntwo',
       '/c': '\ufeffid,name\n1,Ann\n',
@@ -23,7 +23,7 @@ describe('text as people save it', () => {
     expect(await mesh.jsonLines('/j').collect()).toEqual([{ id: 1 }, { id: 2 }])
   })
 
-  test('is read in UTF-16 at any length, also compressed', async () => {
+  test('a large UTF-16 file is read, compressed or not', async () => {
     const rows = Array.from({ length: 30_000 }, (_, i) => `${i},München`)
     const text = Buffer.from(`\ufeff${rows.join('\r\n')}\r\n`, 'utf16le')
     const { mesh } = local({ '/t': text, '/t.gz': gzipSync(text) })
@@ -33,12 +33,12 @@ describe('text as people save it', () => {
     }
   })
 
-  test('joined zstd files are read to their end', async () => {
+  test('concatenated zstd files are read to the end', async () => {
     const joined = Buffer.concat([zstdCompressSync('one\ntwo\n'), zstdCompressSync('three\n')])
     expect(await local({ '/z': joined }).mesh.textFile('/z').collect()).toEqual(['one', 'two', 'three'])
   })
 
-  test('in another encoding warns once per job, is read when the encoding is named, or is refused', async () => {
+  test('non-UTF-8 text warns once per job, is decoded with the encoding option, and fails with strict', async () => {
     const lines = Buffer.from('M\xf6re\nM\xe4re\nplain\nM\xf6re\n', 'latin1')
     const { mesh, warnings } = local({ '/a.txt': lines, '/b.csv': CP1252 })
     await mesh
@@ -64,36 +64,36 @@ describe('text as people save it', () => {
   })
 })
 
-describe('CSV as people save it', () => {
+describe('real-world CSV files', () => {
   const read = (text: string | Buffer, options: object = { header: true }) =>
     local({ '/f.csv': text }).mesh.csv('/f.csv', options).collect()
 
   test.each([
     [
-      'line ends of two systems',
+      'mixed CRLF and LF line endings',
       'id,name\r\n1,Ann\n2,Ben\r\n',
       [
         { id: '1', name: 'Ann' },
         { id: '2', name: 'Ben' },
       ],
     ],
-    ['a header put before a file of Windows', 'id,name\n1,Ann\r\n', [{ id: '1', name: 'Ann' }]],
-    ['two columns of one name', 'id,name,name\n1,Ann,Lee\n', [{ id: '1', name: 'Ann', name_2: 'Lee' }]],
+    ['an LF header before CRLF records', 'id,name\n1,Ann\r\n', [{ id: '1', name: 'Ann' }]],
+    ['duplicate column names', 'id,name,name\n1,Ann,Lee\n', [{ id: '1', name: 'Ann', name_2: 'Lee' }]],
     ['columns without names', 'id,,\n1,Ann,Lee\n', [{ id: '1', column_2: 'Ann', column_3: 'Lee' }]],
     ['a quote in an unquoted value', 'id,size\n1,5" pipe\n', [{ id: '1', size: '5" pipe' }]],
     ['a last line of spaces', 'id,name\n1,Ann\n   ', [{ id: '1', name: 'Ann' }]],
     [
-      'semicolons, as Excel saves them where commas are in numbers',
+      'semicolons, as Excel writes in locales with decimal commas',
       'id;price\n1;2,50\n',
       [{ id: '1', price: '2,50' }],
     ],
     ['tabs', 'id\tprice\n1\t2,50\n', [{ id: '1', price: '2,50' }]],
-    ['a column named as no property may be', '__proto__,a\n1,2\n', [{ ['__proto___2']: '1', a: '2' }]],
-  ])('%s', async (_, text, rows) => {
+    ['a column named __proto__', '__proto__,a\n1,2\n', [{ ['__proto___2']: '1', a: '2' }]],
+  ])('reads a file with %s', async (_, text, rows) => {
     expect(await read(text)).toEqual(rows)
   })
 
-  test('options specify what the file does not', async () => {
+  test('the delimiter, escape and quote options override the defaults', async () => {
     expect(await read('id;name\n1;Ann\n', { header: true, delimiter: ',' })).toEqual([{ 'id;name': '1;Ann' }])
     expect(await read('id,note\n1,"said \\"leave it\\", twice"\n', { header: true, escape: '\\' })).toEqual([
       { id: '1', note: 'said "leave it", twice' },
@@ -103,7 +103,7 @@ describe('CSV as people save it', () => {
     ).toEqual([{ id: '1', title: '"Blue" Harbour' }])
   })
 
-  test('types are those of the first values, or as named', async () => {
+  test('column types are inferred from the first values, or set with the types option', async () => {
     const text = 'id,n,ok,day,plz\n007,1.5,true,2025-01-31,01067\n008,,FALSE,,1010\n'
     expect(await read(text, { header: true, types: true })).toEqual([
       { id: '007', n: 1.5, ok: true, day: new Date('2025-01-31'), plz: '01067' },
@@ -124,13 +124,13 @@ describe('CSV as people save it', () => {
   })
 })
 
-describe('JSON lines as people save them', () => {
-  test('keep whole numbers that no number holds, NaN and Infinity', async () => {
+describe('real-world JSON lines files', () => {
+  test('unsafe integers are read as bigints, and NaN is accepted', async () => {
     const { mesh } = local({ '/j': '{"id":1234567890123456789}\n{"id":NaN}\n' })
     expect(await mesh.jsonLines('/j').collect()).toEqual([{ id: 1234567890123456789n }, { id: NaN }])
   })
 
-  test('a line of invalid JSON is named with its file, whether compressed or split', async () => {
+  test('invalid JSON is reported with its file and line, also in compressed or split files', async () => {
     const many = `${'{"a":1}\n'.repeat(40_000)}{"a":,}\n{"a":1}\n`
     const { mesh } = local({
       '/d/1': '{"a":1}\n',
@@ -146,7 +146,7 @@ describe('JSON lines as people save them', () => {
       })
   })
 
-  test('an error of a function over lines names the line, too', async () => {
+  test('an error in a user function names the input file and line', async () => {
     const { mesh } = local({ '/t': 'one\ntwo\nthree' })
     const failing = mesh.textFile('/t', 1).map(line => {
       if (line === 'three') throw new Error('no threes')
@@ -156,7 +156,7 @@ describe('JSON lines as people save them', () => {
   })
 })
 
-test('a folder of folders gives the files of all, and each file once, whatever the pattern', async () => {
+test('nested directories are read recursively, each file once, with or without a glob', async () => {
   const { mesh } = local({
     '/s/year=2025/part-0.csv': 'a',
     '/s/year=2026/part-0.csv': 'b',
@@ -169,7 +169,7 @@ test('a folder of folders gives the files of all, and each file once, whatever t
   expect(await mesh.textFile('/s/year=*').collect()).toEqual(['a', 'b'])
 })
 
-test('rows have the columns that folders name, when they are asked for', async () => {
+test('folderColumns adds the partition columns from directory names to the rows', async () => {
   const { mesh } = local({
     '/s/year=2025/a%3Db=x/p.csv': 'id\n1\n',
     '/s/year=__HIVE_DEFAULT_PARTITION__/p.csv': 'id\n2\n',

@@ -25,7 +25,7 @@ const primitive = fc.oneof(
 )
 
 describe('aggregation table', () => {
-  it('has one entry for a number and the bigint of its value, which is a number then', () => {
+  it('treats a number and an equal bigint as one key, and keeps the number', () => {
     for (const keys of [
       [1n, 1, 1n],
       [1, 1n],
@@ -78,7 +78,7 @@ describe('aggregation table', () => {
     expect(made.values).toEqual([2, 2, 2])
   })
 
-  it('starts afresh after clear and leaves the old arrays to their holder', () => {
+  it('is empty after clear and does not modify the arrays it returned before', () => {
     const made = table()
     add(made, 'a', 1)
     const { keys } = made
@@ -88,7 +88,7 @@ describe('aggregation table', () => {
     expect(made.locate('a')).toBe(~0)
   })
 
-  it('takes no new key when it is refused memory, and goes on finding those that it has', () => {
+  it('rejects new keys when it runs out of memory, but still finds existing ones', () => {
     const made = table(10_000)
     let taken = 0
     while (made.locate(taken) !== MISSED) {
@@ -103,7 +103,7 @@ describe('aggregation table', () => {
     expect(made.size).toBe(taken)
   })
 
-  it('holds what it is given when it does not freeze', () => {
+  it('accepts keys beyond the memory limit with freezes: false', () => {
     const memory = new TaskMemory(10_000)
     const made = new AggregationTable(memory.reservation('reduceByKey'), { freezes: false })
     for (let i = 0; i < 1000; i++) add(made, i, 1)
@@ -111,11 +111,11 @@ describe('aggregation table', () => {
     expect(memory.usedBytes).toBeGreaterThanOrEqual(64_000)
   })
 
-  it('does not keep the text alive that a key was cut from', async () => {
+  it('does not retain the string that a key was sliced from', async () => {
     const made = table()
     const before = await heapBytes()
     for (let i = 0; i < 256; i++) {
-      // As large as V8 keeps on its own heap.
+      // Small enough for V8 to allocate the string on its own heap.
       const block = Buffer.alloc(1 << 18, `${i} is the number of this block, `).toString('latin1')
       add(made, block.slice(0, 30), 1)
     }

@@ -9,8 +9,8 @@ interface Row {
 
 const rows = Array.from({ length: 50 }, (_, i): Row => ({ v: i, k: `k${i % 7}`, x: [i, i / 2] }))
 
-/** Whoever changes what it is given must see it fresh the next time. */
-describe('functions over a cached RDD that change', () => {
+/** A function that mutates its input must not affect later reads of the cache. */
+describe('the rows of a cached RDD', () => {
   const spoil = (row: Row): Row => {
     row.v += 1
     row.x.push(row.v)
@@ -77,7 +77,7 @@ describe('functions over a cached RDD that change', () => {
     nothing: data => data.map(row => ({ ...row, v: row.v * 2 })).collect(),
   }
 
-  it.each(Object.keys(jobs))('%s get fresh ones each time', async name => {
+  it.each(Object.keys(jobs))('are unchanged after a job that mutates %s', async name => {
     const job = jobs[name]!
     const expected = await job(mesh.parallelize(rows, 3))
     const cached = mesh.parallelize(rows, 3).cache()

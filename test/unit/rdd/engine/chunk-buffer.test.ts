@@ -22,7 +22,7 @@ test('every read returns the same chunks, whether or not some have spilled', () 
   }
 })
 
-test('the sides of a cartesian product may be larger than what a task may hold', async () => {
+test('a side of a cartesian product may exceed the task memory limit', async () => {
   const local = createLocal({ memoryLimitBytes: 50_000 })
   const left = local.parallelize([1, 2, 3], 1)
   const right = local

@@ -11,7 +11,7 @@ import { collectGarbage } from '../../../support/garbage.ts'
 import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Each fast way of the engine against a plain one, order included. */
+/** Compares each fast path of the engine with a naive implementation, including the order of results. */
 
 const seeded = (few: number) => ({ seed: 18, numRuns: runs(few, 8 * few) })
 const many = <T>(item: fc.Arbitrary<T>, maxLength: number) => fc.array(item, { maxLength, size: 'max' })
@@ -39,8 +39,8 @@ const anyKey = fc.oneof(
   ),
 )
 
-describe('the index of keys', () => {
-  test('gives the places, keys and hashes of a plain map while integers move from slots to ids', () => {
+describe('the key index', () => {
+  test('returns the same indexes, keys and hashes as a map while integer keys move to the id array', () => {
     const rising = fc.constantFrom(1, 7, 1_000).map(step => Array.from({ length: 3_000 }, (_, i) => i * step))
     const property = fc.property(many(anyKey, 1_500), rising, (some, ids) => {
       const table = new AggregationTable(new TaskMemory(1 << 30).reservation('test'), { freezes: false })
@@ -58,7 +58,7 @@ describe('the index of keys', () => {
     fc.assert(property, seeded(10))
   })
 
-  test('keeps texts apart whose hashes are equal', async () => {
+  test('distinguishes strings whose hashes collide', async () => {
     const words = [
       'costarring',
       'liquid',
@@ -77,10 +77,10 @@ describe('the index of keys', () => {
   })
 })
 
-describe('pairs that queue up before a large table', () => {
+describe('pairs queued for batched lookup in a large table', () => {
   const filling = Array.from({ length: 10_000 }, (_, i) => [`k${i}`, i])
 
-  test('are merged in the order of their coming, among those that do not queue', async () => {
+  test('are merged in input order, also when mixed with pairs that are not queued', async () => {
     const merge = (a, b) => `${a}|${b}`
     const pair = fc.tuple(anyKey, fc.oneof(fc.integer(), fc.double(), fc.constantFrom('x', null)))
     const property = fc.asyncProperty(many(pair, 2_000), async some => {
@@ -95,7 +95,7 @@ describe('pairs that queue up before a large table', () => {
     await fc.assert(property, { ...seeded(3), unbiased: true, endOnFailure: true })
   })
 
-  test('name their own line or element when merging fails', async () => {
+  test('report the right line or element when the merge function throws', async () => {
     const pairs = [...filling, ['k5', -1], ['a', 1], ['b', 1]]
     const mesh = createLocal({ files: { '/a': pairs.join('\n') } })
     const merged = rdd => rdd.reduceByKey((a, b) => a.toFixed(b)).count()
@@ -117,7 +117,7 @@ test.each([
   [row => row.next.map(to => [to, 1]), [[1, undefined, 2], [3]]],
   [row => row.next.map(([to]) => [to, 1]), [[[1], new Set([2])], [[3]]]],
   [row => row.next.match(/\p{L}+/gu) ?? [], ['a 😀', 'b']],
-])('%s runs a getter once', async (fn, values) => {
+])('flatMap with %s calls a getter only once', async (fn, values) => {
   const rowOf = rest => ({
     get next() {
       return rest.shift()
@@ -137,7 +137,7 @@ describe('typed columns', () => {
   ]
   const column = many(fc.oneof(...kinds.map(kind => many(kind, 40))), 3).map(parts => parts.flat())
 
-  test('give the bytes of plain arrays, wherever the kind of values changes', () => {
+  test('encode to the same bytes as plain arrays, wherever the value type changes', () => {
     const property = fc.property(column, column, fc.integer({ min: 1, max: 60 }), (keys, values, rows) => {
       const encoder = new PairEncoder()
       for (let start = 0; start < keys.length; start += rows) {
@@ -152,7 +152,7 @@ describe('typed columns', () => {
     fc.assert(property, seeded(100))
   })
 
-  test('bring vectors and lists back as they were', () => {
+  test('round-trip vectors and lists', () => {
     const arrays = kinds.flatMap(kind => [many(kind, 5), fc.tuple(fc.double(), kind)])
     const property = fc.property(fc.oneof(...arrays.map(row => many<unknown>(row, 20))), rows => {
       expect(decodeRows(encodeRows(rows))).toEqual(rows)
@@ -165,7 +165,7 @@ describe('joins', () => {
   const side = many(fc.oneof(fc.nat(3_000), fc.nat(50).map(String)), 2_500)
 
   test.each([1 << 28, 200_000, 30_000])(
-    'give the rows of nested loops with %i bytes',
+    'match a nested-loop join with a memory limit of %i bytes',
     async memoryLimitBytes => {
       const property = fc.asyncProperty(side, side, async (leftKeys, rightKeys) => {
         const mesh = createLocal({ memoryLimitBytes })
@@ -203,7 +203,7 @@ describe('joins', () => {
     },
   )
 
-  test.each([1, 32, 50, 200])('pair each with each where a key has %i rows on both sides', async count => {
+  test.each([1, 32, 50, 200])('return the cross product for a key with %i rows on each side', async count => {
     const numbers = Array.from({ length: count }, (_, i) => i)
     const mesh = createLocal()
     const heavy = mesh.parallelize(
@@ -224,7 +224,7 @@ describe('joins', () => {
     expect(JSON.stringify(await both.collect())).toBe('[["a",[[1],[2]]],["a",[1,2]]]')
   })
 
-  test('name the joined row over which a function fails', async () => {
+  test('report the joined row on which a function throws', async () => {
     const mesh = createLocal()
     const joined = mesh.parallelize([['a', 1]]).leftOuterJoin(mesh.parallelize([['b', 'x']]))
     await expect(joined.map(([, [, text]]) => text.length).sum()).rejects.toThrow(
@@ -232,7 +232,7 @@ describe('joins', () => {
     )
   })
 
-  test('lose no partner when the left side fits, and the right one then sends the table to disk', async () => {
+  test('lose no match when the left side fits in memory and the right side causes a spill', async () => {
     const mesh = createLocal({ memoryLimitBytes: 200_000 })
     const left = mesh.range(300).map(key => [key, key] as const)
     const right = mesh.range(12_000).map(i => [i % 600, 'x'.repeat(100)] as const)
@@ -287,23 +287,26 @@ describe('tokenisers', () => {
     expect(isRecognised((lines: string[]) => lines.pop()!.split(' '))).toBe(false)
   })
 
-  test.each(recognised.map(cut => [String(cut), cut] as const))('%s gives its own words', async (_, cut) => {
-    const property = fc.asyncProperty(many(line, 300), async some => {
-      const lines = ['', 'a '.repeat(400), ...some, `a ${'b'.repeat(70_000)}`, ...some]
-      const counts = (words: string[]) =>
-        [...Map.groupBy(words, word => word)].map(([word, all]) => [word, all.length])
-      const words = createLocal().parallelize(lines, 1).flatMap(cut)
-      expect([...(await words.countByValue())]).toEqual(counts(lines.flatMap(cut)))
-      // The key is the word at times, and at times another word of the table.
-      const stem = (word: string) => word.replace(/a$/, '')
-      const stems = words.map((word): [string, number] => [stem(word), 1]).reduceByKey((a, b) => a + b)
-      expect(await stems.collect()).toEqual(counts(lines.flatMap(cut).map(stem)))
-    })
-    await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
-  })
+  test.each(recognised.map(cut => [String(cut), cut] as const))(
+    'word counts with %s match calling the function directly',
+    async (_, cut) => {
+      const property = fc.asyncProperty(many(line, 300), async some => {
+        const lines = ['', 'a '.repeat(400), ...some, `a ${'b'.repeat(70_000)}`, ...some]
+        const counts = (words: string[]) =>
+          [...Map.groupBy(words, word => word)].map(([word, all]) => [word, all.length])
+        const words = createLocal().parallelize(lines, 1).flatMap(cut)
+        expect([...(await words.countByValue())]).toEqual(counts(lines.flatMap(cut)))
+        // The key is sometimes the word itself and sometimes another word in the table.
+        const stem = (word: string) => word.replace(/a$/, '')
+        const stems = words.map((word): [string, number] => [stem(word), 1]).reduceByKey((a, b) => a + b)
+        expect(await stems.collect()).toEqual(counts(lines.flatMap(cut).map(stem)))
+      })
+      await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+    },
+  )
 
   test.each(recognised.map(cut => [String(cut), cut] as const))(
-    '%s gives its own words of a file',
+    'word counts of a text file with %s match calling the function directly',
     async (_, cut) => {
       const ascii = textOf(['a', 'B', ' ', ',', 'aaaaa', '\r', '\x7f'], 12)
       const property = fc.asyncProperty(
@@ -333,7 +336,7 @@ describe('tokenisers', () => {
     },
   )
 
-  test('leave known words out only for a function that never looks at them', () => {
+  test('onlyKeys accepts only a function that pairs the word with a literal', () => {
     const pairings = [
       word => [word, 1],
       word => [word, word],
@@ -344,7 +347,7 @@ describe('tokenisers', () => {
     expect(pairings.filter(fn => onlyKeys(encodeClosure(capture(fn))))).toEqual(pairings.slice(0, 1))
   })
 
-  test('fail with the error of the function, and its line of the file', async () => {
+  test("fail with the function's own error and the input line", async () => {
     const words = createLocal({ files: { '/a': '{"text":"a b"}\n{}\n' } })
       .textFile('/a', 1)
       .map((json): { text: string } => JSON.parse(json))
@@ -355,7 +358,7 @@ describe('tokenisers', () => {
   })
 })
 
-test('a fold gives what a plain one does when its value is a number only at times', async () => {
+test('aggregate matches Array.reduce when the accumulated value alternates between number and string', async () => {
   const step = (value: unknown, x: number) => (x % 7 === 0 ? String(value) : Number(value) / -2 + x)
   const property = fc.asyncProperty(many(fc.integer(), 2_500), async numbers => {
     const folded = await createLocal()
@@ -367,7 +370,7 @@ test('a fold gives what a plain one does when its value is a number only at time
 })
 
 describe('the stages of a loop', () => {
-  test('share code only where they have captured equal constants', async () => {
+  test('share code only if their captured constants are equal', async () => {
     const property = fc.asyncProperty(many(fc.integer({ min: 1, max: 3 }), 6), async factors => {
       let pairs = createLocal().parallelize<readonly [number, number]>([[0, 1]], 2)
       for (const factor of factors) {
@@ -392,7 +395,7 @@ describe('the stages of a loop', () => {
 })
 
 describe('a job that is run again', () => {
-  test('leaves none of its data behind', async () => {
+  test('does not retain the data of earlier runs in memory', async () => {
     const mesh = createLocal()
     const bytes = new Uint8Array(8 << 20)
     const heldAfter = async (zeros: number[]) => {
@@ -410,7 +413,7 @@ describe('a job that is run again', () => {
     expect((await heldAfter([2, 3, 4, 5, 6, 7])) - before).toBeLessThan(4 * bytes.length)
   })
 
-  test('finds nothing that its functions have kept on themselves', async () => {
+  test('does not see properties that an earlier run set on its functions', async () => {
     const mesh = createLocal()
     const holder = () => {}
     function Box() {}

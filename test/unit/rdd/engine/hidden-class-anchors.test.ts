@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 
 const ENGINE = new URL('../../../../src/rdd/engine/', import.meta.url).href
 
-/** Has V8 optimise a look-up, drops its table, and prints whether the code outlives some collections. */
+/** Makes V8 optimise a lookup, drops its table, and prints whether the code survives garbage collection. */
 const PROGRAM = `
   import '${ENGINE}task-runner.ts'
   import { TaskMemory } from '${ENGINE}../task/task-memory.ts'
@@ -19,7 +19,7 @@ const PROGRAM = `
   process.stdout.write(String(%ActiveTierIsTurbofan(findString)))
 `
 
-test('optimised code of the engine outlives the pause between two jobs', async () => {
+test('optimised engine code survives garbage collection between two jobs', async () => {
   const flags = ['--allow-natives-syntax', '--expose-gc', '--input-type=module']
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--eval', PROGRAM], {
     // Code that is compiled under these flags would replace that of the other tests in the cache.

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Of a task; each set below takes more than twice as much, and all of it has one key. */
+/** The task memory limit. Each dataset below is over twice as large, and has a single key. */
 const LIMIT_BYTES = 256 * 1024
 
-test('all rows in one key do not kill a groupByKey: the group is gone through like any array', async () => {
+test('groupByKey handles one key that exceeds task memory, and its group can be read like an array', async () => {
   const count = 20_000
   const local = createLocal({ memoryLimitBytes: LIMIT_BYTES })
   const groups = local
@@ -31,7 +31,7 @@ test('all rows in one key do not kill a groupByKey: the group is gone through li
   ])
 })
 
-test('a key that is huge on both sides is joined', async () => {
+test('join handles a key whose rows exceed task memory on both sides', async () => {
   const local = createLocal({ memoryLimitBytes: LIMIT_BYTES })
   const left = local.range(0, 4_000, 1, 3).map((i): [number, string] => [7, `${'l'.repeat(150)}${i}`])
   const right = local.range(0, 300, 1, 3).map((i): [number, string] => [7, `${'r'.repeat(1_900)}${i}`])
@@ -43,7 +43,7 @@ test('a key that is huge on both sides is joined', async () => {
   expect(sums).toEqual([[7, 300 * ((4_000 * 3_999) / 2) + 4_000 * ((300 * 299) / 2)]])
 })
 
-test('sorts, distinct and counts of rows that are all the same key stay within memory', async () => {
+test('sortBy, distinct and countByValue stay within task memory on heavily repeated keys', async () => {
   const local = createLocal({ memoryLimitBytes: LIMIT_BYTES })
   const rows = local.range(0, 20_000, 1, 4).map(i => `${'same'.repeat(20)} ${i % 3}`)
   const sorted = await rows.sortBy(() => 'one key', true, 2).collect()

@@ -27,7 +27,7 @@ const key: fc.Arbitrary<unknown> = fc.letrec(tie => ({
     fc.array(leaf, { maxLength: 2 }).map(members => new Set(members)),
   ),
 })).value
-/** Two keys that are often equal without being the same. */
+/** Two keys that are often equal but not identical. */
 const pair = fc.oneof(
   fc.tuple(key, key),
   fc.tuple(leaf, leaf),
@@ -47,7 +47,7 @@ describe('keys', () => {
     )
   })
 
-  it('a copy that travelled is the same key', () => {
+  it('a key is equal and has the same hash after encoding and decoding', () => {
     fc.assert(
       fc.property(key, value => {
         const [copy] = decodeRows(encodeRows([value]))
@@ -57,7 +57,7 @@ describe('keys', () => {
     )
   })
 
-  it('objects are the same key in any order of their own properties', () => {
+  it('objects are equal keys regardless of property order', () => {
     class Point {
       y = 'é'
       x = 1
@@ -71,7 +71,7 @@ describe('keys', () => {
     expect(keyEquals({ x: 1, y: undefined }, { x: 1, z: undefined })).toBe(false)
   })
 
-  it('are in a total order', () => {
+  it('are totally ordered', () => {
     fc.assert(
       fc.property(key, key, key, (a, b, c) => {
         const sign = (left: unknown, right: unknown): number => Math.sign(compareValues(left, right))
@@ -82,7 +82,7 @@ describe('keys', () => {
     )
   })
 
-  it('distinguish types, join signed zeros and NaNs, and ignore the order of names', () => {
+  it('differ by type, but not by the sign of zero, NaN identity or property order', () => {
     const same: [unknown, unknown][] = [
       [0, -0],
       [Number.NaN, Number.NaN],
@@ -119,7 +119,7 @@ describe('keys', () => {
     }
   })
 
-  it('sort numbers by value, strings by unit, NaN after numbers, null and undefined last', () => {
+  it('sort numbers by value, strings by code unit, NaN after numbers, null and undefined last', () => {
     const sorted = [
       false,
       true,
@@ -141,12 +141,12 @@ describe('keys', () => {
     const rest = [new Date(0), new Date(1), [], [1], [1, 2], [2], {}, { a: 1 }, { a: 2 }, null, undefined]
     const expected = [...sorted, ...rest]
     const shuffled = expected.toReversed()
-    // Array.sort itself would put undefined last without asking.
+    // Boxed, because Array.sort puts undefined last without calling the comparator.
     const boxed = shuffled.map(value => ({ value })).sort((a, b) => compareValues(a.value, b.value))
     expect(boxed.map(({ value }) => value)).toEqual(expected)
   })
 
-  it('spread over partitions evenly, whatever they look like', () => {
+  it('hash evenly over partitions for integers, fractions, strings and arrays', () => {
     for (const make of [
       (i: number): unknown => i,
       (i: number): unknown => i * 64,
@@ -164,7 +164,7 @@ describe('keys', () => {
     }
   })
 
-  it('refuse what has no content, and what never ends', () => {
+  it('cannot be functions, symbols, promises, regular expressions, errors or cyclic values', () => {
     const cyclic: unknown[] = []
     cyclic.push(cyclic)
     const other: unknown[] = []

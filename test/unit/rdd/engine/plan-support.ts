@@ -6,11 +6,11 @@ import { MemoryCache } from '../../../../src/rdd/local/memory-cache.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import type { SpillFile, TaskInput, TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 
-/** Plans made by hand, run in this process: what the scheduler and the executors do, in thirty lines. */
+/** Builds plans by hand and runs them in this process, in place of the scheduler and executors. */
 
 type Fn = (...values: never[]) => unknown
 type Optional = 'fingerprint' | 'cached' | 'label'
-/** A node without what the maker fills in. */
+/** A node whose defaults PlanMaker fills in. */
 type Spec<N> = N extends PlanNode ? Omit<N, Optional> & Partial<Pick<N, Optional>> : never
 type Extra = { cached?: boolean; label?: string }
 
@@ -18,14 +18,14 @@ export class PlanMaker {
   readonly nodes: PlanNode[] = []
   readonly functions: Fn[] = []
 
-  /** Adds a node; its id. */
+  /** Adds a node and returns its id. */
   node(spec: Spec<PlanNode>): number {
     const id = this.nodes.length
     this.nodes.push({ fingerprint: `node${id}`, cached: false, label: spec.op, ...spec })
     return id
   }
 
-  /** Functions travel by index here instead of by text. */
+  /** Functions are passed by index instead of being serialized. */
   fn(fn: Fn): FunctionRef {
     return { kind: 'closure', id: this.functions.push(fn) - 1 }
   }
@@ -54,7 +54,7 @@ export interface PortOptions {
   blocks?: Record<string, Uint8Array>
   /** Bytes per chunk of a block. */
   chunkBytes?: number
-  /** Blocks come without or with waiting. */
+  /** Whether blocks are returned as async iterables. */
   asynchronous?: boolean
 }
 
@@ -67,9 +67,9 @@ export class MemoryPorts implements TaskPorts {
   readonly outputs = new Map<number, { bytes: Uint8Array; offsets: number[] }[]>()
   readonly written: Uint8Array[] = []
   readonly spill = new MemorySpill()
-  /** Of blocks, handed out. */
+  /** Bytes read from blocks. */
   readBytes = 0
-  /** By all map tasks. */
+  /** Records spilled by all map tasks. */
   spilledRecords = 0
   /** What the attempt has reserved. */
   reservedBytes = 0

@@ -14,7 +14,7 @@ function results(limitBytes: number): { rows: ResultRows; spills: MemorySpill } 
   return { rows: new ResultRows(memory.reservation('the result'), () => spills.open()), spills }
 }
 
-test('a result larger than the memory of its task is in a file, byte for byte as it would be in memory', () => {
+test('a result that exceeds task memory is written to a file, with the same bytes as in memory', () => {
   const [small, ample] = [results(1 << 20), results(1 << 30)]
   for (let i = 0; i < 200_000; i++) {
     for (const { rows } of [small, ample]) {
@@ -31,7 +31,7 @@ test('a result larger than the memory of its task is in a file, byte for byte as
   expect(inMemory).toMatchObject({ rows: 200_000, sizeBytes: bytes.length, checksum: crc32(bytes) })
 })
 
-/** Appends 5 MB of rows to a result that goes to a file from 64 KiB on, with a disk that takes so many writes. */
+/** Appends 5 MB to a result that moves to a file at 64 KiB. The disk is full after `writesMax` writes. */
 function large(writesMax: number, limitBytes = 1 << 30) {
   const spills = new MemorySpill()
   const open = (): SpillFile => {
@@ -63,21 +63,21 @@ function large(writesMax: number, limitBytes = 1 << 30) {
   return { isInFile: 'file' in content, peakBytes, sizeBytes: bytes.length }
 }
 
-test('a large result goes to a file as it grows, and that is no spill', () => {
+test('a large result is written to a file as it grows, which does not count as a spill', () => {
   const { isInFile, peakBytes, sizeBytes } = large(Infinity)
   expect(isInFile).toBe(true)
   expect(peakBytes).toBeLessThan(sizeBytes / 3)
 })
 
 test.each([0, 2])(
-  'a disk that is full after %i writes fails only a result that memory does not hold',
+  'a disk that is full after %i writes fails a result only if it does not fit in memory',
   writes => {
     expect(large(writes)).toMatchObject({ isInFile: false, sizeBytes: large(Infinity).sizeBytes })
     expect(() => large(writes, 1 << 21)).toThrow('the disk is full')
   },
 )
 
-test('the file of a result that nobody takes is gone', () => {
+test('discarding a result closes its file', () => {
   const { rows, spills } = results(1 << 18)
   for (let i = 0; i < 50_000; i++) rows.encoder.append(`row ${i} that is long enough`)
   rows.measure()
@@ -86,7 +86,7 @@ test('the file of a result that nobody takes is gone', () => {
   expect(spills.openFiles).toBe(0)
 })
 
-test('a dataset is collected whose partitions are larger than what a task may hold', async () => {
+test('collect returns partitions that exceed the task memory limit', async () => {
   const local = createLocal({ memoryLimitBytes: 1 << 19 })
   const rows = await local
     .range(200_000)

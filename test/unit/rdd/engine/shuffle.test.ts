@@ -53,7 +53,7 @@ const byKey = (rows: unknown[]): unknown[] =>
 const text = fc.string({ maxLength: 3 })
 
 describe('shuffle', () => {
-  it('none: every pair arrives once, equal keys together, in map order', async () => {
+  it('without combining, every pair arrives once, equal keys in one partition, in map order', async () => {
     await fc.assert(
       fc.asyncProperty(slices(fc.integer()), fc.integer({ min: 1, max: 5 }), async (input, partitions) => {
         const output = await shuffled(input, hash(partitions), () => ({ kind: 'none' }))
@@ -74,7 +74,7 @@ describe('shuffle', () => {
     )
   })
 
-  it('reduce, aggregate with and without map side, and group give what grouping first would', async () => {
+  it('reduce, group and aggregate, with or without map-side combine, match a naive group-by', async () => {
     const kinds: [string, (maker: PlanMaker) => CombineSpec, (values: unknown[]) => unknown][] = [
       // Concatenation shows any change of order.
       [
@@ -135,7 +135,7 @@ describe('shuffle', () => {
     )
   })
 
-  it('range: partitions follow one another in order, keys at a bound go below it, both directions', async () => {
+  it('range: partitions are ordered in either direction, and a key equal to a bound goes to the lower range', async () => {
     const bounds = encodeRows([10, 20])
     const input: Pair[][] = [[25, 10, 11, 3].map(key => [key, 0]), [20, 21, 10].map(key => [key, 0])]
     const keys = (output: unknown[][]): unknown[][] => output.map(rows => rows.map(row => (row as Pair)[0]))
@@ -162,7 +162,7 @@ describe('shuffle', () => {
     }
   })
 
-  it('range: agrees with counting the smaller bounds, for keys and bounds of any type', async () => {
+  it("range: a key's partition is the number of smaller bounds, for keys and bounds of any type", async () => {
     const sorted = fc.array(key, { maxLength: 5 }).map(keys => keys.toSorted(compareValues))
     await fc.assert(
       fc.asyncProperty(slices(fc.constant(0)), sorted, async (input, bounds) => {
@@ -184,7 +184,7 @@ describe('shuffle', () => {
     )
   })
 
-  it('custom: a negative result is taken as the non-negative remainder, anything but a whole number is an error', async () => {
+  it('custom: a negative result wraps around, and a non-integer result is an error', async () => {
     const input: Pair[][] = [[-1, -2, -3, 5, 0].map(key => [key, 0])]
     const by = (maker: PlanMaker): PartitionerSpec => ({
       kind: 'custom',
@@ -208,7 +208,7 @@ describe('shuffle', () => {
     }
   })
 
-  it('writes a full map-side table out and still gives one value per key', async () => {
+  it('flushes a full map-side combine table and still returns one value per key', async () => {
     const keys = 30_000
     const long = 'k'.repeat(1200)
     // These keys recur after the table was flushed.
@@ -227,7 +227,7 @@ describe('shuffle', () => {
     expect((output.flat() as Pair[]).every(([key, count]) => count === countOf(key))).toBe(true)
   })
 
-  it('cogroup: values of every parent per key, empty where there are none, keys in the order first seen', async () => {
+  it('cogroup: each key has one list of values per parent, empty if the parent lacks the key', async () => {
     const inputs = fc.array(slices(fc.integer()), { minLength: 1, maxLength: 3 })
     await fc.assert(
       fc.asyncProperty(inputs, fc.integer({ min: 1, max: 3 }), async (parents, partitions) => {
@@ -250,7 +250,7 @@ describe('shuffle', () => {
     )
   })
 
-  it('a shuffle read takes part in the fused loop behind it', async () => {
+  it('a map step after a shuffle is applied to the combined rows', async () => {
     const maker = new PlanMaker()
     const parent = maker.parallelize([
       [

@@ -48,7 +48,7 @@ describe('sort', () => {
       )
     })
 
-    it(`orders many ${name} the same way`, () => {
+    it(`orders enough ${name} for a radix sort as a stable comparison sort does`, () => {
       fc.assert(
         fc.property(fc.array(key, { minLength: 1, maxLength: 200 }), fc.boolean(), (keys, ascending) => {
           const all = many(keys)
@@ -68,7 +68,7 @@ describe('sort', () => {
       expect([...sortOrder(keys, false)].join()).toBe(naive(keys, false).join())
   })
 
-  it('orders strings that tie again and again on their next eight units', () => {
+  it('orders strings that tie repeatedly on eight-character radix prefixes', () => {
     const random = seededRandom(2)
     const parts = ['aaaaaaaa', 'aaaaaaaa', 'aaaaaaaa', 'aaaaaaab', '', '\0', 'aaaaaaa€']
     for (const ascending of [true, false]) {

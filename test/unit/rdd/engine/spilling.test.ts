@@ -17,12 +17,12 @@ interface Ran {
   bytes: Uint8Array[]
   spilledRecords: number
   openFiles: number
-  /** Of an operator that cannot do with so little. */
+  /** Whether an operator failed with TASK_MEMORY. */
   refused: boolean
 }
 
 /**
- * What the last node gives, as the map outputs of one more shuffle: their bytes are what retries are compared by.
+ * Returns the last node's rows as map outputs of an extra shuffle: retries are compared by those bytes.
  */
 async function run(make: Make, memoryLimitBytes: number): Promise<Ran> {
   const maker = new PlanMaker()
@@ -53,7 +53,7 @@ async function run(make: Make, memoryLimitBytes: number): Promise<Ran> {
   }
 }
 
-/** Runs it with memory for all and with little; the number of records that went to disk. */
+/** Compares a run with ample memory to one with little, and returns the number of spilled records. */
 async function sameBytes(make: Make, limitBytes: number): Promise<number> {
   const ample = await run(make, AMPLE_BYTES)
   const scarce = await run(make, limitBytes)
@@ -92,7 +92,7 @@ const inputs = (value: fc.Arbitrary<unknown>): fc.Arbitrary<Pair[][]> =>
   )
 const limit = fc.integer({ min: 1_000, max: 20_000 })
 
-describe('with less memory than the data takes', () => {
+describe('when the data exceeds task memory', () => {
   const kinds: [string, fc.Arbitrary<unknown>, (maker: PlanMaker) => CombineSpec][] = [
     // Sums of fractions and concatenations show any change of order.
     [
@@ -129,7 +129,7 @@ describe('with less memory than the data takes', () => {
     ],
     ['group', fc.string({ maxLength: 30 }), () => ({ kind: 'group' })],
   ]
-  it.each(kinds)('%s gives the same bytes', async (name, value, combine) => {
+  it.each(kinds)('%s outputs the same bytes as with ample memory', async (name, value, combine) => {
     let records = 0
     await fc.assert(
       fc.asyncProperty(inputs(value), limit, async (slices, limitBytes) => {
@@ -143,7 +143,7 @@ describe('with less memory than the data takes', () => {
     expect(records, name).toBeGreaterThan(300)
   })
 
-  it('cogroup gives the same bytes', async () => {
+  it('cogroup outputs the same bytes as with ample memory', async () => {
     let records = 0
     await fc.assert(
       fc.asyncProperty(
@@ -161,7 +161,7 @@ describe('with less memory than the data takes', () => {
     expect(records).toBeGreaterThan(300)
   })
 
-  it('sort gives the same bytes: ascending and descending, equal keys in the order of the input', async () => {
+  it('sort outputs the same bytes as with ample memory, ascending and descending', async () => {
     let records = 0
     const anyKey = fc.oneof(fc.integer({ min: -50, max: 50 }), mixed, fc.double(), fc.string())
     const rows = fc.array(fc.tuple(anyKey, fc.integer()), { minLength: 300, maxLength: 3000 })
@@ -219,7 +219,7 @@ describe('one key with most of the data', () => {
     expect(outcome.metrics.spilledRecords).toBeGreaterThan(30_000)
     expect(outcome.metrics.largestGroup).toBeGreaterThan(30_000)
     expect(outcome.metrics.largestKey).toBe('heavy')
-    // By estimate: the limit, and what an operator may have beside it.
+    // An estimate: the limit plus what an operator may use beyond it.
     expect(outcome.metrics.peakBytes).toBeLessThan(150_000)
   })
 })

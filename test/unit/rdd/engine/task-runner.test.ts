@@ -61,7 +61,7 @@ const stepMaker: fc.Arbitrary<(maker: PlanMaker) => [Step, Meaning]> = fc.consta
 )
 
 describe('task runner: narrow steps', () => {
-  it('gives what a naive interpretation gives, for random chains over random partitions', async () => {
+  it('matches a naive interpreter for random chains of steps over random partitions', async () => {
     const sources = fc.array(fc.array(fc.oneof(fc.integer(), fc.string()), { maxLength: 30 }), {
       minLength: 1,
       maxLength: 4,
@@ -81,7 +81,7 @@ describe('task runner: narrow steps', () => {
     )
   })
 
-  it('cuts a range at floor(i·n/p) and keeps start and step', async () => {
+  it('splits a range at floor(i·n/p) and respects start and step', async () => {
     const maker = new PlanMaker()
     maker.node({ op: 'range', partitions: 4, start: 10, step: -2.5, count: 7 })
     deepStrictEqual(await collect(maker), [[10], [7.5, 5], [2.5, 0], [-2.5, -5]])
@@ -96,14 +96,14 @@ describe('task runner: narrow steps', () => {
     )
   })
 
-  it('calls functions with the element alone', async () => {
+  it('passes only the element to a function, not its index', async () => {
     const maker = new PlanMaker()
     const parent = maker.parallelize([['1', '2', '3']])
     maker.node({ op: 'steps', partitions: 1, parent, steps: [{ op: 'map', fn: maker.fn(Number.parseInt) }] })
     deepStrictEqual(await collect(maker), [[1, 2, 3]])
   })
 
-  it('puts the partitions of a union one after the other, nested ones too', async () => {
+  it('concatenates the partitions of a union, also of nested unions', async () => {
     const maker = new PlanMaker()
     const a = maker.parallelize([[1], [2]])
     const b = maker.parallelize([[3]])
@@ -172,7 +172,7 @@ describe('task runner: actions', () => {
     deepStrictEqual(seen, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
   })
 
-  it('reduces nothing to no row, and undefined elements as elements', async () => {
+  it('reduce returns no row for an empty partition, and treats undefined as an element', async () => {
     const maker = new PlanMaker()
     maker.parallelize([[], [undefined], [undefined, 1]])
     const fn = maker.fn((a: unknown, b: unknown) => [a, b])
@@ -190,7 +190,7 @@ describe('task runner: actions', () => {
     ])
   })
 
-  it('take stops at the element that completes it, closes generators, and reads no further blocks', async () => {
+  it('take stops at the last element it needs and closes open generators', async () => {
     const maker = new PlanMaker()
     let mapped = 0
     let closed = 0
@@ -248,7 +248,7 @@ describe('task runner: actions', () => {
     expect(outcome.metrics.recordsWritten).toBe(6)
   })
 
-  it('seals outcomes with the CRC-32 of their bytes and counts what it did', async () => {
+  it('reports the CRC-32 of a result, and record and byte metrics', async () => {
     const [outcome] = await runPlan(numbers(300, new PlanMaker()), { kind: 'collect' })
     if (outcome?.type !== 'result') throw new Error('no result')
     expect(outcome.checksum).toBe(crc32(outcome.bytes))
@@ -258,7 +258,7 @@ describe('task runner: actions', () => {
     expect(outcome.metrics.recordsWritten).toBe(100)
   })
 
-  it('counts what comes into the task as read, and not again what it makes of that', async () => {
+  it('counts only input records in recordsRead, not the groups built from them', async () => {
     const maker = new PlanMaker()
     const pairs = Array.from({ length: 90 }, (_, i) => [i % 3 === 0 ? 'c' : 'ab'[i % 2], i])
     const parent = maker.parallelize([pairs])
@@ -281,7 +281,7 @@ describe('task runner: actions', () => {
 })
 
 describe('task runner: cache', () => {
-  it('computes a cached node once, keeps it, and reads it from then on', async () => {
+  it('computes a cached node once and then reads it from the cache', async () => {
     const maker = new PlanMaker()
     let computed = 0
     const parent = maker.parallelize([[1, 2], [3]])
@@ -311,7 +311,7 @@ describe('task runner: cache', () => {
 })
 
 describe('task runner: failures', () => {
-  it('reports a user error with its message and a stack of the user, not of the engine', async () => {
+  it('reports a user error with its message and a stack without engine frames', async () => {
     const maker = numbers(10, new PlanMaker(), [])
     const node = maker.nodes[1]!
     if (node.op !== 'steps') throw new Error('no steps')
@@ -338,7 +338,7 @@ describe('task runner: failures', () => {
     expect(stack).not.toMatch(/shoal-generated|src\/rdd\/engine|node:internal/)
   })
 
-  it('reports a captured closure at the line where its author wrote it', async () => {
+  it('reports an error in a serialized closure at its original source line', async () => {
     const maker = numbers(3, new PlanMaker())
     const limit = 1
     const plan = maker.plan({ kind: 'forEach', fn: { kind: 'closure', id: 0 } })
@@ -359,7 +359,7 @@ describe('task runner: failures', () => {
     expect(stack.split('\n')[1]).toMatch(new RegExp(`task-runner\\.test\\.ts\\S*:${line}:\\d+`))
   })
 
-  it('reports whatever else was thrown', async () => {
+  it('reports thrown values that are not errors', async () => {
     for (const [thrown, message] of [
       ['just text', /thrown value 'just text'/],
       [{ code: 7 }, /thrown value \{ code: 7 \}/],
@@ -423,7 +423,7 @@ describe('task runner: failures', () => {
     })
   })
 
-  it('fails with TASK_MEMORY naming operator and limit where nothing can go to disk', async () => {
+  it('fails with TASK_MEMORY, naming the operator and the limit, when nothing can spill', async () => {
     const memoryLimitBytes = 200_000
     const ports = new MemoryPorts({ memoryLimitBytes })
     const maker = new PlanMaker()
@@ -443,7 +443,7 @@ describe('task runner: failures', () => {
     })
   })
 
-  it('refuses plans that make no sense with PLAN_INVALID', async () => {
+  it('rejects inconsistent plans with PLAN_INVALID', async () => {
     const broken = new PlanMaker()
     broken.node({ op: 'steps', partitions: 1, parent: 0, steps: [] })
     const lost = new PlanMaker()
@@ -463,7 +463,7 @@ describe('task runner: failures', () => {
     }
   })
 
-  it('says what is no pair where pairs are needed', async () => {
+  it('names the offending element when a key-value operator gets a non-pair', async () => {
     const maker = new PlanMaker()
     const parent = maker.parallelize([['word']])
     maker.node({
@@ -480,7 +480,7 @@ describe('task runner: failures', () => {
   })
 })
 
-it('a filter drops what it drops', async () => {
+it('a filter step keeps only the elements that match its predicate', async () => {
   const maker = numbers(10, new PlanMaker())
   const node = maker.nodes[1]!
   if (node.op === 'steps') node.steps.push({ op: 'filter', fn: maker.fn(even) })

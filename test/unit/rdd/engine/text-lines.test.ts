@@ -6,7 +6,7 @@ import { firstByteOf, TextLines } from '../../../../src/rdd/task/blocks/text-lin
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { collect, MemoryPorts, PlanMaker } from './plan-support.ts'
 
-/** What lines are: separated by \n, a \r before it belongs to it, the last one may lack it. */
+/** The reference: lines end with \n or \r\n, and the last one may have no terminator. */
 function naiveLines(text: string): string[] {
   const lines = text.split('\n')
   if (lines.at(-1) === '') lines.pop()
@@ -72,7 +72,7 @@ describe('text lines', () => {
     )
   })
 
-  it('no more is read than the split, the end of its last line and a little', async () => {
+  it("a task reads little beyond the end of its split's last line", async () => {
     const bytes = Buffer.from('a line of text\n'.repeat(100_000))
     const cuts = [200_000, 300_000, 400_000]
     for (const asynchronous of [true, false]) {
@@ -92,7 +92,7 @@ describe('text lines', () => {
     ])
   })
 
-  it('cuts text into pieces of about 64 KiB at line ends, longer lines whole', () => {
+  it('splits text at line ends into pieces of about 64 KiB, and keeps longer lines intact', () => {
     const lines = Array.from({ length: 3000 }, (_, i) => `${i} ${'x'.repeat(i % 100)}`)
     lines.splice(1500, 0, 'y'.repeat(200_000))
     const bytes = Buffer.from(lines.join('\n'))
@@ -107,7 +107,7 @@ describe('text lines', () => {
     expect(pieces.length).toBeLessThan(10)
   })
 
-  it('cuts at the same places whether a block comes in small or in large chunks', () => {
+  it('splits at the same offsets regardless of the chunk size of a block', () => {
     const bytes = Buffer.from(Array.from({ length: 40_000 }, (_, i) => `line ${i}`).join('\n'))
     const cutBy = (chunkBytes: number): number[] => {
       const range = { start: 100, end: bytes.length }
@@ -124,7 +124,7 @@ describe('text lines', () => {
     expect(cutBy(65_536).length).toBeGreaterThan(5)
   })
 
-  it('the last byte that is asked for ends the last line', async () => {
+  it("reading stops at the newline that ends the split's last line", async () => {
     const bytes = Buffer.from('one\ntwo\nthree\nfour\n')
     const range = { start: 1, end: 5 }
     const reader = new TextLines(range, new TaskMemory(1 << 30).reservation('textFile'))

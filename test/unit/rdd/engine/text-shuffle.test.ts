@@ -10,7 +10,7 @@ const line = fc.oneof(
   fc.constantFrom('', 'é', 'a€', '\r', 'a line of text that is longer than eight bytes'),
 )
 
-test('lines come out of a sort as they went in, whether they are all ASCII or not', async () => {
+test('a sort preserves the content of ASCII and non-ASCII lines', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(line, { maxLength: 60 }),
@@ -30,7 +30,7 @@ test('lines come out of a sort as they went in, whether they are all ASCII or no
   )
 })
 
-test('a pair of texts is encoded alike, whether its bytes are at hand or not', () => {
+test('a string pair is encoded identically with or without its source bytes', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(line, line), { maxLength: 40 }), pairs => {
       const encoded = [true, false].map(atHand => {

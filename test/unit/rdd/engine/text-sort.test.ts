@@ -15,7 +15,7 @@ const ascii = fc.string({
   unit: fc.integer({ min: 0, max: 127 }).map(code => String.fromCharCode(code)),
   maxLength: 12,
 })
-/** Few enough that many are equal, and some begin alike for longer than any prefix. */
+/** Many keys are equal, and some share a prefix longer than the radix key. */
 const keys = fc.oneof(
   ascii,
   fc.constantFrom('', 'a', 'a\0', 'a\0\0', 'same beginning', 'same beginning of all', 'same beginning 2'),
@@ -58,7 +58,7 @@ function sorted(
   return { rows: out, lines, spills, spilled }
 }
 
-test('pairs of texts come out as a stable sort of the strings has them, in memory and by runs on disk', () => {
+test('TextSort matches a stable string sort, in memory and with runs spilled to disk', () => {
   fc.assert(
     fc.property(pairs, fc.boolean(), (rows, ascending) => {
       const expected = oracle(rows, ascending)
@@ -88,7 +88,7 @@ test('pairs of texts come out as a stable sort of the strings has them, in memor
   )
 })
 
-test('texts of every length are gathered whole', () => {
+test('TextSort outputs keys and values of every length up to 300 intact', () => {
   const text = Array.from({ length: 300 }, (_, i) => String.fromCharCode(33 + ((i * 7) % 90))).join('')
   const rows = Array.from({ length: 300 }, (_, i): TextPair => [text.slice(i), text.slice(0, (i * 7) % 300)])
   const expected = oracle([...rows, ...rows], true)
@@ -97,7 +97,7 @@ test('texts of every length are gathered whole', () => {
   expect(actual.lines).toBe(expected.map(([, value]) => `${value}\n`).join(''))
 })
 
-test('encoders that take over the memory of finished ones keep their pairs apart', () => {
+test("encoders that reuse the buffers of finished encoders do not corrupt each other's pairs", () => {
   const noBytes = new DataView(new ArrayBuffer())
   const encoders = [new PairEncoder(), new PairEncoder(), new PairEncoder()]
   const finished = [0, 1, 2].flatMap(round => {
@@ -112,7 +112,7 @@ test('encoders that take over the memory of finished ones keep their pairs apart
   for (const { chunks, rows } of finished) expect(Buffer.concat(chunks).equals(encodeRows(rows))).toBe(true)
 })
 
-test('a batch of text pairs is the same bytes as that of its strings', () => {
+test('encodeTextPairs produces the same bytes as encodeRows', () => {
   fc.assert(
     fc.property(
       fc.array(
@@ -135,7 +135,7 @@ test('a batch of text pairs is the same bytes as that of its strings', () => {
   )
 })
 
-test('sortBy gives the same with texts, and with anything else among them', async () => {
+test('sortBy is correct for ASCII strings, and when other keys or values are mixed in', async () => {
   const words = Array.from({ length: 30_000 }, (_, i) => `word ${(i * 7919) % 10_007} of ${i}`)
   const sets: { rows: unknown[]; key: (row: unknown) => unknown }[] = [
     { rows: words, key: row => String(row).slice(0, 10) },
@@ -161,7 +161,7 @@ test('sortBy gives the same with texts, and with anything else among them', asyn
   }
 }, 60_000)
 
-test('sorted texts are saved as the bytes that they are', async () => {
+test('sorted lines are saved byte for byte, with ample or little memory', async () => {
   const rows = Array.from(
     { length: 20_000 },
     (_, i) => `${String((i * 7919) % 20_011).padStart(6, '0')} ${'x'.repeat(i % 90)}`,

@@ -22,7 +22,7 @@ function step(at: number, status: GroupedJob['status'], query: Partial<JobQuery>
 
 const FIRST = step(0, 'done', { hasNext: true })
 
-test('a query takes the place of its first job, from its call to the end of its last job', () => {
+test('a query is listed in place of its first job, and lasts from its call to the end of its last job', () => {
   const plain: GroupedJob = { jobId: 't/1', name: 'count', status: 'running', startedMs: 1_200 }
   const jobs = [FIRST, step(1, 'done')]
   expect(groupJobs([jobs[0]!, plain, jobs[1]!], 9_000)).toMatchObject([
@@ -31,17 +31,17 @@ test('a query takes the place of its first job, from its call to the end of its 
   ])
 })
 
-test('a query runs between two steps, until its program has been silent for a minute', () => {
+test('a query is listed as running between steps, and as cancelled after a minute without a new step', () => {
   expect(groupJobs([FIRST], 5_000)).toMatchObject([{ status: 'running', endedMs: undefined }])
   expect(groupJobs([FIRST], 62_000)).toMatchObject([{ status: 'cancelled', endedMs: 1_500 }])
 })
 
-test('a failed step is the reason, not the step that was cancelled beside it', () => {
+test('a query reports the reason of its failed step, not of a step cancelled with it', () => {
   const jobs = [step(0, 'failed', { hasNext: true }), step(1, 'cancelled', { hasNext: true })]
   expect(groupJobs(jobs, 9_000)).toMatchObject([{ status: 'failed', reason: 'step 0 failed' }])
 })
 
-test('after a job that may have been the last, a failure counts and a cancellation does not', () => {
+test("after a possibly final job, a query's failure changes its status but a cancellation does not", () => {
   for (const [status, listed] of [
     ['failed', 'failed'],
     ['cancelled', 'done'],
@@ -58,7 +58,7 @@ test('a step that runs in several jobs counts once', () => {
   expect(tasksDone(jobs, () => undefined)).toBe(4)
 })
 
-test('the first end of a query counts, and survives a snapshot', () => {
+test('only the first end reported for a query is recorded, and it survives a snapshot', () => {
   const machine = new Jobs()
   const apply = (timeMs: number, ...changes: JobChange[]): unknown =>
     machine.apply({ type: 'jobs', changes }, { index: timeMs, term: 1, timeMs })

@@ -78,7 +78,7 @@ class TracedScene {
     return this.step({ type: 'task-ended', peer, jobId, id, outcome })
   }
 
-  /** Ends every attempt that these effects begin, with success, and those that follow. */
+  /** Completes every attempt that these effects start, and all later ones, successfully. */
   finish(effects: readonly SchedulerEffect[], spec: JobSpec): void {
     const queue = starts(effects)
     for (let start = queue.shift(); start !== undefined; start = queue.shift()) {
@@ -99,7 +99,7 @@ function goodEnd(spec: JobSpec, { id }: Start): EndedOutcome {
   return spec.stages[id.stage]!.sink.kind === 'result' ? resultOf() : mapOutputOf(spec, id)
 }
 
-/** A good end with these figures. */
+/** A successful outcome with these metrics. */
 function withFigures(outcome: EndedOutcome, figures: Record<string, number | string>): EndedOutcome {
   if (!('metrics' in outcome)) throw new Error('it failed')
   return { ...outcome, metrics: { ...outcome.metrics, ...figures } }
@@ -108,7 +108,7 @@ function withFigures(outcome: EndedOutcome, figures: Record<string, number | str
 const TWO = { a: 1, b: 1 }
 
 describe('the events of a job', () => {
-  test('includes what its last task did, though the requester had its result before', () => {
+  test("include the last task's report even if it arrives after the driver closed the job", () => {
     const scene = new TracedScene(1, TWO)
     const [first, last] = starts(scene.submit(jobOf({ stages: [2] })))
     scene.ended(first!, resultOf())
@@ -123,7 +123,7 @@ describe('the events of a job', () => {
     scene.tracer.assertEmpty()
   })
 
-  test('ends without it when that is never heard of', () => {
+  test('end without the missing task reports after a timeout, or when the leader steps down', () => {
     for (const how of ['tick', 'resign'] as const) {
       const scene = new TracedScene(1, TWO)
       scene.submit(jobOf({ stages: [2] }))
@@ -137,7 +137,7 @@ describe('the events of a job', () => {
     }
   })
 
-  test('of two stages is its beginning, its stages with their tasks, each once, and its end', () => {
+  test('are job start, each stage with its tasks, and job end, in order and once each', () => {
     const scene = new TracedScene(3, TWO)
     const spec = jobOf({ stages: [2, 1] })
     scene.finish(scene.submit(spec), spec)
@@ -165,11 +165,11 @@ describe('the events of a job', () => {
       ['done', 1],
     ])
     expect(scene.of('job-ended')[0]).toMatchObject({ status: 'done', started: 3, retried: 0 })
-    // It may go as JSON, and comes back the same.
+    // Events survive a JSON round trip.
     expect(scene.emitted.map(event => asJobEvent(JSON.parse(JSON.stringify(event))))).toEqual(scene.emitted)
   })
 
-  test('a stage whose map outputs are there is skipped, and said to be', () => {
+  test('a stage whose map outputs exist is reported as skipped', () => {
     const scene = new TracedScene(1, TWO)
     const first = jobOf({ stages: [2, 1] })
     scene.finish(scene.submit(first), first)
@@ -202,7 +202,7 @@ describe('the events of a job', () => {
     expect(scene.of('task-ended')[0]!.figures!.startedMs).toBe(scene.of('task-started')[0]!.timeMs + 1)
   })
 
-  test('figures of a good end are those of its attempt, and sums of a stage those of its tasks', () => {
+  test("a successful task reports its attempt's metrics, and a stage the totals of its tasks", () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [2, 1] })
     const figures = {
@@ -255,7 +255,7 @@ describe('the events of a job', () => {
   })
 })
 
-test('lines that a task wrote are summed up, with those that were too many', () => {
+test("a job's view sums the printed and suppressed output lines of its tasks", () => {
   const scene = new TracedScene(1, TWO)
   const spec = jobOf({ stages: [2] })
   const [first, second] = starts(scene.submit(spec))
@@ -308,7 +308,7 @@ describe('printed lines', () => {
   })
 })
 
-describe('what goes wrong', () => {
+describe('failures', () => {
   test('a failed attempt is reported with code and message, its task is retried, and the job ends with the error', () => {
     const scene = new TracedScene(1, { a: 1, b: 1, c: 1, d: 1, e: 1 })
     const spec = jobOf({ stages: [1] })
@@ -327,7 +327,7 @@ describe('what goes wrong', () => {
     expect(view.stages[0]).toMatchObject({ failed: 4, retried: 3, started: 4, state: 'stopped' })
   })
 
-  test('an executor that is gone ends its attempts, which begin elsewhere', () => {
+  test('the attempts of a lost executor are reported as lost and retried elsewhere', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [2] })
     const all = starts(scene.submit(spec))
@@ -345,7 +345,7 @@ describe('what goes wrong', () => {
     expect(view.peers.find(({ peer }) => peer === 'a')).toMatchObject({ lost: 1, done: 0, isGone: true })
   })
 
-  test('a lost input is reported with its holder, and its stage reruns', () => {
+  test('a fetch failure is reported with the source peer, and the map stage reruns', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [1, 1] })
     const [map] = starts(scene.submit(spec))
@@ -362,7 +362,7 @@ describe('what goes wrong', () => {
     expect(scene.of('job-ended')).toMatchObject([{ status: 'done', started: 4, retried: 2 }])
   })
 
-  test('a dead worker is reported with the code', () => {
+  test("a worker's death is reported with its error code", () => {
     const scene = new TracedScene(1, TWO)
     const [start] = starts(scene.submit(jobOf({ stages: [1] })))
     scene.ended(start!, workerDied())
@@ -385,7 +385,7 @@ describe('what goes wrong', () => {
       { peer: 'd', attempt: 0 },
     ])
     expect(scene.types().slice(-2)).toEqual(['stage-ended', 'job-ended'])
-    // What was stopped may say so all the same: nobody is told twice.
+    // A cancelled attempt may still report its end, which emits no second event.
     const { length } = scene.emitted
     scene.ended(slow, resultOf())
     expect(scene.emitted).toHaveLength(length)
@@ -403,8 +403,8 @@ describe('what goes wrong', () => {
   })
 })
 
-describe('another leader', () => {
-  test('continues in its own term; adopted attempts are reported once, with their term', () => {
+describe('after a leader change', () => {
+  test('events continue in the new term, and an adopted attempt is reported once, with its original term', () => {
     const spec = jobOf({ stages: [2] })
     const old = new TracedScene(1, TWO)
     const [first, second] = starts(old.submit(spec))
@@ -429,7 +429,7 @@ describe('another leader', () => {
     expect(view.stages[0]).toMatchObject({ state: 'done', started: 2, done: 2, running: 0 })
   })
 
-  test('accounts for attempts that died with the leader, whose reports did, or that ended while nobody led', () => {
+  test('the view includes attempts that died with the leader, lost their report, or ended without a leader', () => {
     const spec = jobOf({ stages: [4] })
     const old = new TracedScene(1, { a: 1, b: 1, c: 1, d: 1 })
     const [died, unheard, early, goingOn] = starts(old.submit(spec))
@@ -449,7 +449,7 @@ describe('another leader', () => {
       [unheard.peer, 'done'],
       [early.peer, 'done'],
     ])
-    // The former leader's own events are away as long as it is.
+    // The former leader's events are unavailable while it is down.
     expect(viewJob('s/1', next.emitted).stages[0]).toMatchObject({ done: 2, running: 2 })
     next.finish(again, spec)
     next.finish(next.step({ type: 'executor-gone', peer: goingOn.peer }), spec)
@@ -461,7 +461,7 @@ describe('another leader', () => {
     })
   })
 
-  test('ends when the job was over before the next leader had its plan', () => {
+  test('a job that finished before the new leader received its plan is shown as done', () => {
     const old = new TracedScene(1, TWO)
     old.submit(jobOf({ stages: [2] }))
     const view = viewJob('s/1', [
@@ -476,7 +476,7 @@ describe('another leader', () => {
     })
   })
 
-  test('a plan that comes once more, of a job that is over, begins nothing', () => {
+  test('resubmitting the plan of a finished job emits no events', () => {
     const scene = new TracedScene(1, TWO)
     const spec = jobOf({ stages: [1] })
     scene.finish(scene.submit(spec), spec)
@@ -499,7 +499,7 @@ describe('skew', () => {
     return scene
   }
 
-  test('a partition with many times the median of its stage is named, with its largest group', () => {
+  test("a partition far above its stage's median is reported, with its largest group", () => {
     const scene = stageWith([1_000, 1_100, 41_000, 900, 1_000], index =>
       index === 2 ? { largestGroup: 40_000, largestKey: 'de' } : {},
     )
@@ -516,13 +516,13 @@ describe('skew', () => {
     ])
   })
 
-  test('what is large but hurts nobody, or is alone, is not', () => {
+  test('is not reported for small partitions, a stage of two tasks, or a moderate imbalance', () => {
     expect(stageWith([10, 10, 10, 900]).of('stage-ended')[0]!.skew).toBeUndefined()
     expect(stageWith([10, 90_000]).of('stage-ended')[0]!.skew).toBeUndefined()
     expect(stageWith([20_000, 20_000, 20_000, 60_000]).of('stage-ended')[0]!.skew).toBeUndefined()
   })
 
-  test('slowness is the reason where nothing else is, and no more than the worst are named', () => {
+  test('is reported by time when record counts are even, and only for the three worst partitions', () => {
     const slow = stageWith([5, 5, 5, 5], index => ({ durationMs: index === 1 ? 30_000 : 100 }))
     expect(slow.of('stage-ended')[0]!.skew).toMatchObject([{ partition: 1, of: 'time', times: 300 }])
     const many = stageWith([...Array.from({ length: 20 }, () => 1), 10_000, 20_000, 30_000, 40_000])
@@ -543,7 +543,7 @@ test('beyond the limit, task events are only counted and all others still emitte
   expect(scene.of('stage-ended')[0]).toMatchObject({ finished: tasks, outcome: 'done' })
 })
 
-test('whatever happens, every attempt that began ends once, and the view is what the scheduler says', () => {
+test('under random failures, every started attempt ends once and the view matches the scheduler', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = seededRandom(seed)
     const peers: Record<string, number> = { a: 1, b: 2, c: 1, d: 1 }
@@ -572,7 +572,7 @@ test('whatever happens, every attempt that began ends once, and the view is what
       else if (dice === 3 && turn > 60)
         take(scene.step({ type: 'job-cancelled', jobId: 's/2', reason: 'chance' }))
       else if (start !== undefined) {
-        // Reports come again now and then.
+        // Some reports are delivered more than once.
         if (dice < 17) open.splice(open.indexOf(start), 1)
         let outcome = goodEnd(start.spec, start)
         if (dice === 4) outcome = userError('oops')
@@ -585,7 +585,7 @@ test('whatever happens, every attempt that began ends once, and the view is what
           jobId,
           scene.emitted.filter(event => event.jobId === jobId),
         )
-        // Of one that is done the last reports may be awaited.
+        // A finished job may still be waiting for its last reports.
         if (view.status !== 'running' || progress.stages.at(-1)!.done === progress.stages.at(-1)!.tasks)
           continue
         expect(

@@ -77,7 +77,7 @@ describe('JSON lines', () => {
     }
   })
 
-  test('a sort that samples places of a large file counts exactly', async () => {
+  test('a sort that samples a large file reports the exact number of dropped records', async () => {
     const lines = upTo(6_000).map(id => (id % 3 === 0 ? 'bad' : JSON.stringify([id, 'x'.repeat(1_500)])))
     const { mesh, warnings } = local({ '/a': lines.join('\n') })
     const ids = mesh.jsonLines<[number]>('/a', DROP).map(([id]) => id)
@@ -85,7 +85,7 @@ describe('JSON lines', () => {
     expect(warnings).toEqual([expect.stringContaining(' dropped 2000 malformed records;')])
   })
 
-  test('an action that reads a later partition only still reports true lines', async () => {
+  test('an action that reads only a later partition still reports correct line numbers', async () => {
     const { mesh, rows, warnings } = source()
     await mesh.runJob(rows, some => some, [(await rows.getNumPartitions()) - 1])
     expect(warnings).toEqual([expect.stringContaining('line 999:')])
@@ -99,7 +99,7 @@ describe('JSON lines', () => {
     expect((await rows.badRecords()).count).toBe(4)
   })
 
-  test('a partition that a failed attempt has cached is counted', async () => {
+  test('records dropped from a partition that a failed attempt cached are still counted', async () => {
     const { rows, warnings } = source()
     rows.cache()
     await expect(rows.forEach(() => void JSON.parse('{'))).rejects.toMatchObject({ code: 'TASK_FAILED' })
@@ -107,13 +107,13 @@ describe('JSON lines', () => {
     expect(warnings).toEqual([expect.stringContaining(' dropped 4 malformed records;')])
   })
 
-  test('a checkpoint remembers what was dropped', async () => {
+  test('badRecords still reports dropped records after a checkpoint', async () => {
     const { rows } = source()
     await rows.checkpoint()
     expect((await rows.badRecords()).count).toBe(4)
   })
 
-  test('maxErrors holds for all partitions together, and a save commits nothing', async () => {
+  test('maxErrors applies to the total of all partitions, and a save that exceeds it commits nothing', async () => {
     const { mesh, rows, warnings } = source({ maxErrors: 3 })
     await expect(rows.saveAsJsonLines('/out')).rejects.toMatchObject({
       code: 'BAD_CONTENT',
@@ -123,14 +123,14 @@ describe('JSON lines', () => {
     expect((await rows.badRecords()).count).toBe(4)
   })
 
-  test('a job stops at the excess, and its map outputs do not help a second try', async () => {
+  test('a job stops once maxErrors is exceeded, and a rerun that reuses its map outputs fails too', async () => {
     const { mesh, rows } = source({ maxErrors: 2 })
     const shuffled = rows.repartition(2)
     for (const _ of [1, 2]) await expect(shuffled.count()).rejects.toThrow('maxErrors: 2')
     expect(mesh.runner.tasksRun.values().reduce((a, b) => a + b)).toBe(4)
   })
 
-  test('a task that exceeds maxErrors alone gives true lines', async () => {
+  test('a single task that exceeds maxErrors reports correct line numbers', async () => {
     const { mesh } = local({ '/a': jsonText(1_000, [900, 901]) })
     const rows = mesh.jsonLines('/a', { ...DROP, maxErrors: 1, minPartitions: 4 })
     await expect(mesh.runJob(rows, some => some, [3])).rejects.toThrow(/line 900:.*line 901:/s)
@@ -150,7 +150,7 @@ describe('JSON lines', () => {
   })
 })
 
-test('failing is the default, and the error names the option', async () => {
+test('bad input fails the job by default, and the error names the option that skips it', async () => {
   const { mesh } = local({ '/j': '{', '/c': 'a,b\n1\n', '/z': gzipSync(jsonText(100)).subarray(0, 50) })
   for (const options of [{}, IGNORE, { mode: 'FAILFAST' }] as const) {
     await expect(mesh.jsonLines('/j', options).count()).rejects.toThrow("{ mode: 'dropMalformed' }")
@@ -188,16 +188,16 @@ describe('CSV', () => {
     ['too few and too many values', '1,a\n2\n3,c,x\n4,d', '1 4', [3, 4]],
     ['a quote that is never closed', '1,"a\n2,b\n3,c\n', '2 3', [2]],
     ['a quote that the next quoted value closes', '1,"a\n2,b\n3,"c"\n4,"d\ne"\n5\n', '2 3 4', [2, 7]],
-    ['text behind a closing quote', '1,"a"b\r\n\r\n2,b\r\n3,"c"d\r\n', '2', [2, 5]],
+    ['text after a closing quote', '1,"a"b\r\n\r\n2,b\r\n3,"c"d\r\n', '2', [2, 5]],
     ['two stray quotes around records', '1,"a\n2,b\n3,5"\n4,d\n', '2 3 4', [2]],
     ['two stray quotes in different columns', '"1,a\n2,b"\n', '2', [2]],
     ['a bad record with a value of several lines', '1,"a\nb",x\n2,b\n', '2', [2]],
     ['valid values of several lines', '1,"Ann\nHigh St, 2\nYork, UK"\n2,b\n', '1 2', []],
-  ])('%s', async (_name, body, ids, lines) => {
+  ])('dropMalformed keeps the valid records of a file with %s', async (_name, body, ids, lines) => {
     expect(await read(`id,name\n${body}`)).toMatchObject({ ids: ids.split(' '), lines })
   })
 
-  test('quotes that may or may not be mistakes warn, unless multiLine decides', async () => {
+  test('ambiguous quotes cause a warning unless multiLine is set', async () => {
     const text = 'id,name\n1,"a\n2,5"\n'
     expect(await read(text)).toEqual({
       ids: ['1'],
@@ -219,7 +219,7 @@ describe('CSV', () => {
     expect(await read(text, { skip: 1, skipFooter: 1 })).toMatchObject({ ids: ['2'], lines: [3] })
   })
 
-  test('an unclosed quote before megabytes without quotes costs one record', async () => {
+  test('an unclosed quote followed by megabytes without quotes drops only its own record', async () => {
     const { mesh } = local({ '/a': gzipSync(`id,name\n0,"a\n${`1,${'b'.repeat(997)}\n`.repeat(6_000)}2\n`) })
     const rows = mesh.csv('/a', { ...DROP, header: true, types: true })
     expect(await rows.map(row => row['id']).sum()).toBe(6_000)
@@ -237,7 +237,7 @@ describe('corrupt files', () => {
   test.each([
     ['gzip', gzipSync],
     ['zstd', zstdCompressSync],
-  ])('a truncated %s file gives its whole records, always the same ones', async (_name, compress) => {
+  ])('a truncated %s file yields the same complete records in every reader', async (_name, compress) => {
     const { mesh, warnings } = local({ '/d/a': half(compress(TEXT)), '/d/b': '{"id":0}\n' })
     const rows = mesh.jsonLines<{ id: number }>('/d', IGNORE)
     const ids = await rows.map(row => row.id).collect()
@@ -251,7 +251,7 @@ describe('corrupt files', () => {
     expect(await rows.badRecords()).toMatchObject({ count: 0, corruptFiles: [{ path: '/d/a' }] })
   })
 
-  test('a compressed file with a wrong checksum gives no rows, and has no say in types', async () => {
+  test('a compressed file with a bad checksum yields no rows and does not affect type inference', async () => {
     const stored = gzipSync(`id\n${upTo(COUNT).join('\n')}\n`, { level: 0 })
     const { mesh } = local({ '/d/a': flipped(stored, 101), '/d/b': 'id\n7\n', '/d/c': '"id\n8\n' })
     const rows = mesh.csv('/d', { ...IGNORE, header: true, types: true })
@@ -259,12 +259,12 @@ describe('corrupt files', () => {
     expect((await rows.badRecords()).corruptFiles.map(({ path }) => path)).toEqual(['/d/a', '/d/c'])
   })
 
-  test('a CSV file that breaks off inside a quoted value gives the records before it', async () => {
+  test('a CSV file truncated inside a quoted value yields the preceding records', async () => {
     const { mesh } = local({ '/a': gzipSync('1,a\n2,"b\nc\nd"\n', { level: 0 }).subarray(0, -11) })
     expect(await mesh.csv('/a', IGNORE).collect()).toEqual([['1', 'a']])
   })
 
-  test('Parquet loses a damaged row group, or all without its footer', async () => {
+  test('Parquet skips a damaged row group, or the entire file if its footer is missing', async () => {
     const { mesh } = local({ '/d/empty': '' })
     const ids = mesh.range(0, 300, 1, 1).map(id => ({ id }))
     await ids.saveAsParquet('/p', { rowGroupRows: 100, codec: 'GZIP' })
@@ -328,7 +328,7 @@ describe('corrupt files', () => {
     expect(await mesh.parquet('/f').collect()).toEqual([{ place: { type: 'Point', coordinates: [1, 2] } }])
   })
 
-  test('object files and fixed records give what precedes the damage', async () => {
+  test('object files and fixed-length records yield the rows before the damage', async () => {
     const { mesh } = local({ '/r': 'aabbc' })
     await mesh.range(0, 3, 1, 1).saveAsObjectFile('/o')
     const batch = mesh.files.read('/o/part-00000')
@@ -344,7 +344,7 @@ describe('corrupt files', () => {
     new ShoalError('TIMEOUT', { what: 'a read', timeoutMs: 1 }),
     new TypeError('fetch failed'),
     new RangeError('Array buffer allocation failed'),
-  ])('a failure to read is not corruption: %s', async error => {
+  ])('ignoreCorruptFiles does not hide a read failure: %s', async error => {
     const { mesh, warnings } = local({ '/a': gzipSync(TEXT) })
     const { files } = mesh
     const block = files.block.bind(files)
@@ -359,7 +359,7 @@ describe('corrupt files', () => {
     expect(warnings).toEqual([])
   })
 
-  test('lack of memory and an unsupported compression are not corruption', async () => {
+  test('ignoreCorruptFiles does not hide a memory error or an unsupported compression format', async () => {
     const files = { '/long': gzipSync('x'.repeat(2 ** 22)), '/xz': Buffer.from('fd377a585a000000', 'hex') }
     const mesh = createLocal({ files, memoryLimitBytes: 2 ** 20 })
     await expect(mesh.wholeTextFiles('/long', IGNORE).count()).rejects.toMatchObject({ code: 'TASK_MEMORY' })

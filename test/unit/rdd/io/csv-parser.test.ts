@@ -13,7 +13,7 @@ function all(text: string, syntax = RFC): string[][] {
 }
 
 describe('CsvParser', () => {
-  test('reads what another parser reads, for any values', () => {
+  test('agrees with csv-parse for any values', () => {
     const value = fc.string({ unit: fc.constantFrom('a', '"', ',', '\n', '\r\n', 'é', ' '), maxLength: 8 })
     const record = fc.array(value, { minLength: 2, maxLength: 4 })
     fc.assert(
@@ -28,7 +28,7 @@ describe('CsvParser', () => {
     )
   })
 
-  test('line ends of all systems may stand in one text', () => {
+  test('accepts CRLF, LF and CR line endings in one input', () => {
     expect(all('a,b\r\n1,2\n3,4\r5,"6"\r\n\r\n7,8')).toEqual([
       ['a', 'b'],
       ['1', '2'],
@@ -45,7 +45,7 @@ describe('CsvParser', () => {
     ])
   })
 
-  test('quotes may be escaped by backslashes, or mean nothing', () => {
+  test('supports backslash escapes and disabled quoting', () => {
     const spark = { ...RFC, escape: '\\' }
     expect(all(String.raw`1,"said \"leave it\", \\ twice \n"`, spark)).toEqual([
       ['1', String.raw`said "leave it", \ twice \n`],
@@ -59,7 +59,7 @@ describe('CsvParser', () => {
     ['1,"open\n2,b\n', 2, 'never closed'],
     [String.raw`1,"said \"no\""`, 9, 'escape'],
     ['1,"a"b\n', 4, 'behind its closing quote'],
-  ])('%j is refused with its place', (text, position, reason) => {
+  ])('rejects %j with the position of the error', (text, position, reason) => {
     expect(() => all(text)).toThrow(
       expect.objectContaining({ position, message: expect.stringContaining(reason) }),
     )

@@ -23,7 +23,7 @@ function inputOf(bytes: Uint8Array, start: number, end: number, chunkBytes: numb
   }
 }
 
-test('read in stretches between records, in chunks of any size, a file has the rows of the whole', async () => {
+test('a CSV file split at record boundaries yields the same rows for any splits and chunk size', async () => {
   const value = fc.string({ unit: fc.constantFrom('a', 'ü', ',', '"', '\n', ' ') })
   const rows = fc.array(fc.record({ a: value, b: value }), { minLength: 1, maxLength: 12 })
   await fc.assert(
@@ -60,7 +60,7 @@ test('read in stretches between records, in chunks of any size, a file has the r
   )
 })
 
-test('records of a fixed length are cut where records end, whatever the blocks are', () => {
+test('fixed-length records are split at record boundaries, regardless of block boundaries', () => {
   const blocks = [10, 1, 25, 4].map((bytes, i) => ({ blockId: `b${i}`, bytes }))
   const file = { path: '/r', fileId: 'f', cut: 'binary', packed: false, blocks } as const
   const parts = partsOf([{ ...file, blocks }], { by: 'record', bytes: 8 }).flat()

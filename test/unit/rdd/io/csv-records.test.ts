@@ -4,7 +4,7 @@ import { CsvRecords, RecordCrossesRange } from '../../../../src/rdd/io/formats/c
 
 const SYNTAX = { delimiter: ',', quote: '"', escape: '"' }
 
-test('every line is in exactly one record, however the text arrives', () => {
+test('every line belongs to exactly one record, whether the text is pushed at once or line by line', () => {
   const line = fc.string({ unit: fc.constantFrom('a', '1', ',', '"', '\r'), maxLength: 6 })
   const multiLine = fc.constantFrom({}, { multiLine: true }, { multiLine: false })
   fc.assert(
@@ -26,7 +26,7 @@ test('every line is in exactly one record, however the text arrives', () => {
   )
 })
 
-test('the text behind a range decides whether its open quote is a mistake', () => {
+test('the text after a range determines whether a quote left open in the range is malformed', () => {
   const end = (following: string): unknown[] => {
     const records = new CsvRecords(SYNTAX, {}, 2)
     return [...records.push('1,"a\n2,b\n'), ...records.end(following)].map(({ fault }) => fault)

@@ -24,7 +24,7 @@ test('a line without quotes has the values that split() gives', () => {
   )
 })
 
-test('a row is the object that assigning its values gives, whatever their names', () => {
+test('recordBuilder builds the same object as property assignment, for any column names', () => {
   const name = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.constantFrom('a', '1', '"]', '\\', '\n', '\u2028', '\ud800', 'constructor', '__proto__'),
@@ -95,11 +95,11 @@ test('numbers and dates are written as in JSON, and quoted if they contain the d
   )
 })
 
-test('a date with its own toJSON is written as that returns it', () => {
+test('a date with a custom toJSON is written as the result of toJSON', () => {
   const date = Object.assign(new Date(0), { toJSON: () => 'epoch' })
   expect(csvText({ columns: ['date'] })([{ date }])).toBe('epoch\n')
 })
 
-test.each(['0001-01-00', '0001-00-01', '0001-13-01'])('%s is no date', text => {
+test.each(['0001-01-00', '0001-00-01', '0001-13-01'])('%s is not a valid date', text => {
   expect(readIsoDate(text)).toBeUndefined()
 })

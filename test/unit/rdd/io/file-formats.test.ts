@@ -35,7 +35,7 @@ describe('sources', () => {
     ).toEqual(['a', 'b', 'c'])
   })
 
-  test('a compressed file that is cut off fails the job with BAD_CONTENT and its path', async () => {
+  test('a truncated compressed file fails the job with BAD_CONTENT and its path', async () => {
     const local = createLocal({ files: { '/x.gz': gzipSync(TEXT).subarray(0, 4_000) } })
     await expect(local.textFile('/x.gz').count()).rejects.toMatchObject({
       code: 'BAD_CONTENT',
@@ -43,7 +43,7 @@ describe('sources', () => {
     })
   })
 
-  test('patterns, lists with commas and arrays name several files, in this order', async () => {
+  test('globs, comma-separated lists and arrays of paths are read in the given order', async () => {
     const local = createLocal({ files: { '/a1': '1', '/a2': '2', '/b': '3', '/c,d': '4' } })
     expect(await local.textFile('/a*').collect()).toEqual(['1', '2'])
     expect(await local.textFile('/b,/a*').collect()).toEqual(['3', '1', '2'])
@@ -65,7 +65,7 @@ describe('sources', () => {
     expect(gunzipSync(bytes).toString()).toBe('packed')
   })
 
-  test('binaryRecords cuts records of one length and refuses a rest, naming the file', async () => {
+  test('binaryRecords reads fixed-length records and rejects a trailing partial record', async () => {
     const bytes = Buffer.from(Array.from({ length: 30 }, (_, i) => i))
     const local = createLocal({ files: { '/r': bytes, '/bad': bytes.subarray(0, 29) } })
     const records = await local.binaryRecords('/r', 3).collect()
@@ -76,7 +76,7 @@ describe('sources', () => {
     expect(() => local.binaryRecords('/r', 0)).toThrow(/whole number/)
   })
 
-  test('jsonLines gives the values; a line that is no JSON fails the job', async () => {
+  test('jsonLines parses each line, and invalid JSON fails the job', async () => {
     const local = createLocal({ files: { '/j': '{"a":1}\n\n[2]\nnull\n', '/bad': '{"a":\n' } })
     expect(await local.jsonLines('/j').collect()).toEqual([{ a: 1 }, [2], null])
     await expect(local.jsonLines('/bad').collect()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
@@ -103,7 +103,7 @@ describe('CSV', () => {
     expect(await local.csv('/c', { columns: ['a', 'b'] }).first()).toEqual({ a: 'name', b: 'note' })
   })
 
-  test('a record with another number of values than there are columns is BAD_CONTENT, with the path', async () => {
+  test('a record with the wrong number of values or an unclosed quote fails with BAD_CONTENT', async () => {
     const local = createLocal({ files: { '/c': 'a,b\n1,2\n3\n', '/open': 'a,"b\n' } })
     await expect(local.csv('/c', { header: true }).collect()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
     await expect(local.csv('/open').collect()).rejects.toMatchObject({
@@ -112,7 +112,7 @@ describe('CSV', () => {
     })
   })
 
-  test('whatever strings are saved as CSV are read again, with and without names, compressed or not', async () => {
+  test('any strings round-trip through CSV, with or without a header or compression', async () => {
     const value = fc.string({ unit: fc.constantFrom('a', 'ü', ',', '"', '\n', '\r', ' ', ';') })
     await fc.assert(
       fc.asyncProperty(
@@ -134,7 +134,7 @@ describe('CSV', () => {
 })
 
 describe('sinks', () => {
-  test('text compressed with a codec is what the codec says, and is read back', async () => {
+  test('text saved with gzip or zstd is a valid file of that format, and is read back', async () => {
     const local = createLocal()
     for (const [codec, ending, unpack] of [
       ['gzip', '.gz', gunzipSync],
@@ -148,7 +148,7 @@ describe('sinks', () => {
     }
   })
 
-  test('objects keep what the row codec keeps, in more than one batch, compressed or not', async () => {
+  test("object files round-trip the row codec's types across several batches, compressed or not", async () => {
     const rows = [
       new Date(5),
       new Map([[1, { a: [undefined, null] }]]),
@@ -170,7 +170,7 @@ describe('sinks', () => {
     await expect(local.objectFile('/no').collect()).rejects.toMatchObject({ code: 'BAD_CONTENT' })
   })
 
-  test('JSON lines are read back; what has no JSON fails the job', async () => {
+  test('JSON lines round-trip, and a value with no JSON form fails the job', async () => {
     const rows = [{ a: 'ü\n' }, [1, null], 'x', 4.5]
     const local = createLocal()
     await local.parallelize(rows, 2).saveAsJsonLines('/j', { codec: 'gzip' })
@@ -182,7 +182,7 @@ describe('sinks', () => {
     expect(local.files.list('/bad')).toEqual([])
   })
 
-  test('Parquet keeps types and empty values over several row groups; other codecs too; unknown columns are refused', async () => {
+  test('Parquet round-trips types and nulls across row groups and codecs, and rejects unknown columns', async () => {
     const rows = Array.from({ length: 1_000 }, (_, i) => ({
       id: i,
       big: BigInt(i) * 10n ** 15n,
@@ -213,7 +213,7 @@ describe('sinks', () => {
     expect(await local.parquet('/nothing').collect()).toEqual([])
   })
 
-  test('however a Parquet file is cut, each row is read once, in order', async () => {
+  test('each Parquet row is read once and in order, wherever the file is split', async () => {
     const rows = Array.from({ length: 500 }, (_, i) => ({ id: i, name: `n${i % 7}` }))
     const local = createLocal()
     await local.parallelize(rows, 1).saveAsParquet('/p', { rowGroupRows: 60 })
@@ -253,7 +253,7 @@ describe('sinks', () => {
     expect((await rowsIn(0, half)).length).toBeLessThan(500)
   })
 
-  test('what is there stays unless it is to be overwritten', async () => {
+  test('a save to an existing path fails unless overwrite is set', async () => {
     const local = createLocal()
     await local.range(3).saveAsTextFile('/out')
     await expect(local.range(2).saveAsJsonLines('/out')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
@@ -261,7 +261,7 @@ describe('sinks', () => {
     expect(local.files.list('/out')).toEqual(['/out/_SUCCESS', '/out/part-00000.jsonl'])
   })
 
-  test('CSV with tens of thousands of columns is read in seconds, also where all have one name', async () => {
+  test('CSV with 30,000 columns is read, also when all have the same name', async () => {
     const columns = Array.from({ length: 30_000 }, (_, column) => `a rather long name ${column}`)
     const row = `${columns.map((_, column) => column).join(',')}\n`
     const files = {

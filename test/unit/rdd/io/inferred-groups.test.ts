@@ -50,10 +50,10 @@ async function saved(parts: object[][], options: object, change = (row: object) 
   }
 }
 
-test('a save stores the same rows as one that holds them back, for any mix of values', async () => {
+test('encoding row groups early saves the same rows as encoding after type inference, for any values', async () => {
   await fc.assert(
     fc.asyncProperty(partitions, async parts => {
-      // With a partition column, rows wait as rows, and are encoded once all types are known.
+      // With a partition column, rows are buffered and encoded only once all types are known.
       const held = await saved(parts, { partitionBy: 'folder' }, row => ({ ...row, folder: 'x' }))
       expect(await saved(parts, { rowGroupRows: 3 })).toEqual(held)
     }),
@@ -104,7 +104,7 @@ test('a column named __proto__ is refused, not renamed', async () => {
   await expect(rows.saveAsParquet('/out')).rejects.toThrow('no column can have that name')
 })
 
-test('a row group keeps only the start of large values as its bounds, and these still hold', async () => {
+test('row group statistics truncate large values and remain valid bounds', async () => {
   const options = { codec: 'SNAPPY', rowGroupRows: undefined, operator: 'save', option: 'columns' } as const
   const writer = new RowGroupWriter({ ...options, columns: { text: 'VARCHAR' } }, { warn() {} })
   const row = { text: 'é'.repeat(5_000), low: new Uint8Array(99), high: new Uint8Array(99).fill(0xff) }

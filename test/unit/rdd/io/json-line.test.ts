@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { parseJsonLine } from '../../../../src/rdd/io/formats/json-line.ts'
 
 describe('a line of JSON', () => {
-  test('gives what JSON.parse gives, but for whole numbers that no number holds', () => {
+  test('is parsed as by JSON.parse, except that unsafe integers become bigints', () => {
     fc.assert(
       fc.property(fc.json(), text => {
         fc.pre(!/\d{16}/.test(text))
@@ -20,7 +20,7 @@ describe('a line of JSON', () => {
     })
   })
 
-  test('keeps a whole number of any length exact, wherever it is in the line', () => {
+  test('keeps an integer of any length exact, wherever it is in the line', () => {
     const wholes = fc.integer({ min: 13, max: 20 }).chain(digits => {
       const max = 10n ** BigInt(digits)
       return fc.bigInt({ min: -max, max })
@@ -35,7 +35,7 @@ describe('a line of JSON', () => {
     )
   })
 
-  test('has the names that are there, whatever objects were read before', () => {
+  test('has the right escaped keys, regardless of the objects parsed before', () => {
     // What JSON.parse itself makes of these depends on the first one.
     const lines = [
       '{"first":1,"\\\\":2}',
@@ -50,7 +50,7 @@ describe('a line of JSON', () => {
     expect(() => parseJsonLine('"\\n":1"')).toThrow('"\\n":1"')
   })
 
-  test('has NaN and Infinity where Python wrote them', () => {
+  test('may contain NaN and Infinity as Python writes them', () => {
     expect(parseJsonLine('{"a":NaN,"b":[Infinity,-Infinity],"c":"NaN, \\"Infinity"}')).toEqual({
       a: NaN,
       b: [Infinity, -Infinity],
@@ -58,7 +58,7 @@ describe('a line of JSON', () => {
     })
   })
 
-  test('is shown when it is no JSON', () => {
+  test('is quoted in the error if it is invalid', () => {
     expect(() => parseJsonLine('{"a":1,}')).toThrow('{"a":1,}')
     expect(() => parseJsonLine('NaNa')).toThrow('NaNa')
   })

@@ -13,8 +13,8 @@ const read = (name: string, options = {}) => {
     .collect()
 }
 
-describe('Parquet as other programs write it', () => {
-  test('decimals are the numbers that people see', async () => {
+describe('Parquet files written by other programs', () => {
+  test('decimals are read as the nearest number, or as strings with decimals: string', async () => {
     expect(await read('price')).toEqual([{ price: 0.57 }, { price: 1.13 }, { price: 19.99 }])
     expect(await read('price', { decimals: 'string' })).toEqual([
       { price: '0.57' },
@@ -23,12 +23,12 @@ describe('Parquet as other programs write it', () => {
     ])
   })
 
-  test('a decimal that no number holds is refused, and can be read as text', async () => {
+  test('a decimal too precise for a number is rejected, but can be read as a string', async () => {
     await expect(read('long-decimal')).rejects.toThrow(/"total" has 9999999999999999.99/)
     expect(await read('long-decimal', { decimals: 'string' })).toEqual([{ total: '9999999999999999.99' }])
   })
 
-  test('bytes stay bytes, unless they are to be text', async () => {
+  test('binary columns are read as bytes, or as text with binary: string', async () => {
     expect(await read('bytes')).toEqual([{ raw: Uint8Array.of(0, 0xff, 0x80) }])
     expect(await read('bytes', { binary: 'string' })).toEqual([{ raw: '\0\ufffd\ufffd' }])
   })
@@ -40,7 +40,7 @@ describe('Parquet as other programs write it', () => {
     ])
   })
 
-  test('whole numbers of 64 bits are bigints, or numbers as far as these are exact', async () => {
+  test('64-bit integers are read as bigints, or as numbers with integers: number', async () => {
     expect(await read('int64')).toEqual([{ id: 1n }, { id: 2n }])
     expect(await read('int64', { integers: 'number' })).toEqual([{ id: 1 }, { id: 2 }])
   })

@@ -76,7 +76,7 @@ describe('lists and structs in Parquet', () => {
     expect(await readByDuckDb(mesh, 'typeof(v) v')).toEqual([{ v: 'FLOAT[]' }])
   })
 
-  test('they survive the sort of partitionBy, and appends', async () => {
+  test('are preserved by partitionBy and by appends', async () => {
     await using mesh = createLocal()
     const rows = mesh.range(0, 1, 1, 1).mapPartitions(function* () {
       const [vector, meta] = [new Float32Array(1), { at: new Date(0), extra: { n: 0 } }]
@@ -117,7 +117,7 @@ describe('lists and structs in Parquet', () => {
       new Map([['a', 1]]),
       "an object, Map(1) { 'a' => 1 }, in it: a struct takes an object",
     ],
-  ])('a value that does not fit %s is refused with its place: %j', async (type, v, message) => {
+  ])('a value that does not fit %s is rejected with its path in the row: %j', async (type, v, message) => {
     const saved = createLocal()
       .parallelize([{ v }])
       .saveAsParquet('/out', { columns: { v: type } })
@@ -139,7 +139,7 @@ describe('lists and structs in Parquet', () => {
     expect(mesh.runner.tasksRun.size).toBe(0)
   })
 
-  test('without such a type, typed arrays are JSON text with one hint, and arrays have none', async () => {
+  test('without a list type, arrays are saved as JSON text, and only typed arrays warn, once', async () => {
     const warnings: string[] = []
     await using mesh = createLocal({ onWarning: warning => warnings.push(warning) })
     await mesh

@@ -11,7 +11,7 @@ loadLibrary()
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())
 
-/** Has the result of the query in `/f.parquet`. */
+/** A local context with the query's result in `/f.parquet`. */
 async function meshWith(query: string, options = 'format parquet') {
   const path = duck.newPath('.parquet')
   await duck.query(`copy (${query}) to '${path}' (${options})`)
@@ -50,7 +50,7 @@ test('small pages of version 2 are read, with required fields and dictionaries t
   expect(await mesh.parquet('/f').collect()).toEqual(await duck.query(`from '${path}'`))
 })
 
-test('maps, variants and wide decimals are what SQL reads', async () => {
+test('parquet() reads maps, variants and wide decimals as SQL does', async () => {
   await using mesh =
     await meshWith(`select map {'__proto__': [i, null], 'b': null} a, map {1.50: {x: map {i: 0.25}}} b,
     [map {}, null, map {'k': i}] c, {n: i::int, s: 'x'}::variant d, (i / 10)::decimal(9, 1)::decimal(38, 18) e from range(30) t(i)`)
@@ -61,7 +61,7 @@ test('maps, variants and wide decimals are what SQL reads', async () => {
   )
 })
 
-test('names of columns stay text', async () => {
+test('column names such as __proto__ or code fragments are read literally', async () => {
   const names = ['__proto__', 'constructor', '"};throw 1//', '\\', '\n\u2028', '${0}`', 'a.b']
   const items = names.map((name, index) => `${index} as "${name.replaceAll('"', '""')}"`)
   await using mesh = await meshWith(`select ${items.join()}`)
@@ -102,7 +102,7 @@ test('a Snappy page that is shorter than its header says is refused', () => {
   expect(() => uncompress(literal.with(0, 3), 3)).toThrow('premature end')
 })
 
-test('rows do not share the objects of a dictionary', async () => {
+test('rows do not share mutable objects from a dictionary page', async () => {
   const mesh = await meshWith(`select date '1970-01-01' d, 'a'::blob b, '[]'::json j from range(100)`)
   const changed = mesh
     .parquet<{ d: Date; b: Uint8Array; j: number[] }>('/f.parquet')
@@ -110,7 +110,7 @@ test('rows do not share the objects of a dictionary', async () => {
   expect(await changed.distinct().collect()).toEqual(['1,98,1'])
 })
 
-describe('the length of a run', () => {
+describe('the length of an RLE run', () => {
   /** A column of 1,000 rows whose last page has runs of 600 and 400, and the offset of the first run's header. */
   async function fileOf(value: string): Promise<{ bytes: Buffer; at: number }> {
     const path = duck.newPath('.parquet')
@@ -126,7 +126,7 @@ describe('the length of a run', () => {
   test.each([
     ['levels', 'case when i < 600 then i end'],
     ['dictionary indexes', `case when i < 600 then 'x' else 'y' end`],
-  ])('of %s is refused if it is far beyond the page', async (_, value) => {
+  ])('of %s is rejected if it far exceeds the page', async (_, value) => {
     const { bytes, at } = await fileOf(value)
     // The header of a run of 2^26 values.
     bytes.set([0x80, 0x80, 0x80, 0x40], at)
@@ -134,7 +134,7 @@ describe('the length of a run', () => {
     await expect(mesh.parquet('/f').collect()).rejects.toThrow('a run of values is longer than its page')
   })
 
-  test('may be padded', async () => {
+  test('may exceed the page slightly, as padding', async () => {
     const { bytes, at } = await fileOf(`case when i < 600 then 'x' else 'y' end`)
     bytes[at + 4]!++
     await using mesh = createLocal({ files: { '/f': bytes } })
@@ -144,7 +144,7 @@ describe('the length of a run', () => {
 })
 
 test.each([`(1, 'a')`, '(1, (2, 3))', `[{nested: (1, 'a')}]`])(
-  'a struct without field names, %s, is named as the cause, and not skipped as corrupt',
+  'a struct without field names, %s, fails with a specific error even with ignoreCorruptFiles',
   async value => {
     await using mesh = createLocal()
     await mesh.sql(`select 7 as id, ${value} as pair`).saveAsParquet('/out')

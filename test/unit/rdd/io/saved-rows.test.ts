@@ -14,13 +14,13 @@ import {
 import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Rows that are generated, saved and read are equal, for each format; and what a format cannot say is refused by name. */
+/** Generated rows round-trip through each format. Values that a format cannot represent are rejected. */
 
 const PARTS = fc.integer({ min: 1, max: 4 })
 
-describe('what is saved is read again', () => {
+describe('saved rows are read back unchanged', () => {
   test('as text, line by line', async () => {
-    // One at the beginning of a file is a mark of the file.
+    // A U+FEFF at the start of a file would be read as a byte-order mark.
     const line = TEXT.filter(text => !/[\n\r]|^\ufeff/.test(text))
     await fc.assert(
       fc.asyncProperty(
@@ -37,7 +37,7 @@ describe('what is saved is read again', () => {
     )
   })
 
-  test('as objects, whatever they are', async () => {
+  test('as object files, for any values', async () => {
     const anything = fc.anything({
       withBigInt: true,
       withDate: true,
@@ -66,7 +66,7 @@ describe('what is saved is read again', () => {
     )
   })
 
-  test('as CSV, whatever columns the rows have and in which order', async () => {
+  test('as CSV, for any columns in any order', async () => {
     const columns = fc
       .uniqueArray(NAME, { minLength: 1, maxLength: 4 })
       .chain(names => rowsOf(Object.fromEntries(names.map(name => [name, TEXT]))))
@@ -83,7 +83,7 @@ describe('what is saved is read again', () => {
     )
   })
 
-  test('as CSV, with numbers, booleans and dates by their types', async () => {
+  test('as CSV, with typed number, boolean, date and bigint columns', async () => {
     const rows = rowsOf({ n: NUMBER.filter(Number.isFinite), ok: fc.boolean(), at: DATE, id: LONG })
     await fc.assert(
       fc.asyncProperty(rows, PARTS, async (some, parts) => {
@@ -118,7 +118,7 @@ describe('what is saved is read again', () => {
   })
 })
 
-describe('all parts have the same columns', () => {
+describe('all part files have the same columns', () => {
   const saved = async (rows: readonly unknown[], parts: number, options = {}): Promise<string[]> => {
     const local = createLocal()
     await local.parallelize(rows, parts).saveAsCsv('/rows', options)
@@ -126,7 +126,7 @@ describe('all parts have the same columns', () => {
     return files.map(path => Buffer.from(local.files.read(path)).toString())
   }
 
-  test('of CSV, when a later row has more of them, or has them in another order', async () => {
+  test('in CSV, when a later row has more columns or another column order', async () => {
     expect(await saved([{ a: 1 }, { a: 2, b: 3 }], 1, { header: true })).toEqual(['a,b\n1,\n2,3\n'])
     expect(
       await saved(
@@ -140,7 +140,7 @@ describe('all parts have the same columns', () => {
     expect(await saved([{ a: 1 }], 2, { header: true })).toEqual(['a\n', 'a\n1\n'])
   })
 
-  test('of CSV, also when rows are arrays', async () => {
+  test('in CSV, when rows are arrays', async () => {
     expect(await saved([[1], [2, 3]], 2, { header: true })).toEqual([
       'column_1,column_2\n1,\n',
       'column_1,column_2\n2,3\n',
@@ -155,7 +155,7 @@ describe('all parts have the same columns', () => {
     await expect(saved([[1, 2]], 1, { columns: ['a'] })).rejects.toThrow(/2 values where there are 1 columns/)
   })
 
-  test('of Parquet, also where a part has no rows or no value in a column', async () => {
+  test('in Parquet, when a partition is empty or has only nulls in a column', async () => {
     const columnsOf = async (rows: readonly object[], parts: number): Promise<unknown[]> => {
       const local = createLocal()
       await local.parallelize(rows, parts).saveAsParquet('/rows')
@@ -175,7 +175,7 @@ describe('all parts have the same columns', () => {
     expect(await columnsOf(late, 1)).toEqual([of('INT64')])
   })
 
-  test('and a column that none of the first rows has is refused by name', async () => {
+  test('a column missing from the sampled rows is rejected by name', async () => {
     const rows = Array.from({ length: 1_500 }, (_, i) => (i < 1_400 ? { a: i } : { a: i, b: i }))
     const local = createLocal()
     const late = local.parallelize(rows, 1)
@@ -185,7 +185,7 @@ describe('all parts have the same columns', () => {
     expect(await local.csv('/rows').count()).toBe(1_500)
   })
 
-  test('and the look at rows counts nothing twice', async () => {
+  test('inferring the columns does not update accumulators twice', async () => {
     const local = createLocal()
     const seen = local.accumulator(0)
     const rows = local.range(0, 10, 1, 2).map(id => {
@@ -197,14 +197,14 @@ describe('all parts have the same columns', () => {
   })
 })
 
-describe('what has no text of its own', () => {
+describe('a value with no plain text form', () => {
   const local = createLocal()
   const jsonOf = async (value: unknown): Promise<unknown> => {
     await local.parallelize([value], 1).saveAsJsonLines('/json', { overwrite: true })
     return (await local.jsonLines('/json').collect())[0]
   }
 
-  test('is written so that nothing of it is lost', async () => {
+  test('is written to JSON lines without losing its content', async () => {
     expect(await jsonOf({ stock: new Map([['pears', 7]]) })).toEqual({ stock: { pears: 7 } })
     expect(await jsonOf({ tags: new Set(['a', 'b']) })).toEqual({ tags: ['a', 'b'] })
     expect(await jsonOf({ at: new Date(0), ms: NaN, top: Infinity })).toEqual({
@@ -219,7 +219,7 @@ describe('what has no text of its own', () => {
     })
   })
 
-  test('or is refused with the place where it stands', async () => {
+  test('is rejected with its path in the row if JSON cannot represent it', async () => {
     await expect(jsonOf({ a: [new Map([[{}, 1]])] })).rejects.toThrow(/value at a\.0 is a Map/)
     await expect(jsonOf({ at: new Date(Number.NaN) })).rejects.toThrow(/value at at is an invalid date/)
     await expect(jsonOf({ line: /x/ })).rejects.toThrow(/value at line is of type RegExp/)
@@ -233,7 +233,7 @@ describe('what has no text of its own', () => {
     ).rejects.toThrow(/same name/)
   })
 
-  test('goes into the columns of CSV and Parquet as JSON', async () => {
+  test('is stored as JSON in CSV and Parquet columns', async () => {
     const rows = [{ id: 1, stock: new Map([['pears', 7n]]), tags: new Set(['a']) }]
     await local.parallelize(rows, 1).saveAsCsv('/csv')
     expect(await local.csv('/csv').first()).toEqual(['1', '{"pears":7}', '["a"]'])
@@ -241,7 +241,7 @@ describe('what has no text of its own', () => {
     expect(await local.parquet('/parquet').first()).toEqual({ id: 1, stock: { pears: 7 }, tags: ['a'] })
   })
 
-  test('is refused as a line of text', async () => {
+  test('is rejected by saveAsTextFile', async () => {
     await expect(local.parallelize([{ a: 1 }], 1).saveAsTextFile('/text')).rejects.toThrow(/saveAsJsonLines/)
     await expect(
       local.parallelize([['a', new Map()]], 1).saveAsTextFile('/text', { codec: 'gzip' }),
@@ -249,7 +249,7 @@ describe('what has no text of its own', () => {
   })
 })
 
-describe('values that a type of Parquet does not hold are refused with their column', () => {
+describe('a value that does not fit its Parquet type is rejected with its column name', () => {
   test.each([
     ['INT32', 1.5],
     ['INT32', 2 ** 31],
@@ -266,7 +266,7 @@ describe('values that a type of Parquet does not hold are refused with their col
   })
 })
 
-test('a save to this machine says what to do instead', async () => {
+test('a save to a file:// URL is rejected with a hint to use downloadTree', async () => {
   const rows = createLocal().range(3)
   const refused = { code: 'PLAN_INVALID', message: expect.stringContaining('downloadTree') as unknown }
   await expect(rows.saveAsTextFile('file:///tmp/out')).rejects.toMatchObject(refused)

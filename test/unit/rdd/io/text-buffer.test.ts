@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { TextBuffer } from '../../../../src/rdd/io/formats/text-buffer.ts'
 
-test('texts of any size keep their bytes until the buffer is cleared, and then it is used again', () => {
+test('TextBuffer keeps encoded strings of any size intact until clear(), then reuses its memory', () => {
   const buffer = new TextBuffer()
   const texts = ['a', '€'.repeat(5), '😀\ud800', 'é'.repeat(3_000_000), '€'.repeat(1_000), 'z']
   const encoded = texts.map(text => buffer.encode(text))

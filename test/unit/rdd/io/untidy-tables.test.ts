@@ -38,7 +38,7 @@ test.for([
   ['k,birth_date\na,30000\n', /spreadsheet/],
   ['k,v\na,1\nSubtotal,1\n', /skip_?footer/i],
   ['k,unit,v\na,EUR,1\nSomme,EUR,1\n', /skip_?footer/i],
-] as const)('both warn about %j', async ([content, warning]) => {
+] as const)('csv() and SQL both warn about %j', async ([content, warning]) => {
   const expected = [expect.stringMatching(warning)]
   expect(await warningsOf(content)).toEqual({ csv: expected, sql: expected })
 })
@@ -52,7 +52,7 @@ test.for([
   column('1.2.3', '2.1.4'),
   'k,per_day\na,40000\n',
   'word,kind\nadd,verb\nsum,noun\n',
-])('neither warns about %j', async content => {
+])('neither csv() nor SQL warns about %j', async content => {
   expect(await warningsOf(content)).toEqual({ csv: [], sql: [] })
 })
 

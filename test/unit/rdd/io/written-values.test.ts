@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { CsvOptions } from '../../../../src/rdd/io/formats/csv/csv-options.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** A value arrives as it was written, or a message names the file, the column and the option that settles it. */
+/** A value is read as written, or a message names the file, the column and the option that fixes it. */
 
 function local(contents: readonly (string | Buffer)[]) {
   const warnings: string[] = []
@@ -68,7 +68,7 @@ const many = (line: string): string => `${line}\n`.repeat(300_000 / line.length)
 const days = (...day: string[]): string => csv(',', { day: day.toSpliced(2, 0, '') })
 const amounts = (...amount: string[]): string => csv(',', { amount: amount.toSpliced(2, 0, '') })
 
-describe('CSV as people save it', () => {
+describe('real-world CSV files', () => {
   test.for([
     ['the clean file', CLEAN],
     ['tabs', csv('\t')],
@@ -76,7 +76,7 @@ describe('CSV as people save it', () => {
     ['a line that names the delimiter', `\ufeffsep=|\r\n${csv('|')}`],
     ['empty lines, and lines of spaces', CLEAN.replace('\n2', '\n\n  \n2')],
     ['carriage returns', CLEAN.replaceAll('\n', '\r')],
-  ] as const)('%s: the rows, and no warning', async ([, text]) => {
+  ] as const)('%s: the rows are read without a warning', async ([, text]) => {
     expect(await read(text)).toEqual({ rows: ROWS, warnings: [] })
     expect(await read(gzipSync(text))).toEqual({ rows: ROWS, warnings: [] })
   })
@@ -84,7 +84,7 @@ describe('CSV as people save it', () => {
   const asNumber = { types: { amount: 'number' }, infer: true } as const
   const AS_NUMBER = `"amount".*{ types: { amount: 'number' }, infer: true }`
   test.for<[string, string, string, CsvOptions]>([
-    ['bars', csv('|'), 'delimiter: "\\|"', { delimiter: '|' }],
+    ['pipe delimiters', csv('|'), 'delimiter: "\\|"', { delimiter: '|' }],
     ['a padded title', `Sales,,,,,,\n,,,,,,\n${CLEAN}`, 'line 3 .*skip: 2', { skip: 2 }],
     ['a title with a quote', `# "Sales\n\n${CLEAN}`, 'skip: 2', { skip: 2 }],
     ['a title above tabs', `Sales\n${csv('\t')}`, 'skip: 1', { skip: 1 }],
@@ -92,17 +92,12 @@ describe('CSV as people save it', () => {
     ['a total', `${CLEAN}Total,,,1225.75,17153,,\n`, 'skipFooter: 1', { skipFooter: 1 }],
     ['a footnote', `${CLEAN}Source: shop\n,,,,,,\n`, 'line 6.*skipFooter', { skipFooter: 1 }],
     ['empty rows', `${CLEAN},,,,,,\n`, 'skipEmpty: true', { skipEmpty: true }],
-    [
-      'delimiters at the ends',
-      CLEAN.replaceAll('\n', ',\n'),
-      'column_8.*skipEmpty: true',
-      { skipEmpty: true },
-    ],
+    ['trailing delimiters', CLEAN.replaceAll('\n', ',\n'), 'column_8.*skipEmpty: true', { skipEmpty: true }],
     ['padded names', csv(', '), 'trim: true', { trim: true }],
     ['a padded number', amounts('1234.5', ' -9.25', '0.5'), '"amount".*trim: true', { trim: true }],
     ['decimal commas', amounts('1234,5', '-9,25', '0,5'), `"amount".*decimal: ','`, { decimal: ',' }],
     [
-      'points between thousands',
+      'dots as thousands separators',
       csv(';', { amount: ['1.234,5', '-9,25', '', '0,5'], pieces: ['1.200', '950', '3', '15.000'] }),
       `"pieces" is read as text.*thousands: '.'`,
       { decimal: ',', thousands: '.' },
@@ -141,10 +136,13 @@ describe('CSV as people save it', () => {
       `"day".*dateFormat: 'excel'`,
       { types: { day: 'date' }, infer: true, dateFormat: 'excel' },
     ],
-  ])('%s: a message names the option that gives the rows', async ([, text, message, options]) => {
-    expect(await messagesOf(text)).toMatch(new RegExp(`/t/000: .*${message}`))
-    expect(await read(text, options)).toEqual({ rows: ROWS, warnings: [] })
-  })
+  ])(
+    '%s: a warning or error names the option that reads the file correctly',
+    async ([, text, message, options]) => {
+      expect(await messagesOf(text)).toMatch(new RegExp(`/t/000: .*${message}`))
+      expect(await read(text, options)).toEqual({ rows: ROWS, warnings: [] })
+    },
+  )
 
   test.for<[string, CsvOptions]>([
     [`Sales,,,,,,\n${CLEAN}`, { skip: 0, types: false }],
@@ -154,12 +152,12 @@ describe('CSV as people save it', () => {
     ['a;b\n1;1.200\n', { decimal: '.' }],
     ['part\n12E3\n4711\n', { types: { part: 'number' }, infer: true }],
     [amounts('$1234.5', '$-9.25', '$0.5'), { types: { amount: 'string' }, infer: true }],
-  ])('an option says that file %# is meant as it is', async ([text, options]) => {
+  ])('an explicit option silences the message about file %#', async ([text, options]) => {
     expect(await messagesOf(text)).toContain('/t/000: ')
     expect(await messagesOf(text, options)).toBe('')
   })
 
-  test('both readings of an ambiguous value are named', async () => {
+  test('the message for an ambiguous value names both interpretations', async () => {
     expect(await messagesOf('day\n01/02/2024\n')).toMatch(/'%d\/%m\/%Y' } or .*'%m\/%d\/%Y'/)
     expect(await messagesOf('n\n"1,200"\n')).toContain(`{ thousands: ',' } or { decimal: ',' }`)
     expect(await messagesOf('a;n\n0,5;1.200\n', { types: { n: 'number' } })).toMatch(/"n".*1200 or 1.2/)
@@ -181,7 +179,7 @@ describe('CSV as people save it', () => {
     expect([rows[0], warnings]).toEqual([first, []])
   })
 
-  test('times are read with a format, and impossible days are not', async () => {
+  test('dateFormat parses times, and rejects dates that do not exist', async () => {
     const options = { types: ['date'], dateFormat: '%m/%d/%Y %I:%M %p' } as const
     const { rows } = await read('at\n2/29/2024 12:05 AM\n2/1/2024 1:05 pm\n2025-01-02 17:30:00+09\n', options)
     expect(rows.map(row => row['at'])).toEqual(
@@ -201,7 +199,7 @@ describe('CSV as people save it', () => {
 })
 
 describe('types across CSV files', () => {
-  test('a file without values has no say, and text holds all values', async () => {
+  test('empty values do not affect inference, and a column that is text in one file is text in all', async () => {
     expect(await read(['zip,amount\n10115,9\n', 'amount,zip\n,01067\n'])).toEqual({
       rows: [
         { zip: '10115', amount: 9 },
@@ -211,17 +209,17 @@ describe('types across CSV files', () => {
     })
   })
 
-  test('a file that was not sampled and differs is named', async () => {
+  test('a file outside the sample whose types differ is reported by path', async () => {
     const files = Array.from({ length: 200 }, (_, i) => (i === 1 ? 'zip\n01067\n' : 'zip\n10115\n'))
     expect(await messagesOf(files)).toMatch(/^\/t\/001: column "zip" is read as string here, but as number/)
   })
 
-  test('a fault that many files have is one warning', async () => {
+  test('the same problem in several files causes one warning', async () => {
     expect((await read(['d\n03/25/2025\n', 'd\n04/01/2025\n'])).warnings).toHaveLength(1)
   })
 })
 
-describe('values behind the sample', () => {
+describe('values after the inference sample', () => {
   test.for([
     [`zip\n${many('10115')}01067\n`, `"zip" is a number, and "01067" is none.*zip: 'string'`],
     [`id,refund\n${many('1,')}2,9\n`, `"refund" is read as text.*"9".*refund: 'number'`],
@@ -231,9 +229,12 @@ describe('values behind the sample', () => {
     [`id,n\n${many('1,1')}Total,9\n`, 'skipFooter: 1'],
     [`x\n${many('1.5')}1234567890123456.78\n`, `"x".*rounded to 1234567890123456.8.*x: 'string'`],
     [`x\n${many('1.5')}1e999\n`, `"x".*rounded to Infinity`],
-  ] as const)('case %# has a message', async ([text, message]) => {
-    expect(await messagesOf(text)).toMatch(new RegExp(`/t/000: .*${message}`))
-  })
+  ] as const)(
+    'a value that contradicts the inferred type causes a warning or error (%#)',
+    async ([text, message]) => {
+      expect(await messagesOf(text)).toMatch(new RegExp(`/t/000: .*${message}`))
+    },
+  )
 
   test('a zone offset is applied', async () => {
     const { rows } = await read(`at\n${many('2025-01-02 10:00:00')}2025-01-02 17:30:00+09:00\n`)
@@ -242,7 +243,7 @@ describe('values behind the sample', () => {
 })
 
 describe('JSON lines', () => {
-  test('a number that loses digits is named, and an option keeps or accepts it', async () => {
+  test('a number that loses precision causes a warning unless the decimals option is set', async () => {
     const { mesh, warnings } = local([
       '{"a":0.30000000000000004}\n',
       '{"item":{"price":1234567890123456.78}}\n',
@@ -256,7 +257,7 @@ describe('JSON lines', () => {
     expect(warnings).toEqual([])
   })
 
-  test('large integers keep their digits wherever they stand', async () => {
+  test('large integers stay exact, at the top level and in arrays', async () => {
     const { mesh } = local(['9007199254740993\n-9007199254740993\n[89490200001234567801,1700000000000]\n'])
     expect(await mesh.jsonLines('/t').collect()).toEqual([
       9007199254740993n,
@@ -265,7 +266,7 @@ describe('JSON lines', () => {
     ])
   })
 
-  test('a file that is one array says how to read it', async () => {
+  test('a file that holds one JSON array fails with a hint to use wholeTextFiles()', async () => {
     await expect(local(['[\n{"a":1}\n]\n']).mesh.jsonLines('/t').count()).rejects.toThrow('wholeTextFiles()')
   })
 })

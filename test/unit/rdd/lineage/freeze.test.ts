@@ -28,7 +28,7 @@ function recorded(): { mesh: SqlContext; plans: Plan[]; planOf: (rdd: RDD<unknow
   return { mesh: new SqlContext({ runner, files, defaultPartitions: 4 }), plans, planOf }
 }
 
-/** Bytes as lists of numbers, whatever view of them it is. */
+/** Converts byte arrays of any class to lists of numbers, for comparison. */
 function plainBytes(value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value]
   if (Array.isArray(value)) return value.map(plainBytes)
@@ -65,7 +65,7 @@ describe('a plan', () => {
     expect(plainBytes(encodePlan(await planOf(rdd)))).toEqual(plainBytes(bytes))
   })
 
-  test('captures a function once for all its uses, and equal functions once', async () => {
+  test('stores a function once, however often it is used', async () => {
     const { mesh, planOf } = recorded()
     const double = (n: number): number => n * 2
     const plan = await planOf(mesh.range(3).map(double).map(double).union(mesh.range(4).map(double)))
@@ -81,7 +81,7 @@ describe('a plan', () => {
     expect(shuffles(plan).length).toBe(1)
   })
 
-  test('holds two lineages of equal text apart, and their common source once', async () => {
+  test('keeps two lineages with identical code separate, and their common source once', async () => {
     const { mesh, planOf } = recorded()
     const build = (): RDD<number> => mesh.range(0, 8).map(n => n + 1)
     const plan = await planOf(build().union(build()))
@@ -89,7 +89,7 @@ describe('a plan', () => {
     expect(plan.nodes[3]).toMatchObject({ parents: [1, 2] })
   })
 
-  test('of a lineage of thousands of operators is made without exhausting the stack', async () => {
+  test('is built for thousands of chained operators without a stack overflow', async () => {
     const { mesh } = recorded()
     const next = (n: number): number => n + 1
     let rdd = mesh.range(3)
@@ -150,7 +150,7 @@ describe('fingerprints', () => {
 describe('a shuffle', () => {
   const add = (a: number, b: number): number => a + b
 
-  test('is left out where the pairs are partitioned as wanted', async () => {
+  test('is omitted when the pairs already have the required partitioner', async () => {
     const { mesh, planOf } = recorded()
     const pairs = mesh.range(0, 9).keyBy(n => n % 3)
     const parted = pairs.partitionBy(4)
@@ -177,7 +177,7 @@ describe('a shuffle', () => {
     for (const rdd of once) expect(shuffles(await planOf(rdd)).length, await rdd.explain()).toBe(1)
   })
 
-  test('is made where they are not', async () => {
+  test('is added when the pairs have another partitioner or none', async () => {
     const { mesh, planOf } = recorded()
     const parted = mesh
       .range(0, 9)
@@ -219,7 +219,7 @@ describe('decodePlan', () => {
     return encodePlan(await planOf(rdd.join(rdd.mapValues(n => n + 1)).union(rdd.join(rdd))))
   }
 
-  test('refuses any damaged bytes with BAD_MESSAGE, or gives a plan', async () => {
+  test('either decodes corrupted bytes or rejects them with BAD_MESSAGE', async () => {
     const bytes = await encodedPlan()
     fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(bytes.length), (at, value, length) => {
@@ -235,7 +235,7 @@ describe('decodePlan', () => {
     )
   })
 
-  test('refuses plans that contradict themselves, saying how', async () => {
+  test('rejects inconsistent plans and gives the reason', async () => {
     const bytes = await encodedPlan()
     const change = (edit: (plan: Plan) => void): Uint8Array => {
       const plan = unpack(bytes) as Plan
@@ -265,7 +265,7 @@ describe('decodePlan', () => {
   })
 })
 
-test('range bounds are the same for the same data, wherever they are sampled', async () => {
+test('range bounds are the same for the same data in different contexts', async () => {
   const rows = Array.from({ length: 500 }, (_, n) => (n * 7919) % 503)
   const boundsOf = async (): Promise<unknown> => {
     const { mesh, planOf } = recorded()

@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { bounds } from '../../../../src/rdd/lineage/range-bounds.ts'
 
 describe('range bounds', () => {
-  test('cut evenly sampled keys into even runs', () => {
+  test('divide evenly sampled keys into equal ranges', () => {
     const keys = Array.from({ length: 100 }, (_, i) => 99 - i)
     expect(bounds([{ count: 100, keys }], 4)).toEqual([24, 49, 74])
   })
 
-  test('count a sampled key for as many elements as it stands for', () => {
+  test('weight each sampled key by the number of elements it represents', () => {
     // The first input is ten times the second: most cuts fall into it.
     const samples = [
       { count: 1000, keys: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] },
@@ -38,7 +38,7 @@ describe('range bounds', () => {
     )
   })
 
-  test('of one key, however often, are at most that key', () => {
+  test('are a single bound for one repeated key, and empty without samples', () => {
     expect(bounds([{ count: 50, keys: Array.from({ length: 50 }, () => 'x') }], 5)).toEqual(['x'])
     expect(bounds([], 5)).toEqual([])
   })

@@ -8,7 +8,7 @@ import { gather } from '../../../support/gather.ts'
 import { partials } from '../../../../src/rdd/lineage/requester.ts'
 import { SqlContext } from '../../../../src/sql/index.ts'
 
-/** A runner that hands over what another computes in another order, unless order is asked for. */
+/** A runner that reorders the results of a LocalRunner, unless `ordered` is set. */
 class ShufflingRunner implements JobRunner {
   readonly #inner = new LocalRunner()
   readonly #order: (results: PartialResult[]) => PartialResult[]
@@ -86,7 +86,7 @@ describe('a runner that breaks its contract', () => {
     return results.map(({ partition }) => partition)
   }
 
-  test('is found out: a partition twice, too many, too few, or out of the order asked for', async () => {
+  test('is detected when it returns duplicate, extra, missing or out-of-order partitions', async () => {
     expect(await read([2, 0, 1], false)).toEqual([2, 0, 1])
     for (const partitions of [[0, 1, 1], [0, 1, 2, 3], [0, 2], []]) {
       await expect(read(partitions, false), String(partitions)).rejects.toMatchObject({ code: 'INTERNAL' })
@@ -94,7 +94,7 @@ describe('a runner that breaks its contract', () => {
     await expect(read([1, 0, 2], true)).rejects.toMatchObject({ code: 'INTERNAL' })
   })
 
-  test('malformed rows are a coded error', async () => {
+  test('causes BAD_MESSAGE when it returns malformed rows', async () => {
     const garbage: JobRunner = {
       async *run() {
         yield { partition: 0, bytes: new Uint8Array([1, 2, 3]) }
@@ -108,7 +108,7 @@ describe('a runner that breaks its contract', () => {
 })
 
 describe('back-pressure', () => {
-  test('the next partition is asked for only when the elements of this one are used up', async () => {
+  test('the next partition is requested only after the current one is consumed', async () => {
     const asked: number[] = []
     const counting: JobRunner = {
       async *run() {
@@ -150,7 +150,7 @@ describe('back-pressure', () => {
   })
 })
 
-test('actions pass their name and signal on, and say whether they need order', async () => {
+test('actions pass their name, signal and ordering requirement to the runner', async () => {
   const seen: RunOptions[] = []
   const inner = new LocalRunner()
   const runner: JobRunner = {
@@ -180,7 +180,7 @@ test('actions pass their name and signal on, and say whether they need order', a
   ])
 })
 
-test('unpersist tells the runner which cached partitions to forget', async () => {
+test("unpersist passes the cached RDD's fingerprint to the runner's forget()", async () => {
   const forgotten: string[][] = []
   const inner = new LocalRunner()
   const plans: Plan[] = []

@@ -5,7 +5,7 @@ import type { FoundFile } from '../../../../src/rdd/index.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { runs } from '../../../support/seeds.ts'
 
-/** Holds back what is stored until told. */
+/** A store whose writes stay pending until the test releases them. */
 class SlowStore {
   readonly waiting: (() => void)[] = []
   bytes = 0
@@ -23,7 +23,7 @@ async function* numbers(count: number): AsyncGenerator<number> {
 }
 
 describe('fromAsync', () => {
-  test('reads async and other iterables once; the dataset can be read again and again', async () => {
+  test('consumes a sync or async iterable once, and the RDD can be read repeatedly', async () => {
     const mesh = createLocal()
     const few = await mesh.fromAsync(numbers(10), 3)
     expect(await few.glom().collect()).toEqual([
@@ -53,7 +53,7 @@ describe('fromAsync', () => {
     )
   })
 
-  test('asks a source for no more while what it gave is being stored', async () => {
+  test('stops reading the source while earlier elements are being stored', async () => {
     const store = new SlowStore()
     let given = 0
     const source = function* (): Generator<string> {
@@ -73,7 +73,7 @@ describe('fromAsync', () => {
     clearInterval(timer)
   })
 
-  test('a long stream is never in memory whole: files of some MiB, two at a time', async () => {
+  test('stores a long stream in files of a few MiB, at most two at a time', async () => {
     let under = 0
     let most = 0
     let largest = 0
@@ -99,7 +99,7 @@ describe('fromAsync', () => {
     expect(most).toBeLessThanOrEqual(2)
   })
 
-  test('an abort ends the reading, also of a silent source, and closes the source', async () => {
+  test('an abort stops the reading, even of a stalled source, and closes a busy source', async () => {
     const mesh = createLocal()
     const abort = new AbortController()
     let closed = false

@@ -16,7 +16,7 @@ const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 40 })
 const numbers = fc.array(fc.integer({ min: -9, max: 9 }), { maxLength: 60 })
 
-describe('trees', () => {
+describe('tree aggregation', () => {
   test('treeReduce and treeAggregate keep the order of elements, whatever the depth', async () => {
     const words = fc.array(fc.constantFrom<string>('a', 'b', 'c'), { maxLength: 60 })
     await fc.assert(
@@ -38,7 +38,7 @@ describe('trees', () => {
     )
   })
 
-  test('of 64 partitions few partial results reach the requester', async () => {
+  test('treeReduce merges 64 partitions into 8 partial results for the driver', async () => {
     const local = createLocal()
     expect(await local.range(0, 640, 1, 64).treeReduce((a, b) => a + b, 2)).toBe((640 * 639) / 2)
     // 64 leaves, then 8 groups.
@@ -56,7 +56,7 @@ describe('trees', () => {
   })
 })
 
-test('reduceByKeyLocally gives what reduceByKey gives, keys by content', async () => {
+test('reduceByKeyLocally reduces the values of each key in order, comparing keys by content', async () => {
   const keys = fc.constantFrom<unknown>('a', 1, Number.NaN, null, 0, -0)
   const pairs = fc.array(fc.tuple(keys, fc.constantFrom('x', 'y', 'z')), { maxLength: 25 })
   await fc.assert(
@@ -72,7 +72,7 @@ test('reduceByKeyLocally gives what reduceByKey gives, keys by content', async (
 })
 
 describe('histogram', () => {
-  test('counts as a naive one does, the last bucket closed, NaN and outsiders left out', async () => {
+  test('matches a naive count: the last bucket is closed, and NaN and out-of-range values are ignored', async () => {
     const values = fc.array(fc.oneof(fc.integer({ min: -9, max: 9 }), fc.constantFrom(Number.NaN, 0.5, -0)), {
       maxLength: 40,
     })
@@ -90,7 +90,7 @@ describe('histogram', () => {
     )
   })
 
-  test('a number of buckets makes them even from the least to the greatest', async () => {
+  test('a bucket count creates equal-width buckets from the minimum to the maximum', async () => {
     expect(await mesh.range(51).histogram(2)).toEqual([
       [0, 25, 50],
       [25, 26],
@@ -104,7 +104,7 @@ describe('histogram', () => {
   })
 })
 
-test('any and all say what some and every say, and stop early', async () => {
+test('any and all match Array.some and Array.every, and any stops early', async () => {
   await fc.assert(
     fc.asyncProperty(numbers, partitionCounts, async (data, s) => {
       const rdd = mesh.parallelize(data, s)
@@ -120,8 +120,8 @@ test('any and all say what some and every say, and stop early', async () => {
   expect(local.runner.tasksRun.get('any')).toBe(1)
 })
 
-describe('distinct counts', () => {
-  test('stay within a few deviations, from none to many', async () => {
+describe('approximate distinct counts', () => {
+  test('are within four standard deviations for 0 to 50,000 distinct values', async () => {
     for (const count of [0, 1, 10, 100, 1_000, 50_000]) {
       const estimate = await mesh
         .range(0, 3 * count, 1, 4)
@@ -131,7 +131,7 @@ describe('distinct counts', () => {
     }
   })
 
-  test('the deviation is that asked for, over many sketches', () => {
+  test('are unbiased and have the theoretical standard deviation over many sketches', () => {
     const precision = 8
     const errors = Array.from({ length: 200 }, (_, round) => {
       const sketch = newSketch(precision)
@@ -146,7 +146,7 @@ describe('distinct counts', () => {
     expect(deviation).toBeLessThan(theory * 1.25)
   })
 
-  test('go by content, as keys do', async () => {
+  test('compare elements by content, like keys', async () => {
     const same = [
       [
         { a: 1, b: 2 },
@@ -166,7 +166,7 @@ describe('distinct counts', () => {
     expect(await mesh.parallelize(['a', 'b', 'a', { x: 1 }, { x: 1 }, null], 3).countApproxDistinct()).toBe(4)
   })
 
-  test('of each key', async () => {
+  test('countApproxDistinctByKey estimates each key separately, and too small a deviation is rejected', async () => {
     const counts = await mesh
       .range(0, 6_000, 1, 3)
       .map(n => [n % 2 === 0 ? 'few' : 'many', n % 2 === 0 ? n % 20 : n])
@@ -184,7 +184,7 @@ describe('distinct counts', () => {
   })
 })
 
-/** Partitions beyond the first few never come. */
+/** A context in which only the first `partitionsInTime` partitions ever finish. */
 function slow(partitionsInTime: number): SqlContext {
   const local = createLocal()
   const runner: JobRunner = {
@@ -206,7 +206,7 @@ function slow(partitionsInTime: number): SqlContext {
 }
 
 describe('approximations', () => {
-  test('are exact when every partition comes in time', async () => {
+  test('are exact when every partition finishes before the timeout', async () => {
     const rdd = mesh.range(0, 100, 1, 5)
     const exact = { low: 100, mean: 100, high: 100, isFinal: true }
     expect(await rdd.countApprox(60_000)).toMatchObject(exact)
@@ -217,7 +217,7 @@ describe('approximations', () => {
     expect((await rdd.keyBy(n => n % 4).countByKeyApprox(60_000)).get(3)).toMatchObject({ mean: 25 })
   })
 
-  test('extrapolate from what came, with bounds around the truth', async () => {
+  test('extrapolate from the finished partitions, with bounds that contain the true value', async () => {
     const rdd = slow(6).range(0, 10_000, 1, 8)
     const count = await rdd.countApprox(300)
     expect(count.isFinal).toBe(false)
@@ -237,7 +237,7 @@ describe('approximations', () => {
     expect(counts.get(true)!.high).toBeGreaterThanOrEqual(5_000)
   })
 
-  test('that shall be sure have no bounds until all is seen', async () => {
+  test('with confidence 1 are unbounded until all partitions finish', async () => {
     expect(await mesh.range(0, 100, 1, 5).countApprox(60_000, 1)).toMatchObject({ low: 100, high: 100 })
     const same = slow(2)
       .range(0, 100, 1, 4)
@@ -248,7 +248,7 @@ describe('approximations', () => {
     expect([mean.mean, mean.low, mean.high]).toEqual([3, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY])
   })
 
-  test('of nothing seen in time say that they know nothing', async () => {
+  test('are unbounded when no partition finishes before the timeout', async () => {
     const count = await slow(0).range(100).countApprox(50)
     expect(count).toEqual({
       mean: 0,
@@ -261,7 +261,7 @@ describe('approximations', () => {
     expect([sum.low, sum.high]).toEqual([Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY])
   })
 
-  test('an error of the job and an abort of the caller are not taken for the end of the time', async () => {
+  test('reject on a job error or an abort instead of treating it as the timeout', async () => {
     const failing = mesh.range(3).map(() => {
       throw new RangeError('broken')
     })
@@ -274,7 +274,7 @@ describe('approximations', () => {
     await expect(mesh.range(3).countApprox(1, 1.1)).rejects.toThrow(/confidence/)
   })
 
-  test('bounds hold the truth about as often as they say', () => {
+  test('bounds contain the true mean about as often as their confidence level states', () => {
     let hits = 0
     const rounds = 400
     let state = 1
@@ -293,7 +293,7 @@ describe('approximations', () => {
     expect(hits / rounds).toBeLessThan(0.96)
   })
 
-  test('quantiles are those of the tables', () => {
+  test("normal and Student's t quantiles match published tables", () => {
     expect(normalQuantile(0.975)).toBeCloseTo(1.959964, 5)
     expect(normalQuantile(0.01)).toBeCloseTo(-2.326348, 5)
     expect(normalQuantile(0.5)).toBeCloseTo(0, 9)

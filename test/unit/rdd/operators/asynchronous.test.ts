@@ -7,7 +7,7 @@ import { runs } from '../../../support/seeds.ts'
 const mesh = createLocal()
 
 describe('asynchronous functions', () => {
-  test('mapAsync keeps the order of elements, whatever takes longer', async () => {
+  test('mapAsync keeps the order of elements, whichever call finishes first', async () => {
     const waits = fc.array(fc.nat(5), { maxLength: 30 })
     await fc.assert(
       fc.asyncProperty(
@@ -29,7 +29,7 @@ describe('asynchronous functions', () => {
     )
   })
 
-  test('no more calls are under way than allowed, and as many as allowed', async () => {
+  test('mapAsync reaches its concurrency limit and never exceeds it', async () => {
     const most = await mesh
       .range(0, 40, 1, 1)
       .mapAsync(
@@ -60,11 +60,11 @@ describe('asynchronous functions', () => {
       }
     })
     expect(await generated.collect()).toEqual(['1.0', '2.0', '2.1', '3.0', '3.1', '3.2'])
-    // @ts-expect-error a number is no iterable
+    // @ts-expect-error a number is not iterable
     await expect(rdd.flatMapAsync(async n => n).count()).rejects.toThrow(/must give an iterable/)
   })
 
-  test('a rejection fails the job with the place in the user file', async () => {
+  test("a rejection fails the job with its location in the user's file", async () => {
     const failure = mesh
       .range(9)
       .mapAsync(async n => {
@@ -82,7 +82,7 @@ describe('asynchronous functions', () => {
     await expect(sync.count()).rejects.toThrow(/at once 0/)
   })
 
-  test('a take behind it ends the calls early', async () => {
+  test('take after mapAsync stops the calls early', async () => {
     const local = createLocal()
     const taken = await local
       .range(0, 10_000, 1, 1)
@@ -94,7 +94,7 @@ describe('asynchronous functions', () => {
     expect(taken).toEqual([0, 1, 2])
   })
 
-  test('a promise that never settles does not hold a cancelled job', async () => {
+  test('a promise that never settles does not block cancelling the job', async () => {
     const abort = new AbortController()
     const hanging = mesh
       .range(3)
@@ -105,7 +105,7 @@ describe('asynchronous functions', () => {
     expect(await ended).toMatchObject({ message: expect.stringMatching(/enough|cancelled/) as string })
   })
 
-  test('what waits can be shuffled, sorted, zipped, coalesced and cached', async () => {
+  test('the result of mapAsync can be shuffled, sorted, zipped, coalesced and cached', async () => {
     const rdd = mesh.range(0, 20, 1, 4).mapAsync(async n => n % 5)
     expect((await rdd.countByValue()).get(3)).toBe(4)
     expect(await rdd.sortBy(n => n).take(5)).toEqual([0, 0, 0, 0, 1])
@@ -133,7 +133,7 @@ describe('asynchronous functions', () => {
   })
 })
 
-describe('functions that give promises', () => {
+describe('functions that return promises', () => {
   const rows = mesh.range(0, 40, 1, 2)
 
   test('forEach awaits all calls with bounded concurrency, even if only some are async', async () => {
@@ -157,7 +157,7 @@ describe('functions that give promises', () => {
     expect(seen).toMatchObject({ calls: 0, most: 16, ended: 40 })
   })
 
-  test('an error of a call that waits fails forEach, with its element', async () => {
+  test('a rejected async call fails forEach, and the error names the element', async () => {
     const failed = rows.forEach(async n => {
       await new Promise(resolve => setImmediate(resolve))
       if (n === 17) throw new Error('database says no')
@@ -190,12 +190,12 @@ describe('functions that give promises', () => {
       rows.mapPartitions(async all => all.map(check)),
     ])
       await expect(failing.count()).rejects.toThrow(/not this one.*, element 7\)/)
-    // It may be about any of them.
+    // The error could come from any element, so none is named.
     const whole = rows.mapPartitions(all => all.toArray().map(check)).count()
     await expect(whole).rejects.toThrow(/not this one.*partition 0\)/)
   })
 
-  test('a call that never ends does not hold a cancelled forEach', async () => {
+  test('a call that never settles does not block cancelling forEach', async () => {
     const abort = new AbortController()
     const ended = rows
       .forEach(() => new Promise<void>(() => {}), { signal: abort.signal })
@@ -204,7 +204,7 @@ describe('functions that give promises', () => {
     expect(await ended).toMatchObject({ message: expect.stringMatching(/enough|cancelled/) as string })
   })
 
-  test('functions over whole partitions may wait', async () => {
+  test('mapPartitions, zipPartitions and forEachPartition accept async functions', async () => {
     expect(
       await rows.mapPartitions(async all => [(await Promise.resolve([...all])).length]).collect(),
     ).toEqual([20, 20])
@@ -220,7 +220,7 @@ describe('functions that give promises', () => {
     await expect(failed).rejects.toThrow(/no room/)
   })
 
-  test('what needs its result at once refuses an async function when it is called', async () => {
+  test('operators that need a synchronous result reject an async function at the call', async () => {
     const waits = /^[a-zA-Z]+\(\) does not wait .* mapAsync\(\)/
     // The compiler refuses them, too.
     const wait = (async () => true) as never
@@ -246,7 +246,7 @@ describe('functions that give promises', () => {
       })
   })
 
-  test('it refuses promises of other functions when they come', async () => {
+  test('operators that need a synchronous result fail when a plain function returns a promise', async () => {
     const promised = ((n: unknown) => Promise.resolve(n)) as never
     const key: (n: number) => unknown = promised
     const pairs = rows.keyBy(n => n % 3)
@@ -274,7 +274,7 @@ describe('functions that give promises', () => {
 })
 
 describe('futures', () => {
-  test('give the result, or CANCELLED with the reason', async () => {
+  test('resolve with the result, or reject with CANCELLED and the reason after cancel()', async () => {
     const rdd = mesh.range(0, 10, 1, 2)
     expect(await rdd.countAsync()).toBe(10)
     expect(await rdd.collectAsync()).toEqual(await rdd.collect())
@@ -298,7 +298,7 @@ describe('pipe', () => {
     expect(await mesh.parallelize<string>([], 1).pipe('cat').collect()).toEqual([])
   })
 
-  test('more than pipes hold goes through, in both directions, with any text', async () => {
+  test('passes Unicode text larger than the pipe buffers in both directions', async () => {
     const line = 'ä€😀'.repeat(20)
     const rdd = mesh.range(0, 20_000, 1, 1).map(n => `${n} ${line}`)
     const out = await rdd.pipe('cat').collect()
@@ -306,7 +306,7 @@ describe('pipe', () => {
     expect(out[19_999]).toBe(`19999 ${line}`)
   })
 
-  test('words are split as a shell does, without running one', async () => {
+  test('splits the command into words like a shell, without running a shell', async () => {
     const one = mesh.parallelize(['x'], 1)
     const words = one.pipe(`printf '%s|' "a b" c\\ d 'e"f' "g\\"h" '$HOME' i''j`)
     expect(await words.collect()).toEqual(['a b|c d|e"f|g"h|$HOME|ij|'])
@@ -327,11 +327,11 @@ describe('pipe', () => {
     await expect(rdd.pipe(['sh', '-c', 'kill -9 $$']).collect()).rejects.toThrow(/killed by SIGKILL/)
   })
 
-  test('a command that reads only the beginning is fine', async () => {
+  test('a command may exit before it has read all its input', async () => {
     expect(await mesh.range(0, 300_000, 1, 1).pipe('head -n 2').collect()).toEqual(['0', '1'])
   })
 
-  test('an error while the elements are made is that of the job, and ends the command', async () => {
+  test('an error in an upstream function fails the job with that error', async () => {
     const broken = mesh.range(0, 10, 1, 1).map(n => {
       if (n === 5) throw new RangeError('no 5')
       return n
@@ -339,7 +339,7 @@ describe('pipe', () => {
     await expect(broken.pipe('cat').collect()).rejects.toThrow(/no 5/)
   })
 
-  test('the process is killed when nobody wants more of it', async () => {
+  test('the process is killed once take has enough output', async () => {
     const [pid] = await mesh
       .parallelize(['x'], 1)
       .pipe(['sh', '-c', 'echo $$; exec sleep 600'])

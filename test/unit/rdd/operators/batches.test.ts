@@ -8,7 +8,7 @@ import { createLocal } from '../../../../src/sql/index.ts'
 const local = () => createLocal({ onWarning() {} })
 const mesh = local()
 
-/** A function whose calls the test sees, also from tasks that fail. It returns how often it has had this event. */
+/** Records events, also from tasks that fail. `record` returns how often its event has occurred. */
 function recorder(): { events: unknown[]; record: (event: unknown) => number } {
   const events: unknown[] = []
   const key = randomUUID()
@@ -23,7 +23,7 @@ function recorder(): { events: unknown[]; record: (event: unknown) => number } {
 }
 
 describe('mapBatches', () => {
-  test('batches are full but for the last of each partition, also across slices', async () => {
+  test('every batch except the last of a partition is full, also across slices', async () => {
     const sizes = mesh.range(0, 5_000, 1, 2).mapBatches(rows => [rows.length], { batchSize: 1_000 })
     expect(await sizes.collect()).toEqual([1_000, 1_000, 500, 1_000, 1_000, 500])
     expect(
@@ -34,7 +34,7 @@ describe('mapBatches', () => {
     ).toEqual([64, 1])
   })
 
-  test('results are any iterable, in order', async () => {
+  test('the function may return any iterable, and order is preserved', async () => {
     const rdd = mesh.range(0, 5, 1, 2)
     for (const results of [
       rdd.mapBatches(async rows => rows),
@@ -48,7 +48,7 @@ describe('mapBatches', () => {
     await expect(rdd.mapBatches(rows => rows.join()).count()).rejects.toThrow(/mapBatches gave string/)
   })
 
-  test('take calls only for the batches that it needs, and an error shows the batch', async () => {
+  test('take processes only the batches it needs, and an error shows the failing batch', async () => {
     const checked = mesh.range(0, 100, 1, 1).mapBatches(
       rows => {
         if (rows.includes(4)) throw new RangeError('no 4')
@@ -76,7 +76,7 @@ describe('mapBatches', () => {
     expect(() => rdd.mapBatches(rows => rows, { batchSize: 0 })).toThrow(/batchSize must be/)
     expect(() => rdd.mapBatches(rows => rows, { retries: -1 })).toThrow(/retries must be/)
     expect(() => rdd.mapAsync(String, { retries: 0.5 })).toThrow(/retries must be/)
-    // @ts-expect-error the result of a setup is no setup
+    // @ts-expect-error setup must be a function, not its result
     expect(() => rdd.mapBatches(rows => rows, { setup: {} })).toThrow(/a function as its setup/)
   })
 })
@@ -135,7 +135,7 @@ describe('setup', () => {
     expect(events).toHaveLength(3)
   })
 
-  test('one that hangs is called again after two tasks have given up on it', async () => {
+  test('is called again after two tasks were cancelled while it hung', async () => {
     const { events, record } = recorder()
     const setup = (): Promise<number> => (record('load') === 1 ? new Promise(() => {}) : Promise.resolve(7))
     const rdd = mesh
@@ -195,7 +195,7 @@ describe('setup', () => {
     }
   })
 
-  test('the least recently used results are disposed of, and the rest with the context', async () => {
+  test('the least recently used result is disposed of on eviction, and the rest when the context closes', async () => {
     const { events, record } = recorder()
     const context = local()
     for (const id of [1, 2, 3, 4, 1, 5]) {
@@ -224,21 +224,24 @@ describe('retries', () => {
     ],
   ]
 
-  test.each(OPERATORS)('%s repeats only the failed call, and reports the tries', async (_name, run) => {
-    const { events, record } = recorder()
-    const call = (n: number): number => {
-      if ((record(n) === 1 && n === 1) || n === 7) throw new RangeError('HTTP 503')
-      return n
-    }
-    await run(mesh.range(0, 3, 1, 1), call, 1)
-    expect(events.map(Number).toSorted((a, b) => a - b)).toEqual([0, 1, 1, 2])
-    await expect(run(mesh.parallelize([7], 1), call, 1)).rejects.toThrow(
-      /RangeError: HTTP 503 \(tried 2 times\), at .*batches\.test\.ts.*element .*7/,
-    )
-    expect(events.filter(n => n === 7)).toHaveLength(2)
-  })
+  test.each(OPERATORS)(
+    '%s retries only the failed call, and reports the number of attempts',
+    async (_name, run) => {
+      const { events, record } = recorder()
+      const call = (n: number): number => {
+        if ((record(n) === 1 && n === 1) || n === 7) throw new RangeError('HTTP 503')
+        return n
+      }
+      await run(mesh.range(0, 3, 1, 1), call, 1)
+      expect(events.map(Number).toSorted((a, b) => a - b)).toEqual([0, 1, 1, 2])
+      await expect(run(mesh.parallelize([7], 1), call, 1)).rejects.toThrow(
+        /RangeError: HTTP 503 \(tried 2 times\), at .*batches\.test\.ts.*element .*7/,
+      )
+      expect(events.filter(n => n === 7)).toHaveLength(2)
+    },
+  )
 
-  test('a try that emptied its batch or yielded half of its results leaves no trace', async () => {
+  test('a failed attempt that emptied its batch or yielded partial results does not affect the retry', async () => {
     const { record } = recorder()
     const rows = mesh
       .range(0, 3, 1, 1)
@@ -259,7 +262,7 @@ describe('retries', () => {
     expect(await rows.collect()).toEqual([{ n: 0 }, { n: 1 }, { n: 2 }])
   })
 
-  test('a cancelled task stops waiting and calls no more', async () => {
+  test('a cancelled task ends its backoff and stops retrying', async () => {
     const { events, record } = recorder()
     const stop = new AbortController()
     vi.useFakeTimers()
@@ -275,14 +278,14 @@ describe('retries', () => {
     expect([events.length, vi.getTimerCount()]).toEqual([3, 0])
   })
 
-  test('waits double up to a limit, with jitter', () => {
+  test('the backoff doubles up to a limit, with jitter', () => {
     expect([1, 2, 3, 7, 2_000].map(tries => backoffMs(tries, 0))).toEqual([100, 200, 400, 5_000, 5_000])
     expect(backoffMs(2, 0.5)).toBe(300)
   })
 })
 
 describe('async generators over partitions', () => {
-  test('give their elements to all kinds of operators', async () => {
+  test('work with collect, glom, sortBy and zipPartitions', async () => {
     const rdd = mesh.range(0, 4, 1, 2).mapPartitionsWithIndex(async function* (index, rows) {
       for (const n of rows) yield 10 * index + n
     })
@@ -298,7 +301,7 @@ describe('async generators over partitions', () => {
     expect(await zipped.collect()).toEqual([4, 4])
   })
 
-  test('stream more than a task can hold', async () => {
+  test('can stream more data than the task memory limit', async () => {
     await using small = createLocal({ memoryLimitBytes: 1 << 20 })
     const texts = small.range(0, 4_000, 1, 1).mapPartitions(async function* (ids) {
       for (const id of ids) yield String(id).padEnd(2_000)
@@ -306,7 +309,7 @@ describe('async generators over partitions', () => {
     expect(await texts.mapBatches(rows => [rows.length]).fold(0, (a, b) => a + b)).toBe(4_000)
   })
 
-  test('make only what is taken, and are closed before the task ends', async () => {
+  test('produce only the elements that are consumed, and are closed before the task ends', async () => {
     const { events, record } = recorder()
     const endless = mesh.range(0, 1, 1, 1).mapPartitions(async function* () {
       try {
@@ -324,7 +327,7 @@ describe('async generators over partitions', () => {
     expect(events).toEqual([0, 'closed'])
   })
 
-  test('an error names the element, and one that hangs does not hold a cancelled job', async () => {
+  test('an error names the element, and a hanging generator does not block cancelling the job', async () => {
     const { events, record } = recorder()
     const rdd = mesh.range(0, 9, 1, 1).mapPartitions(async function* (rows) {
       for (const n of rows) yield n === 7 ? await Promise.reject(new Error('not this one')) : n

@@ -4,7 +4,7 @@ import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { runs } from '../../../support/seeds.ts'
 
-/** Operators that bring datasets together, order or index them, against plain arrays. */
+/** Compares the operators that combine, order or index datasets with plain array code. */
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 5 })
@@ -23,8 +23,8 @@ function check<T>(data: fc.Arbitrary<T>, claim: (data: T, s: number) => Promise<
   return fc.assert(fc.asyncProperty(data, partitionCounts, claim), { numRuns: runs(12, 40) })
 }
 
-describe('sets', () => {
-  test('subtract keeps what the other has not, duplicates too; intersection gives each common element once', async () => {
+describe('set operations', () => {
+  test('subtract keeps elements missing from the other RDD, with duplicates; intersection deduplicates', async () => {
     await check(fc.tuple(elements, elements), async ([left, right], s) => {
       const [a, b] = [mesh.parallelize(left, s), mesh.parallelize(right, 2)]
       expect(bag(await a.subtract(b).collect())).toEqual(bag(left.filter(one => !has(right, one))))
@@ -33,7 +33,7 @@ describe('sets', () => {
     })
   })
 
-  test('subtractByKey and intersectByKey go by the key alone, and keep every pair of the left', async () => {
+  test('subtractByKey and intersectByKey compare only keys, and keep duplicate pairs of the left side', async () => {
     await check(fc.tuple(pairs, pairs), async ([left, right], s) => {
       const [a, b] = [mesh.parallelize(left, 3), mesh.parallelize(right, s)]
       const keys = right.map(([key]) => key)
@@ -46,7 +46,7 @@ describe('sets', () => {
     })
   })
 
-  test('groupWith brings two, three or four datasets together', async () => {
+  test('groupWith cogroups three or four datasets', async () => {
     await check(fc.tuple(pairs, pairs, pairs, pairs), async (data, s) => {
       const [a, b, c, d] = data.map(rows => mesh.parallelize(rows, s))
       const rows = await a!.groupWith(b!, c!, d!).collect()
@@ -62,7 +62,7 @@ describe('sets', () => {
     })
   })
 
-  test('sets of what is partitioned alike need no shuffle', async () => {
+  test('subtractByKey of co-partitioned RDDs needs no shuffle', async () => {
     const [a, b] = [
       mesh
         .range(9)
@@ -79,8 +79,8 @@ describe('sets', () => {
   })
 })
 
-describe('places', () => {
-  test('zipWithIndex counts through all partitions, zipWithUniqueId by k·n + i', async () => {
+describe('indexing', () => {
+  test('zipWithIndex numbers elements across partitions, and zipWithUniqueId assigns k·n + i', async () => {
     await check(numbers, async (data, s) => {
       const rdd = mesh.parallelize(data, s)
       expect(await rdd.zipWithIndex().collect()).toEqual(data.map((n, i) => [n, i]))
@@ -94,7 +94,7 @@ describe('places', () => {
     })
   })
 
-  test('zipWithIndex counts once, never the last partition, and not at all when there is one', async () => {
+  test('zipWithIndex counts partition sizes once, lazily, and skips the last or only partition', async () => {
     const local = createLocal()
     const indexed = local.range(0, 10, 1, 4).zipWithIndex()
     expect(local.runner.tasksRun.size).toBe(0)
@@ -109,7 +109,7 @@ describe('places', () => {
     expect(fresh.runner.tasksRun.size).toBe(0)
   })
 
-  test('zipByIndex pairs by place whatever the partitions, empty ones too', async () => {
+  test('zipByIndex pairs elements by index, regardless of partitioning and empty partitions', async () => {
     await check(fc.tuple(numbers, fc.integer({ min: 1, max: 5 })), async ([data, t], s) => {
       const left = mesh
         .parallelize(
@@ -129,7 +129,7 @@ describe('places', () => {
     expect(await mesh.emptyRDD<number>().zipByIndex(mesh.emptyRDD<number>()).collect()).toEqual([])
   })
 
-  test('zipByIndex of different lengths is an error with both', async () => {
+  test('zipByIndex of RDDs of different lengths fails and reports both lengths', async () => {
     const failure = mesh.range(5).zipByIndex(mesh.range(7)).collect()
     await expect(failure).rejects.toMatchObject({ code: 'ZIP_LENGTHS', details: { left: 5, right: 7 } })
   })
@@ -162,7 +162,7 @@ describe('order', () => {
     expect(await reversed.keys().collect()).toEqual([3, 2, 1])
   })
 
-  test('filterByRange gives what a filter gives, and computes only partitions that may have some', async () => {
+  test('filterByRange matches filter, and skips partitions outside the range', async () => {
     const range = fc.tuple(fc.integer({ min: -12, max: 12 }), fc.integer({ min: -12, max: 12 }))
     await check(fc.tuple(numbers, range, fc.boolean()), async ([data, [lower, upper], ascending], s) => {
       const pairs = mesh.parallelize(data, 2).map(n => [n, n * n])
@@ -196,7 +196,7 @@ describe('order', () => {
     expect(await none.collect()).toEqual([])
   })
 
-  test('partitionByRange puts neighbours together without sorting', async () => {
+  test('partitionByRange puts keys into ordered, non-overlapping partitions', async () => {
     const parts = await mesh
       .parallelize([5, 1, 9, 2, 8, 3], 2)
       .keyBy(n => n)
@@ -210,7 +210,7 @@ describe('order', () => {
       expect(Math.max(...full[i - 1]!)).toBeLessThan(Math.min(...full[i]!))
   })
 
-  test('partitioners are equal by what they do: hash by count, custom by function, range by bounds', async () => {
+  test('a shuffle is skipped only for an equal partitioner: same count, function or range bounds', async () => {
     const pairs = mesh.range(20).map(n => [n % 5, n])
     const modulo = (key: number): number => key % 2
     expect(

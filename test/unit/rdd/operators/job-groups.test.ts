@@ -36,7 +36,7 @@ const outcome = (action: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error instanceof Error ? error.message : error),
   )
 
-test("cancelling a group ends its jobs and no others; the group is that of the action's call", async () => {
+test('cancelJobGroup cancels only the jobs whose action was called while that group was set', async () => {
   const { mesh, begun, names } = stuck()
   const rdd = mesh.range(10)
   mesh.setJobGroup('nightly', 'the nightly run')
@@ -64,7 +64,7 @@ test("cancelling a group ends its jobs and no others; the group is that of the a
   ])
 })
 
-test('tags are set for all actions to come, or for one', async () => {
+test('job tags apply to all later actions, or to a single action through its options', async () => {
   const { mesh, begun } = stuck()
   const rdd = mesh.range(10)
   mesh.addJobTag('a')
@@ -85,7 +85,7 @@ test('tags are set for all actions to come, or for one', async () => {
   await none
 })
 
-test('jobs that ended are forgotten', async () => {
+test('cancelJobGroup does not count jobs that have ended', async () => {
   const mesh = createLocal()
   mesh.setJobGroup('g')
   expect(await mesh.range(5).count()).toBe(5)

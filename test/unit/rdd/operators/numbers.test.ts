@@ -6,19 +6,19 @@ import { runs } from '../../../support/seeds.ts'
 
 const mesh = createLocal()
 
-/** Programs without types, such as those of the REPL, call these on anything. */
+/** Untyped code, such as in the REPL, can call numeric actions on any elements. */
 function anyOf<T = number>(elements: unknown[], partitions = 1): RDD<T> {
   return mesh.parallelize(elements as T[], partitions)
 }
 
-describe('sums of what is no number', () => {
+describe('numeric actions on non-numbers', () => {
   test.each([
     ['sum', (rdd: RDD<number>) => rdd.sum()],
     ['mean', (rdd: RDD<number>) => rdd.mean()],
     ['stats', (rdd: RDD<number>) => rdd.stats()],
     ['histogram', (rdd: RDD<number>) => rdd.histogram([0, 1])],
     ['meanApprox', (rdd: RDD<number>) => rdd.meanApprox(60_000)],
-  ])('%s names value and partition', async (name, action) => {
+  ])('%s fails and names the value and its partition', async (name, action) => {
     await expect(action(anyOf([1, 2, 3, '0025'], 2))).rejects.toThrow(
       new RegExp(`${name}\\(\\) takes numbers, and an element is the text "0025".*partition 1`),
     )
@@ -31,9 +31,9 @@ describe('sums of what is no number', () => {
     expect(details.stack).not.toContain('number-sum')
   })
 
-  test('null is refused, and no 0', async () => {
+  test('null, undefined and objects are rejected, not treated as 0', async () => {
     await expect(anyOf([4, null, 8]).mean()).rejects.toThrow(/an element is null.*filter/)
-    // The frames of the engine say nothing to whoever called it.
+    // Engine frames are of no use to the caller.
     await expect(anyOf([4, null, 8]).sum()).rejects.toThrow(/^(?!.*number-of)/)
     await expect(anyOf([4, undefined]).sum()).rejects.toThrow(/an element is undefined/)
     await expect(anyOf([4, { a: 1 }]).sum()).rejects.toThrow(/of type object/)
@@ -41,7 +41,7 @@ describe('sums of what is no number', () => {
 })
 
 describe('bigints and numbers', () => {
-  test('come to the number that exact arithmetic gives', async () => {
+  test('sum to the exact result as a number', async () => {
     const element = fc.oneof(fc.integer(), fc.bigInt({ min: -(2n ** 40n), max: 2n ** 40n }), fc.boolean())
     await fc.assert(
       fc.asyncProperty(
@@ -67,7 +67,7 @@ describe('bigints and numbers', () => {
     expect(await mesh.parallelize([2n ** 60n, 1n - 2n ** 60n]).sum()).toBe(1)
   })
 
-  test('that a function mixes are named with their column and the option that gives numbers', async () => {
+  test('mixed in a function cause an error that names the column and the integers option', async () => {
     const rows = anyOf<{ id: number; amount: number }>([{ id: 1, amount: 5n }])
     await expect(rows.map(row => row.amount + 1).collect()).rejects.toThrow(
       /column "amount" is a bigint; .*integers: 'number'/,
@@ -83,7 +83,7 @@ test('{ integers: number } of Parquet fails beyond 2^53, with file and column', 
   )
 })
 
-describe('histogram as PySpark has it', () => {
+describe('histogram, as in PySpark', () => {
   test('counts neither null nor NaN', async () => {
     const values = anyOf([null, 1, 2n, NaN, 4, undefined], 2)
     expect(await values.histogram(1)).toEqual([[1, 4], [3]])
@@ -93,7 +93,7 @@ describe('histogram as PySpark has it', () => {
     ])
   })
 
-  test('takes texts and dates, with bounds or in one bucket', async () => {
+  test('accepts strings and dates, with explicit bounds or a single bucket', async () => {
     const words = mesh.parallelize(['ab', 'ac', 'b', 'bd', 'ef'], 2)
     expect(await words.histogram(['a', 'b', 'c'])).toEqual([
       ['a', 'b', 'c'],

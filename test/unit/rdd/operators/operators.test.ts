@@ -55,7 +55,7 @@ function bag(rows: readonly unknown[]): string[] {
   return rows.map(canonical).sort()
 }
 
-describe('one partition at a time', () => {
+describe('sources and per-partition operators', () => {
   test('parallelize cuts slice i from floor(i·n/s) to floor((i+1)·n/s)', async () => {
     await check(numbers, async (data, s) => {
       const cut = (i: number): number => Math.floor((i * data.length) / s)
@@ -105,7 +105,7 @@ describe('one partition at a time', () => {
     expect(await data.flatMap(n => 'ab'.repeat(n - 1)).collect()).toEqual(['a', 'b', 'a', 'b', 'a', 'b'])
   })
 
-  test('mapPartitions sees whole partitions, with their index where asked', async () => {
+  test('mapPartitions receives an entire partition, and mapPartitionsWithIndex also its index', async () => {
     await check(numbers, async (data, s) => {
       const slices = await mesh.parallelize(data, s).glom().collect()
       const sums = mesh.parallelize(data, s).mapPartitions(function* (elements) {
@@ -148,7 +148,7 @@ describe('one partition at a time', () => {
     })
   })
 
-  test('textFile reads several files in the order given, and the parts of a directory in theirs', async () => {
+  test('textFile reads paths in the given order, and the files of a directory in name order', async () => {
     const local = createLocal({ files: { '/d/part-1': 'b\n', '/d/part-0': 'a\n', '/e': 'c', '/empty': '' } })
     expect(await local.textFile(['/e', '/d', '/empty']).collect()).toEqual(['c', 'a', 'b'])
     await expect(local.textFile('/none').count()).rejects.toMatchObject({
@@ -158,8 +158,8 @@ describe('one partition at a time', () => {
   })
 })
 
-describe('arranged otherwise', () => {
-  test('union keeps duplicates, partitions one after the other', async () => {
+describe('operators that combine, repartition or sort', () => {
+  test('union keeps duplicates and concatenates partitions', async () => {
     await check(fc.tuple(numbers, numbers), async ([left, right], s) => {
       const both = mesh.parallelize(left, s).union(mesh.parallelize(right, 2))
       expect(await both.collect()).toEqual([...left, ...right])
@@ -170,7 +170,7 @@ describe('arranged otherwise', () => {
     expect(await mesh.union([]).collect()).toEqual([])
   })
 
-  test('coalesce keeps the order of the elements, in at most as many partitions, without a shuffle', async () => {
+  test('coalesce keeps element order, never adds partitions, and does not shuffle by default', async () => {
     await check(fc.tuple(numbers, partitionCounts), async ([data, wanted], s) => {
       const fewer = mesh
         .parallelize(data, s)
@@ -189,7 +189,7 @@ describe('arranged otherwise', () => {
     expect(await byLength.coalesce(9, true).getNumPartitions()).toBe(9)
   })
 
-  test('zip pairs elements at the same place, and says which partition does not fit', async () => {
+  test('zip pairs elements by position, and names a partition whose lengths differ', async () => {
     await check(numbers, async (data, s) => {
       const left = mesh.parallelize(data, s)
       const zipped = left.zip(left.map(x => `${x}`)).mapValues(text => text.length)
@@ -211,7 +211,7 @@ describe('arranged otherwise', () => {
     })
   })
 
-  test('zipPartitions gives an iterator over each', async () => {
+  test('zipPartitions passes one iterator per RDD to the function', async () => {
     await check(fc.tuple(numbers, numbers), async ([data, more], s) => {
       const words = mesh.parallelize(more, s).map(x => `${x}`)
       const mixed = mesh.parallelize(data, s).zipPartitions([words, words], (xs, some, again) => {
@@ -231,7 +231,7 @@ describe('arranged otherwise', () => {
     })
   })
 
-  test('cartesian brings every element together with every other', async () => {
+  test('cartesian returns every pair of elements from the two RDDs', async () => {
     await check(fc.tuple(numbers, numbers), async ([data, more], s) => {
       const all = mesh.parallelize(data, s).cartesian(mesh.parallelize(more, 2).filter(x => x > 0))
       const expected = data.flatMap(x => more.filter(y => y > 0).map(y => `${x},${y}`))
@@ -240,7 +240,7 @@ describe('arranged otherwise', () => {
     })
   })
 
-  test('distinct gives one of each, by content, in as many partitions', async () => {
+  test('distinct removes duplicates by content and keeps the partition count', async () => {
     await check(fc.array(key, { maxLength: 25 }), async (data, s) => {
       const distinct = mesh.parallelize(data, s).distinct()
       expect(bag(await distinct.collect())).toEqual([...new Set(data.map(canonical))].sort())
@@ -248,13 +248,13 @@ describe('arranged otherwise', () => {
     })
   })
 
-  test('repartition keeps all elements and deals them out evenly', async () => {
+  test('repartition keeps all elements and distributes them evenly', async () => {
     await check(numbers, async (data, s) => {
       const dealt = mesh.parallelize(data, 2).repartition(s)
       expect(bag(await dealt.collect())).toEqual(bag(data))
       const sizes = (await dealt.glom().collect()).map(slice => slice.length)
       expect(sizes.length).toBe(s)
-      // Each of the two inputs deals evenly on its own.
+      // Each of the two input partitions is distributed evenly on its own.
       expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(2)
     })
   })
@@ -326,7 +326,7 @@ describe('arranged otherwise', () => {
     ).toEqual([3, 1, 2, 4])
   })
 
-  test('partitionBy sends equal keys to one partition, and each pair somewhere', async () => {
+  test('partitionBy sends equal keys to one partition and loses no pair', async () => {
     await check(pairs, async (data, s) => {
       const slices = await mesh.parallelize(data, 3).partitionBy(s).glom().collect()
       expect(slices.length).toBe(s)
@@ -336,7 +336,7 @@ describe('arranged otherwise', () => {
     })
   })
 
-  test('a partition function decides, its negative results taken as non-negative remainders', async () => {
+  test('a custom partition function picks the partition, and negative results wrap around', async () => {
     const slices = await mesh
       .range(-4, 5)
       .keyBy(n => n)
@@ -402,7 +402,7 @@ describe('by key', () => {
     })
   })
 
-  test('a zero that is changed in place is a fresh copy for each key and partition', async () => {
+  test('aggregateByKey copies the zero value for each key and partition, so it can be mutated', async () => {
     const data = mesh.parallelize(
       [
         ['a', 1],
@@ -455,15 +455,15 @@ describe('by key', () => {
     })
   })
 
-  test('what is no RDD is refused at the call, with a hint', () => {
+  test('an argument that is not an RDD is rejected at the call, with a hint', () => {
     const pairs = mesh.parallelize([['a', 1]])
-    // @ts-expect-error an array is no RDD
+    // @ts-expect-error an array is not an RDD
     expect(() => pairs.join([['a', 1]])).toThrow(/another RDD is needed here, not \[.*parallelize\(\)/)
-    // @ts-expect-error nothing is none either
+    // @ts-expect-error undefined is not an RDD
     expect(() => pairs.union(pairs, undefined)).toThrow(/not undefined/)
   })
 
-  test('joining what is partitioned alike gives the same rows as joining what is not', async () => {
+  test('a join returns the same rows whether or not its inputs are co-partitioned', async () => {
     await check(fc.tuple(pairs, pairs), async ([left, right], s) => {
       const [a, b] = [mesh.parallelize(left, 2), mesh.parallelize(right, 3)]
       const shuffled = await a.join(b, s).collect()
@@ -473,7 +473,7 @@ describe('by key', () => {
     })
   })
 
-  test('reducing what is partitioned already needs no shuffle and gives the same', async () => {
+  test('by-key aggregations return the same results on an already partitioned RDD', async () => {
     await check(pairs, async (data, s) => {
       const parted = mesh.parallelize(data, 3).partitionBy(s)
       const sums = await parted.reduceByKey((a, b) => a + b).collect()

@@ -11,7 +11,7 @@ describe.each<[string, () => RDD<unknown>]>([
   ['zipWithUniqueId', () => rows.zipWithUniqueId()],
   ['sample', () => rows.sample(false, 0.5, 7)],
 ])('%s uses the index of its own partition', (_name, make) => {
-  test('before a coalesce, a union, a cartesian product or a cache', async () => {
+  test('when followed by coalesce, union, cartesian or cache', async () => {
     const own = await make().collect()
     expect(await make().coalesce(1).collect()).toEqual(own)
     expect(await make().union(make()).collect()).toEqual([...own, ...own])

@@ -23,7 +23,7 @@ function isWithin(part: readonly number[], whole: readonly number[]): boolean {
 }
 
 describe('sample', () => {
-  test('keeps order, draws nothing of 0 and all of 1, and is the same for the same seed', async () => {
+  test('keeps order, returns nothing at fraction 0 and everything at 1, and is deterministic for a seed', async () => {
     await fc.assert(
       fc.asyncProperty(numbers, partitionCounts, seeds, async (data, s, seed) => {
         const rdd = mesh.parallelize(data, s)
@@ -56,7 +56,7 @@ describe('sample', () => {
     expect(new Set(await rdd.sample(true, 3, 1).collect()).size).toBeGreaterThan(n * 0.94)
   })
 
-  test('partitions and seeds draw differently', async () => {
+  test('different partitions and different seeds draw different samples', async () => {
     const drawn = await mesh
       .parallelize(
         Array.from({ length: 4 * 64 }, (_, i) => i % 64),
@@ -73,7 +73,7 @@ describe('sample', () => {
     expect(await rdd.sample(false, 0.5).collect()).not.toEqual(await rdd.sample(false, 0.5).collect())
   })
 
-  test('keeps the partitioner, and refuses fractions that make no sense', async () => {
+  test('keeps the partitioner, and rejects invalid fractions and seeds', async () => {
     const pairs = mesh
       .parallelize([
         ['a', 1],
@@ -109,7 +109,7 @@ describe('randomSplit', () => {
     )
   })
 
-  test('shares follow the weights', async () => {
+  test('split sizes are proportional to the weights', async () => {
     const counts = await Promise.all(
       mesh
         .range(10_000)
@@ -124,7 +124,7 @@ describe('randomSplit', () => {
 })
 
 describe('takeSample', () => {
-  test('gives exactly as many as asked for, of what is there, and the same for the same seed', async () => {
+  test('returns the requested number of elements if available, and is deterministic for a seed', async () => {
     await fc.assert(
       fc.asyncProperty(numbers, partitionCounts, seeds, fc.nat(50), async (data, s, seed, num) => {
         const rdd = mesh.parallelize(data, s)
@@ -140,7 +140,7 @@ describe('takeSample', () => {
     )
   })
 
-  test('every element comes equally often, in every place', async () => {
+  test('every element is equally likely to be sampled, and to come first', async () => {
     const rdd = mesh.range(0, 6, 1, 3)
     const firsts = Array.from({ length: 6 }, () => 0)
     const members = Array.from({ length: 6 }, () => 0)
@@ -155,7 +155,7 @@ describe('takeSample', () => {
     for (const count of members) expect(Math.abs(count - rounds / 2)).toBeLessThan(65)
   })
 
-  test('reads only partitions that have some of the sample', async () => {
+  test('after counting, reads only the partitions that contain sampled elements', async () => {
     const local = createLocal()
     const rdd = local.range(0, 800, 1, 8)
     await rdd.takeSample(false, 1, 1)
@@ -187,7 +187,7 @@ describe('sampleByKey', () => {
     )
   })
 
-  test('sampleByKeyExact draws exactly the ceiling, of each key what is there', async () => {
+  test('sampleByKeyExact draws exactly ceil(count × fraction) pairs of each key', async () => {
     const keys = fc.array(fc.constantFrom('a', 'b'), { maxLength: 30 })
     await fc.assert(
       fc.asyncProperty(keys, partitionCounts, seeds, fc.boolean(), async (data, s, seed, withReplacement) => {
@@ -213,7 +213,7 @@ describe('sampleByKey', () => {
 })
 
 describe('draws', () => {
-  test('positions are distinct without replacement, uniform, and all there are when more are asked for', () => {
+  test('positions drawn without replacement are distinct, uniform and limited to the population size', () => {
     const hits = Array.from({ length: 10 }, () => 0)
     const random = seededRandom(1)
     for (let i = 0; i < 3_000; i++) {

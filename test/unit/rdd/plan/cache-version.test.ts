@@ -45,7 +45,7 @@ const at = (node: number, name: string, version: number): ShuffleLocations => ({
 /** 0: range, 1 and 2: shuffles of it, 3: their union and the range's, of six partitions. */
 const PLAN = planOf(range('r'), shuffle(0, 'first'), shuffle(0, 'second'), union(1, 2, 0))
 
-test('a partition has another version when a shuffle that it reads has, and only then', () => {
+test("a partition's cache version changes only when the version of a shuffle that it reads changes", () => {
   const versionAt = (partition: number, first: number, second: number): string | undefined =>
     cacheVersion(PLAN, { node: 3, partition }, [at(1, 'first', first), at(2, 'second', second)])
   expect(versionAt(0, 5, 6)).not.toBe(versionAt(0, 7, 6))
@@ -54,7 +54,7 @@ test('a partition has another version when a shuffle that it reads has, and only
   expect(versionAt(4, 5, 6)).toBeUndefined()
 })
 
-test('it is the same in another plan, where the nodes have other numbers', () => {
+test('the cache version does not depend on the node ids of the plan', () => {
   const joined = (...parents: number[]): PlanNode => ({
     ...common,
     op: 'cogroup',

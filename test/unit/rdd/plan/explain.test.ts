@@ -11,7 +11,7 @@ const files = { '/books/a.txt': 'to be\nor not\nto be\n' }
 const add = (a: number, b: number): number => a + b
 
 describe('explain', () => {
-  test('a word count: stages, operators, partitions, why it shuffles', async () => {
+  test('shows the stages, operators, partitions and shuffle reason of a word count', async () => {
     const counts = createLocal({ files })
       .textFile('/books/a.txt', 3)
       .flatMap(line => line.split(' '))
@@ -28,7 +28,7 @@ describe('explain', () => {
     `)
   })
 
-  test('a join of what is partitioned alike with what is not, cached and sorted', async () => {
+  test('shows a sorted join of a cached, partitioned RDD with an unpartitioned one', async () => {
     const mesh = createLocal()
     const people = mesh
       .parallelize(
@@ -78,7 +78,7 @@ describe('explain', () => {
     `)
   })
 
-  test('an input that two stages compute, and operators that need no shuffle', async () => {
+  test('marks an input that two stages compute, and operators that need no shuffle', async () => {
     const mesh = createLocal()
     const base = mesh.range(0, 100, 1, 2).keyBy(n => n % 10)
     const parted = base.partitionBy(3)
@@ -117,7 +117,7 @@ describe('explain', () => {
     `)
   })
 
-  test('equal steps of a loop are one line; others that stand between them are not', async () => {
+  test('collapses a long run of identical steps into one line', async () => {
     const chain = (from: RDD<number>, times: number): RDD<number> => {
       for (let i = 0; i < times; i++) from = from.map(n => n + 1)
       return from
@@ -137,7 +137,7 @@ describe('explain', () => {
     `)
     const [head = '', ...rest] = (await chain(numbers.cache(), 3).explain()).split('\n')
     expect(head).toContain('in 1 stage')
-    // What is kept stands by itself, for its line says so.
+    // A cached RDD gets its own line, which shows that it is cached.
     expect(rest.map(line => /#\S+ \w+(?: ×\d+)?/.exec(line)?.[0])).toEqual([
       undefined,
       '#0 range',

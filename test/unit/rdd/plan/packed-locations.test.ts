@@ -24,12 +24,12 @@ test('locations round-trip, also with more than 256 holders and with none', () =
   }
 })
 
-test('the locations of the most map outputs that an RDD may have fit into one message header', () => {
+test('the locations of the maximum number of map outputs fit into one message header', () => {
   const { byteLength } = pack(packLocations(locations(JOBS.partitionsMax, 1_000)))
   expect(byteLength).toBeLessThan(300 * 1024)
 })
 
-test('an executor is sent the locations until it has acknowledged them, and again when they change or it was gone', () => {
+test('locations are sent until the executor acknowledges them, and again after a change or its loss', () => {
   const [sent, cache] = [new SentLocations(), new LocationCache()]
   const given = locations(2_000, 2)
   const first = sent.pack('a', given)
@@ -48,7 +48,7 @@ test('an executor is sent the locations until it has acknowledged them, and agai
   expect(sent.pack('a', given)).toEqual(first)
 })
 
-test('a place that names nobody is refused', () => {
+test('a location with an out-of-range holder index is rejected', () => {
   const packed = { shuffle: 's', node: 1, holders: ['a'], at: Uint8Array.of(0, 0, 1, 0), version: 0 }
   expect(() => new LocationCache().unpack(packed)).toThrow('map output 1')
 })

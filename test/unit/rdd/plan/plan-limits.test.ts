@@ -18,14 +18,14 @@ const range = (partitions: number): PlanNode => ({
   count: 1,
 })
 
-test('a plan with more partitions than a leader can keep is refused before any is made', () => {
+test('a plan with more than partitionsMax partitions in one RDD is rejected when decoded', () => {
   expect(decodePlan(planOf(range(JOBS.partitionsMax))).nodes).toHaveLength(1)
   for (const partitions of [JOBS.partitionsMax + 1, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
     expect(() => decodePlan(planOf(range(partitions)))).toThrow(/100000 are the most/)
   }
 })
 
-test('many RDDs with many partitions are refused together, and a plan cannot grow by doubling', () => {
+test('a plan with too many partitions in total is rejected, also when repeated unions double them', () => {
   const many = Array.from({ length: 11 }, () => range(JOBS.partitionsMax))
   expect(() => decodePlan(planOf(...many))).toThrow(/together/)
   const nodes: PlanNode[] = [range(1_000)]
@@ -36,6 +36,6 @@ test('many RDDs with many partitions are refused together, and a plan cannot gro
   expect(() => decodePlan(planOf(...nodes))).toThrow(/partitions/)
 })
 
-test('what is no plan at all is refused', () => {
+test('a message that is not a plan is rejected', () => {
   expect(() => decodePlan(pack({ version: 1 }))).toThrow(/not a plan/)
 })

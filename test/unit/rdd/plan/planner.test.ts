@@ -59,7 +59,7 @@ describe('planStages', () => {
     expect(stages[2]).toMatchObject({ parents: [0, 1], reads: [1, 3] })
   })
 
-  test('the result stage computes the wanted partitions only, and what they need of a union', () => {
+  test('the result stage computes only the requested partitions, and reads only the union inputs they need', () => {
     const shapes = [range(2), shuffle(0, 2), range(3), shuffle(2, 3), union([1, 3], 5)]
     expect(planStages(plan(shapes, [0]))).toEqual([
       { id: 0, root: 0, sink: { kind: 'shuffle', node: 1 }, partitions: [0, 1], parents: [], reads: [] },
@@ -69,7 +69,7 @@ describe('planStages', () => {
     expect(planStages(plan(shapes, [1, 2])).map(({ reads }) => reads)).toEqual([[], [], [1, 3]])
   })
 
-  test('a plan without partitions is stages without tasks', () => {
+  test('an RDD without partitions gives a stage without tasks', () => {
     const empty = plan([{ op: 'parallelize', slices: [], partitions: 0 }, shuffle(0, 1)])
     expect(planStages(empty).map(({ partitions }) => partitions)).toEqual([[], [0]])
   })
@@ -119,7 +119,7 @@ function naiveReads(plan: Plan, root: NodeId): NodeId[] {
   return [...reads].sort((a, b) => a - b)
 }
 
-test('the inputs of a partition of a narrow node', () => {
+test('narrowInputs returns the parent partitions of a union, a coalesce and a cartesian product', () => {
   const shapes = plan([
     range(2),
     range(3),

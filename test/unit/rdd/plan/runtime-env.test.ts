@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/index.ts'
 import { decryptVariables, encryptVariables } from '../../../../src/node/jobs/encrypted-variables.ts'
 
-test('local tasks have the named variables, and the program is left as it was', async () => {
+test("local tasks see envVars, and the driver's environment is unchanged afterwards", async () => {
   await using mesh = createLocal({ runtimeEnv: { envVars: { SHOAL_TEST_RATE: '19' } } })
   const rates = mesh.range(2).map(() => process.env.SHOAL_TEST_RATE)
   expect(await Promise.all([rates.collect(), rates.collect()])).toEqual([
@@ -38,11 +38,11 @@ test.each([
   [{ envVars: { LARGE: 'x'.repeat(200_000) } }, 'the limit is 131072'],
   [{ files: 'models/**' }, 'runtimeEnv.files must be an array'],
   [{ modules: 'all' }, "runtimeEnv.modules must be 'auto' or 'import'"],
-])('a wrong runtimeEnv is refused (%#)', (runtimeEnv, message) => {
+])('an invalid runtimeEnv is rejected (%#)', (runtimeEnv, message) => {
   expect(() => createLocal({ runtimeEnv })).toThrow(message)
 })
 
-test('encrypted variables open only with their own key', () => {
+test('encrypted variables can be decrypted only with their own key', () => {
   const plain = { timeZone: 'UTC', variables: { TOKEN: 'geheim-ß' } }
   const { runtimeEnv, variablesKey } = encryptVariables(plain)
   expect(runtimeEnv).not.toHaveProperty('variables')

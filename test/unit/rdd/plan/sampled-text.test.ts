@@ -5,7 +5,7 @@ import { createLocal } from '../../../../src/sql/index.ts'
 const RECORDS = 80_000
 const PARTITIONS = 3
 
-/** Eight megabytes: enough that a sample of it is worth its while. */
+/** Eight megabytes: large enough for a sort to sample only part of it. */
 function recordsOf(keyOf: (i: number) => number): string {
   const lines: string[] = []
   for (let i = 0; i < RECORDS; i++) lines.push(String(keyOf(i)).padEnd(99, '.'))
@@ -20,7 +20,7 @@ afterEach(() => {
   Reflect.deleteProperty(globalThis, 'shoalTestCalls')
 })
 
-/** Sizes of the sorted partitions, and how often the key was taken. */
+/** The sizes of the sorted partitions, and the number of calls of the key function. */
 async function sorted(text: string, keep = 1): Promise<{ sizes: number[]; calls: number }> {
   const calls = { count: 0 }
   Reflect.set(globalThis, 'shoalTestCalls', calls)
@@ -46,14 +46,14 @@ test.each([
 ])('a sort reads a small part of %s text to find even ranges', async (_name, text) => {
   const { sizes, calls } = await sorted(text)
   expect(sizes.reduce((sum, size) => sum + size)).toBe(RECORDS)
-  // Once each to sort them.
+  // The sort itself calls the key function once per record.
   expect(calls - RECORDS).toBeGreaterThan(0)
   expect(calls - RECORDS).toBeLessThan(RECORDS / 5)
   expect(Math.max(...sizes)).toBeLessThan((1.5 * RECORDS) / PARTITIONS)
   expect(await sorted(text)).toEqual({ sizes, calls })
 })
 
-test('where filters keep little it reads more, up to all', async () => {
+test('after a selective filter, a sort samples more of the input, up to all of it', async () => {
   const kept = RECORDS / 2_000
   const { sizes, calls } = await sorted(inOrder, 2_000)
   expect(sizes.reduce((sum, size) => sum + size)).toBe(kept)
@@ -61,7 +61,7 @@ test('where filters keep little it reads more, up to all', async () => {
   expect(calls).toBeGreaterThanOrEqual(2 * kept)
 })
 
-test('what sees whole partitions sees them whole', async () => {
+test('mapPartitions before a sort receives entire partitions during sampling', async () => {
   const lines = createLocal({ files: { '/records': inOrder } }).textFile('/records')
   const counted = lines.mapPartitions(each => {
     const all = [...each]

@@ -49,10 +49,10 @@ describe('stages with side effects get no speculative attempts', () => {
     ['detached forEach', rdd => rdd.detached().forEach(() => {}), [false]],
     ['detached forEachPartition', rdd => rdd.detached().forEachPartition(() => {}), [false]],
     ['mapAsync before a shuffle', rdd => rdd.mapAsync(String).distinct().count(), [false, true]],
-    ['flatMapAsync behind one', rdd => rdd.distinct().flatMapAsync(String).count(), [true, false]],
+    ['flatMapAsync after a shuffle', rdd => rdd.distinct().flatMapAsync(String).count(), [true, false]],
     ['mapBatches', rdd => rdd.mapBatches(rows => rows).count(), [false]],
     ['pipe in a union', rdd => rdd.union(rdd.pipe('cat')).coalesce(1).count(), [false]],
-    ['mapAsync behind a cache', rdd => rdd.mapAsync(String).cache().saveAsTextFile('/out'), [false]],
+    ['mapAsync before a cache', rdd => rdd.mapAsync(String).cache().saveAsTextFile('/out'), [false]],
   ])('%s', async (_name, action, stages) => {
     await action(contextOf().range(4))
     expect(jobs).toEqual([stages])

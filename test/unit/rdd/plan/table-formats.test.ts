@@ -37,7 +37,7 @@ test('the metadata is found in a directory of many folders', async () => {
   expect(warnings).toEqual([expect.stringContaining('Iceberg')])
 })
 
-test('plain Parquet beside such a table, or beside other metadata, is read without a warning', async () => {
+test('plain Parquet next to a Delta Lake table or unrelated metadata is read without a warning', async () => {
   const { mesh, warnings } = await meshWith({
     '/lake/t2/_delta_log/0.json': '{"a":1}',
     '/lake/t/metadata/a.json': '{}',

@@ -20,12 +20,12 @@ describe('text splits', () => {
     })
   }
 
-  it('are as many as asked for, of about the same size', () => {
+  it('number minPartitions and have about the same size', () => {
     expect(sizes([3200, 3200, 1000], 8)).toEqual([[800, 800, 800, 800], [1066, 1067, 1067], [1000]])
     expect(sizes([100], 4)).toEqual([[25, 25, 25, 25]])
   })
 
-  it('read a tail with the last split of its file, also among small neighbours', () => {
+  it("include a file's tail block in its last split, also when small splits are joined", () => {
     const file = (fileId: string) => {
       const tail = { blockId: `${fileId}-tail`, bytes: 5 }
       return { fileId, path: `/${fileId}`, block: 0, blockId: fileId, bytes: 100, tail }
@@ -44,11 +44,11 @@ describe('text splits', () => {
     )
   })
 
-  it('are more where one would be much larger than the others', () => {
+  it('exceed minPartitions if one split would be much larger than the others', () => {
     expect(sizes([3200, 100], 2)).toEqual([[1600, 1600], [100]])
   })
 
-  it('are whole blocks where there are enough', () => {
+  it('are entire blocks if there are at least minPartitions blocks', () => {
     expect(sizes([100, 100, 80, 0], 2)).toEqual([[100], [100], [80], [0]])
   })
 

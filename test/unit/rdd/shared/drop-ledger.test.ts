@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { DropLedger } from '../../../../src/rdd/shared/drop-ledger.ts'
 import { emptyReport, PieceDrops, type DropReport } from '../../../../src/rdd/shared/drop-report.ts'
 
-/** The report of a task that read so many lines of a partition. True stands for a malformed line. */
+/** The report of a task that read `read` lines of a partition. True stands for a malformed line. */
 function reportOf(lines: readonly boolean[], partition: number, read: number): DropReport {
   const report = emptyReport('source', partition)
   const drops = new PieceDrops(report, {}, 0, '/a')
@@ -15,7 +15,7 @@ function reportOf(lines: readonly boolean[], partition: number, read: number): D
   return report
 }
 
-test('repeated and partial reports, in any order, add up to the faults of the file', () => {
+test('duplicate and partial reports, in any order, count each malformed line of the file once', () => {
   const file = fc.array(fc.array(fc.boolean(), { maxLength: 50, size: 'max' }), {
     minLength: 1,
     maxLength: 5,

@@ -15,7 +15,7 @@ import { SharedVariables } from '../../../../src/rdd/shared/shared-variables.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
 describe('accumulators', () => {
-  test('sum numbers and bigints, list, and do what { zero, add, merge } says, from what they began with', async () => {
+  test('support numbers, bigints, lists and a custom { zero, add, merge }, starting from the initial value', async () => {
     const mesh = createLocal({ defaultPartitions: 4 })
     const count = mesh.accumulator(100)
     const large = mesh.accumulator(2n ** 70n)
@@ -46,7 +46,7 @@ describe('accumulators', () => {
     )
   })
 
-  test('keep instances of classes, and give each task a zero of its own', async () => {
+  test('support class instances, and give each task its own copy of the zero value', async () => {
     class Range {
       low = Infinity
       high = -Infinity
@@ -69,7 +69,7 @@ describe('accumulators', () => {
     expect(zero.low).toBe(Infinity)
   })
 
-  test('do not count what operators run to find out about their input', async () => {
+  test('ignore updates from the sampling job of sortBy and the counting job of zipWithIndex', async () => {
     const mesh = createLocal({ defaultPartitions: 4 })
     const count = mesh.accumulator(0)
     const counted = mesh.range(0, 50).map(n => {
@@ -82,7 +82,7 @@ describe('accumulators', () => {
     expect(count.value).toBe(100)
   })
 
-  test('count a shuffle once, whichever jobs compute it', async () => {
+  test('count a map stage once when several jobs read its shuffle', async () => {
     const mesh = createLocal({ defaultPartitions: 4 })
     const [before, after] = [mesh.accumulator(0), mesh.accumulator(0)]
     const sums = mesh
@@ -102,7 +102,7 @@ describe('accumulators', () => {
     expect(after.value).toBe(8)
   })
 
-  test('are refused where they mean nothing: another type, reading in a task, what is none', async () => {
+  test('reject a value of the wrong type, a read inside a task, and an invalid initial value', async () => {
     const mesh = createLocal()
     const count = mesh.accumulator(0)
     const wrong = 'one' as unknown as number
@@ -121,7 +121,7 @@ describe('accumulators', () => {
     expect(count.value).toBe(0)
   })
 
-  test('add nothing of a task that failed, and reject the action with what a merge throws', async () => {
+  test('ignore the updates of a failed task, and fail the action if merge throws', async () => {
     const mesh = createLocal({ defaultPartitions: 1 })
     const count = mesh.accumulator(0)
     const failing = mesh.range(3).map(n => {
@@ -147,7 +147,7 @@ describe('accumulators', () => {
   })
 })
 
-describe('merging', () => {
+describe('AccumulatorMerge', () => {
   const arrivals = uniqueArray(nat(30), { minLength: 1, maxLength: 12 })
     .map(partitions => partitions.toSorted((a, b) => a - b))
     .chain(expected =>
@@ -158,7 +158,7 @@ describe('merging', () => {
       }),
     )
 
-  test('takes each partition once and, as far as it was not cut short, in partition order', () => {
+  test('merges each partition once, and in partition order until it is flushed', () => {
     assert(
       property(arrivals, boolean(), ({ expected, arriving }, isMapStage) => {
         const merged: number[] = []
@@ -170,7 +170,7 @@ describe('merging', () => {
         merge.flush()
         const wanted = [...new Set(arriving)].sort((a, b) => a - b)
         expect(merged).toEqual(wanted)
-        // What comes after the end of the job counts once, too.
+        // Updates that arrive after the job has ended also count once.
         for (const partition of [...arriving, ...expected]) merge.take(partition, Uint8Array.of(partition))
         merge.flush()
         expect(merged.toSorted((a, b) => a - b)).toEqual(expected)
@@ -178,7 +178,7 @@ describe('merging', () => {
     )
   })
 
-  test('passes on in-order updates at once', () => {
+  test('applies an update as soon as all earlier partitions have reported', () => {
     const merged: number[] = []
     const merge = new AccumulatorMerge(updates => void merged.push(updates[0]!), [2, 5, 9])
     merge.take(5, Uint8Array.of(5))
@@ -191,7 +191,7 @@ describe('merging', () => {
 })
 
 describe('broadcasts', () => {
-  test('are read as of their creation, without being serialized into closures', async () => {
+  test('keep the value they had at creation, and are not serialized into closures', async () => {
     const mesh = createLocal({ maxClosureBytes: 10_000 })
     const names = Array.from({ length: 5_000 }, (_, i) => `name ${i}`)
     expect(() => mesh.range(1).map(n => names[n]!)).toThrow(
@@ -251,7 +251,7 @@ describe('broadcasts', () => {
     expect(seen).toEqual([2, true, 8, [1, 2], 5, 1n, [0, NaN, undefined]])
   })
 
-  test('say what they cannot hold, and where it is', () => {
+  test('reject unserializable values, and name their path', () => {
     const mesh = createLocal()
     const count = mesh.accumulator(0)
     const held = { list: [count] }

@@ -61,7 +61,7 @@ describe.runIf(hasS3)('S3', () => {
   const s3 = useS3()
 
   describe('sources', () => {
-    test('directories, patterns and hidden names mean what they mean in the mesh', async () => {
+    test('directories, globs and hidden files behave as in the mesh file system', async () => {
       const keys = [
         'd/a.txt',
         'd/a/b.txt',
@@ -103,7 +103,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(mesh.textFile('s3://no-bucket/a').count()).rejects.toThrow('the bucket does not exist')
     })
 
-    test('a listing has all its pages', async () => {
+    test('a listing follows continuation tokens, and fails above objectsMax', async () => {
       using _limits = withLimits({ listedPerPage: 2 })
       const names = ['a', 'b', 'c', 'd', 'e']
       const bucket = await s3.bucket(Object.fromEntries(names.map(name => [`in/${name}/x`, name])))
@@ -115,7 +115,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(mesh.textFile(`${bucket}/in/`).count()).rejects.toThrow('more than 3 objects')
     })
 
-    test('large text is read by ranges, and compressed text whole', async () => {
+    test('large text is read with range requests, and a compressed object as one partition', async () => {
       using _limits = withLimits({ blockBytes: 16_000, probeBytes: 16, chunkBytes: 1000 })
       const csv = `n,text\n${TEXT}`
       const bucket = await s3.bucket({
@@ -159,7 +159,7 @@ describe.runIf(hasS3)('S3', () => {
       ).toEqual([{ sum }])
     })
 
-    test('CSV with a newline in a value at the end of a range is refused, or read whole', async () => {
+    test('CSV with a quoted newline at a range boundary fails, unless it is read as multi-line', async () => {
       using _limits = withLimits({ blockBytes: 40_000 })
       const plain = LINES.map((_, n) => `${n},plain text`).join('\n')
       const bucket = await s3.bucket({
@@ -192,7 +192,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(rows.count()).rejects.toThrow(`${bucket}/t/a.parquet was changed`)
     })
 
-    test('a table whose log may not be listed is not read as plain files without a warning', async () => {
+    test('reading a table warns if listing its _delta_log is denied', async () => {
       const bucket = await s3.bucket({ 't/a.parquet': await parquetOf(3), 't/_delta_log/0.json': '{}' })
       const warnings: string[] = []
       await using mesh = createLocal({ onWarning: text => warnings.push(text) })
@@ -201,7 +201,7 @@ describe.runIf(hasS3)('S3', () => {
       expect(warnings).toEqual([expect.stringContaining(`Allow the listing of ${bucket}/t/_delta_log/`)])
     })
 
-    test('an object that changes during a job is named', async () => {
+    test('an object that is replaced during a job fails the job with its path', async () => {
       const bucket = await s3.bucket({ 'a.txt': TEXT })
       await using mesh = createLocal()
       s3.fault = async request => {
@@ -215,7 +215,7 @@ describe.runIf(hasS3)('S3', () => {
       })
     })
 
-    test('a failure while the columns of Parquet are read is the only error', async () => {
+    test('a denied read of Parquet columns fails with REMOTE_FILE and causes no other error', async () => {
       const bucket = await s3.bucket({ 'a.parquet': await parquetOf(3000) })
       await using mesh = createLocal()
       let reads = 0
@@ -224,7 +224,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(rows.count()).rejects.toMatchObject({ code: 'REMOTE_FILE' })
     })
 
-    test('throttled requests and broken bodies are repeated, from the first missing byte', async () => {
+    test('throttled requests and interrupted responses are retried from the first missing byte', async () => {
       using _limits = withLimits({ retryMs: 1 })
       const bucket = await s3.bucket({ 'in/a.txt': TEXT })
       await using mesh = createLocal()
@@ -235,7 +235,7 @@ describe.runIf(hasS3)('S3', () => {
       expect(s3.seen.at(-1)?.range).toMatch(/^bytes=[1-9]/)
     })
 
-    test('a server that keeps failing is no bad content', async () => {
+    test('persistent server errors fail with REMOTE_FILE even with ignoreCorruptFiles', async () => {
       using _limits = withLimits({ retryMs: 0 })
       const bucket = await s3.bucket({ 'a.gz': gzipSync(TEXT) })
       await using mesh = createLocal()
@@ -248,7 +248,7 @@ describe.runIf(hasS3)('S3', () => {
       })
     })
 
-    test('malformed records have their true lines, in whichever range they lie', async () => {
+    test('malformed records are reported with correct line numbers in every range', async () => {
       using _limits = withLimits({ blockBytes: 9000, chunkBytes: 1000, abortAfterMs: 0 })
       const bad = [2, 1500, 2999]
       const text = (line: (n: number) => string): string =>
@@ -276,7 +276,7 @@ describe.runIf(hasS3)('S3', () => {
     })
 
     test.each(['textFile', 'csv', 'parquet'] as const)(
-      '%s does not take a changed object for a corrupt file',
+      '%s does not treat a changed object as a corrupt file',
       async source => {
         const content = source === 'parquet' ? await parquetOf(1000) : gzipSync(TEXT)
         const bucket = await s3.bucket({ a: content })
@@ -297,7 +297,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(mesh.textFile(`${bucket}/a.txt`, 1).count()).rejects.toMatchObject({ code: 'CANCELLED' })
     })
 
-    test('errors show no credentials, and say when there are none', async () => {
+    test('errors never include credentials, and report missing credentials', async () => {
       const bucket = await s3.bucket({ public: 'open' })
       const Resource = `arn:aws:s3:::${bucket.slice(5)}/public`
       const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource }]
@@ -327,7 +327,7 @@ describe.runIf(hasS3)('S3', () => {
   describe('saves', () => {
     const ROWS = [1, 2, 3, 4].map(n => ({ n, day: `d${n % 2}` }))
 
-    test('every format is saved, and read again', async () => {
+    test('every format can be saved and read back', async () => {
       const bucket = await s3.bucket()
       await using mesh = createLocal()
       const rows = mesh.parallelize(ROWS, 2)
@@ -347,7 +347,7 @@ describe.runIf(hasS3)('S3', () => {
       expect(await s3.uploads(bucket)).toEqual([])
     })
 
-    test('modes mean what they mean in the mesh', async () => {
+    test('save modes behave as in the mesh file system', async () => {
       const bucket = await s3.bucket({ 'out/old/a.txt': 'old', outside: 'stays' })
       await using mesh = createLocal()
       const path = `${bucket}/out`
@@ -371,7 +371,7 @@ describe.runIf(hasS3)('S3', () => {
       await expect(rows.saveAsJsonLines(path, { mode: 'append' })).rejects.toThrow('partitioned by day')
     })
 
-    test('binary files have their names, and large ones several parts', async () => {
+    test('saveAsBinaryFiles uses the given names, and uploads large files in several parts', async () => {
       using _limits = withLimits({ partBytes: 5 * 2 ** 20 })
       const bucket = await s3.bucket()
       await using mesh = createLocal()
@@ -453,16 +453,19 @@ describe.runIf(hasS3)('S3', () => {
       expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('old')
     })
 
-    test.each(['errorIfExists', 'ignore'] as const)('%s leaves what appears during the job', async mode => {
-      const bucket = await s3.bucket()
-      await using mesh = createLocal()
-      s3.fault = async ({ url }) =>
-        void (url.includes('partNumber') && (await s3.put(`${bucket}/out/first`, 'x')))
-      const ended = await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode }).catch(String)
-      expect(ended).toEqual(mode === 'ignore' ? undefined : expect.stringContaining('/out exists already'))
-      expect(await s3.keys(bucket)).toEqual(['out/first'])
-      expect(await s3.uploads(bucket)).toEqual([])
-    })
+    test.each(['errorIfExists', 'ignore'] as const)(
+      'mode %s does not overwrite objects created during the job',
+      async mode => {
+        const bucket = await s3.bucket()
+        await using mesh = createLocal()
+        s3.fault = async ({ url }) =>
+          void (url.includes('partNumber') && (await s3.put(`${bucket}/out/first`, 'x')))
+        const ended = await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode }).catch(String)
+        expect(ended).toEqual(mode === 'ignore' ? undefined : expect.stringContaining('/out exists already'))
+        expect(await s3.keys(bucket)).toEqual(['out/first'])
+        expect(await s3.uploads(bucket)).toEqual([])
+      },
+    )
 
     describe('two saves to one new path', () => {
       /** Holds the requests that match until there are two of them. */
@@ -543,7 +546,7 @@ describe.runIf(hasS3)('S3', () => {
       })
 
       test.each([{}, { 'out/part-00001': 'some rows' }])(
-        'the claim of a killed program is reported until an overwrite, beside %j',
+        'the claim of a killed driver blocks saves until an overwrite, with other objects %j',
         async objects => {
           using _limits = withLimits({ claimPollMs: 0, claimPollsMax: 2 })
           const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '', ...objects })
@@ -560,14 +563,14 @@ describe.runIf(hasS3)('S3', () => {
         },
       )
 
-      test('a claim beside _SUCCESS is that of a finished save', async () => {
+      test('a claim next to _SUCCESS is treated as a finished save', async () => {
         const bucket = await s3.bucket({ 'out/_shoal-claim-killed': '', 'out/_SUCCESS': '', 'out/a': 'a' })
         await using mesh = createLocal()
         await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode: 'ignore' })
         expect(await mesh.textFile(`${bucket}/out`).collect()).toEqual(['a'])
       })
 
-      test('a save in mode ignore fails if the save that it gave way to fails', async () => {
+      test('a save in mode ignore fails if the competing save that it yielded to fails', async () => {
         const bucket = await s3.bucket({ 'out/_shoal-claim-a': '' })
         const commit = await stage(`${bucket}/out`, 'b', 'ignore')
         s3.fault = async ({ method }) => {
@@ -589,7 +592,7 @@ describe.runIf(hasS3)('S3', () => {
         expect(await s3.keys(bucket)).toEqual([expect.stringContaining('_shoal-claim-'), 'out/part-00000'])
       })
 
-      test('a failed save leaves the uploads of one that has claimed the path', async () => {
+      test('a failed save does not abort the uploads of the save that claimed the path', async () => {
         using _limits = withLimits({ abortAfterMs: 0 })
         const bucket = await s3.bucket({ 'out/_shoal-claim-a': '' })
         const commit = await stage(`${bucket}/out`, 'a')
@@ -617,7 +620,7 @@ describe.runIf(hasS3)('S3', () => {
       expect(await s3.uploads(other)).toEqual(['out/part-00000'])
     })
 
-    test('a save survives throttling and lost answers, and leaves no upload', async () => {
+    test('a save survives throttling and lost responses, and leaves no incomplete upload', async () => {
       using _limits = withLimits({ retryMs: 1 })
       const bucket = await s3.bucket()
       await using mesh = createLocal()
@@ -630,7 +633,7 @@ describe.runIf(hasS3)('S3', () => {
     })
 
     test.each(['errorIfExists', 'overwrite', 'append'] as const)(
-      'a commit in mode %s goes on after a failure',
+      'a failed commit in mode %s can be retried, and is idempotent',
       async mode => {
         const bucket = await s3.bucket()
         const output = await newOutput({ path: `${bucket}/out`, mode, isNamed: true }, {})

@@ -61,7 +61,7 @@ test.each(Object.keys(WHOLE))('a file with %s is downloaded once', async name =>
   expect(await text.collect()).toEqual(LINES)
 })
 
-test('a download that breaks off begins again', async () => {
+test('an interrupted download is restarted', async () => {
   using _limits = withLimits({ retryMs: 1, copyPieceBytes: 1000 })
   let requests = 0
   await using server = await serve((_, response) => {
@@ -88,7 +88,7 @@ test('an empty file has no lines, and failures name their cause', async () => {
   await expect(count('/none')).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-test('the query and password of a URL reach the server, and nothing that is shown', async () => {
+test("a URL's query and password are sent to the server but never shown in plans, paths or errors", async () => {
   let isAllowed = true
   await using server = await serve((request, response) => {
     if (isAllowed && request.url === `/a.csv?${SIGNATURE}` && request.headers.authorization !== undefined)
