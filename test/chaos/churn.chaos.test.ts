@@ -13,14 +13,14 @@ import type { PeerProcess } from '../support/cluster/peer-process.ts'
 
 const KIB = 1024
 const PEERS = 5
-/** One joins, one leaves, one joins… */
+/** Joins and leaves alternate at this interval. */
 const EVERY_MS = 3_000
 const CHURN_MS = Number(process.env['SHOAL_CHURN_S'] ?? 180) * 1_000
 const FILES = 80
 const FILE_BYTES = 256 * KIB
 const READERS = 2
 const LOOK_MS = 400
-/** Over the least that the joins and leaves need. */
+/** Allowed replica movement, as a multiple of the minimum that the joins and leaves require. */
 const MOVED_MAX = 1.3
 const COPIES = 3
 
@@ -28,7 +28,7 @@ const report = new ChaosRounds()
 
 afterAll(() => console.log(`\n${report.table()}`))
 
-test('a peer joins or leaves every three seconds: no read fails, and little more moves than must', async () => {
+test('when a peer joins or leaves every 3 s, no read fails and replica movement stays near the minimum', async () => {
   const failures = await report.run(
     'join and leave every 3 s',
     Math.ceil(ROUNDS / 10),
@@ -61,7 +61,7 @@ test('a peer joins or leaves every three seconds: no read fails, and little more
           joined++
           ideal += (COPIES * FILES) / (staying.length + 1)
         } else {
-          // The one that has been there longest: after a while nobody of the beginning is left.
+          // The oldest peer leaves, so that all original peers are eventually replaced.
           const [oldest] = staying as [PeerProcess]
           gone.add(oldest)
           leaving.push(leave(cluster, oldest, took))
@@ -95,10 +95,10 @@ test('a peer joins or leaves every three seconds: no read fails, and little more
   expect(failures).toEqual([])
 })
 
-/** Those that were told to leave. */
+/** Peers that are draining or have left. */
 const gone = new Set<PeerProcess>()
 
-/** The longest there first; without one that is about to start. */
+/** Oldest first, without peers that are still starting. */
 function stayingOf(cluster: LocalCluster): PeerProcess[] {
   return cluster.running().filter(peer => !gone.has(peer) && peer.addresses.length > 0)
 }

@@ -14,7 +14,7 @@ const OFFSETS_MS = [HOUR_MS, -HOUR_MS, DAY_MS, -DAY_MS, 30 * DAY_MS, 0]
 const JUMPS = 12
 const MIB = 1024 * 1024
 
-// Its trash ends after ten minutes and its writes after one: jumps of hours would end both at once.
+// Trash expires after ten minutes and write leases after one, so a jump of hours would expire both.
 const cluster = useCluster(5, { repair: { graceMs: 1_000, leaseSweepMs: 1_000, trashAgeMs: 600_000 } })
 const report = new ChaosRounds()
 let operations = 0
@@ -25,7 +25,7 @@ afterAll(() => console.log(`\n${report.table()}\n${operations} operations in che
  * The clock that JavaScript shows jumps in each process by itself (`Date`, see process-faults.ts); monotonic clocks go on, as
  * they do when somebody sets the time of a machine. The simulator does the same to its peers, in every profile.
  */
-test('wall clocks jump by hours and days: nobody notices', async () => {
+test('wall-clock jumps of hours and days cause no election, suspicion, lost lease or trash expiry', async () => {
   const failures = await report.run(
     'wall clocks jump',
     ROUNDS,
@@ -53,14 +53,14 @@ test('wall clocks jump by hours and days: nobody notices', async () => {
       await slow
       const elapsedMs = performance.now() - startMs
       took('acknowledged changes per second', ((load.acknowledged() - before) * 1_000) / elapsedMs)
-      // Nobody had a reason to vote, or to suspect a peer.
+      // No election was held, and no peer is suspected.
       const statuses = await Promise.all(cluster().peers.map(peer => peer.status()))
       expect(statuses.map(status => status.term)).toEqual(statuses.map(() => term))
       expect(statuses.every(({ members }) => members.every(({ liveness }) => liveness === 'alive'))).toBe(
         true,
       )
 
-      // The next leader has another clock, and takes the time from the log all the same: nothing of the trash is old.
+      // The next leader has a different wall clock but uses log time, so the trash does not expire.
       const killMs = performance.now()
       await leader.kill()
       await leads(leader)

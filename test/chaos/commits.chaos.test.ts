@@ -37,7 +37,7 @@ function countOf(load: ClusterLoad, kind: string, outcome: string): number {
     ).length
 }
 
-test('the leader is killed while files are appended to, joined, cut and replaced', async () => {
+test('append, concat, truncate and replace stay linearizable when the leader is killed', async () => {
   const kinds = ['append', 'concat', 'truncate', 'replace'] as const
   const failures = await report.run(
     'kill the leader during splices',
@@ -64,7 +64,7 @@ test('the leader is killed while files are appended to, joined, cut and replaced
   expect(failures).toEqual([])
 })
 
-test('the leader is killed while writers race to create the same files: each has one winner', async () => {
+test('concurrent creates of the same file have one winner when the leader is killed', async () => {
   const failures = await report.run(
     'kill the leader during racing creates',
     ROUNDS,
@@ -86,7 +86,7 @@ test('the leader is killed while writers race to create the same files: each has
   expect(failures).toEqual([])
 })
 
-test('all other peers restart, one by one, while a put and an append pause', async () => {
+test('a paused put and a paused append complete after a rolling restart of all other peers', async () => {
   const failures = await report.run(
     'restart peers during a pause',
     Math.ceil(ROUNDS / 10),

@@ -15,9 +15,9 @@ const FILES = 40
 /** Two blocks each. */
 const FILE_BYTES = 300 * KIB
 const PARTITION_BYTES = 160 * KIB
-/** The scrub looks at a block again when that was last done longer ago than seven days. */
+/** The scrubber verifies a block again after seven days. */
 const LONG_AGO_MS = 8 * 86_400_000
-/** The flips that are in the checksums beside the data. */
+/** Fraction of flips that hit the checksum file instead of the data. */
 const IN_CHECKSUMS = 0.1
 
 const cluster = useCluster(5)
@@ -44,7 +44,7 @@ test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no
       const bad = drawn(random, await replicasOf(mesh, files.paths))
       const [first, second, third] = [bad.slice(0, 34), bad.slice(34, 67), bad.slice(67)]
 
-      // A reader of the very peer that has the bad copy.
+      // Detection by a read through the peer that holds the corrupt replica.
       const startMs = performance.now()
       for (const replica of first) {
         await flip(random, replica.dataPath)
@@ -61,7 +61,7 @@ test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no
       took('found by reading', first.length)
       await mended()
 
-      // Somebody who asks the holders to look.
+      // Detection by an explicit verify.
       const atVerify = await counted('corruptFound')
       for (const { dataPath } of second) await flip(random, dataPath)
       for (const path of new Set(second.map(replica => replica.path))) {
@@ -73,7 +73,7 @@ test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no
       took('found by verify', second.length)
       await mended()
 
-      // Nobody: the scrub, when it is time.
+      // Detection by the periodic scrub.
       for (const { dataPath } of third) {
         await flip(random, dataPath)
         const seconds = (Date.now() - LONG_AGO_MS) / 1_000
@@ -98,7 +98,7 @@ test(`${FLIPS} bytes are flipped in replicas: each is found and repaired, and no
   expect(failures).toEqual([])
 })
 
-/** Over all peers, each since it started. */
+/** Sums a counter over all peers. A restart resets the counters of a peer. */
 async function counted(what: 'corruptFound' | 'repaired'): Promise<number> {
   const statuses = await Promise.all(cluster().peers.map(peer => peer.status()))
   return statuses.reduce((sum, { store }) => sum + (store?.[what] ?? 0), 0)
@@ -133,7 +133,7 @@ async function replicasOf(mesh: Mesh, paths: readonly string[]): Promise<Replica
   return blocks
 }
 
-/** Copies by chance, though never all of one block. */
+/** Picks random replicas, but never all replicas of one block. */
 function drawn(random: Random, blocks: readonly Replica[][]): Replica[] {
   const candidates = blocks.flatMap(replicas => shuffled(random, replicas).slice(0, replicas.length - 1))
   expect(candidates.length).toBeGreaterThan(FLIPS)
@@ -150,6 +150,6 @@ async function flip(random: Random, dataPath: string): Promise<void> {
   await file.read(byte, 0, 1, at)
   byte[0] = byte[0]! ^ (1 << below(random, 8))
   await file.write(byte, 0, 1, at)
-  // As a disk does it: the file looks untouched.
+  // Like real bit rot, leave the timestamps unchanged.
   await utimes(path, atime, mtime)
 }

@@ -7,7 +7,7 @@ import type { PeerProcess } from '../support/cluster/peer-process.ts'
 
 /** Each needs some 160 MB and a second or two of a processor to start. */
 const PEERS = Number(process.env['SHOAL_CROWD'] ?? 30)
-/** On two processors most of it is the programs starting. */
+/** On two cores, process startup takes most of this time. */
 const START_TIMEOUT_MS = 300_000
 
 const report = new ChaosRounds()
@@ -42,7 +42,7 @@ test(`${PEERS} peers started at the same time become one mesh with one leader an
   expect(failures).toEqual([])
 })
 
-test(`shoal up starts ${PEERS} peers, however few the cores are`, async () => {
+test(`shoal up starts ${PEERS} peers even on a machine with few cores`, async () => {
   await using mesh = new CliMesh('crowd')
   const ran = await shoal(['up', '--peers', String(PEERS), '--workers', '1'], {
     cwd: mesh.cwd,

@@ -26,7 +26,7 @@ const report = new ChaosRounds()
 afterAll(() => console.log(`\n${report.table()}`))
 
 /** A full disk of one peer of five: a small one where we may mount, else one whose every byte is reserved. */
-test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes on when there is space', async () => {
+test('a full disk on one peer fails no write and loses no data, and the peer recovers when space is freed', async () => {
   const failures = await report.run(
     'full disk of one of five',
     Math.ceil(ROUNDS / 5),
@@ -52,7 +52,7 @@ test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes
         took('MiB that the full disk took', store!.usedBytes / MIB)
         expect(store!.usedBytes).toBeGreaterThan(DISK_BYTES / 3)
 
-        // Now somebody else takes the rest, metadata's reserve and all.
+        // Another program fills the rest of the disk, including the metadata reserve.
         await fill(join(disk.path, BALLAST))
         await waitFor('it to notice', async () => {
           const { space } = await small.status()
@@ -81,7 +81,7 @@ test('the disk of one peer gets full: nobody fails, nothing is lost, and it goes
 /** Writes until there is no space for another byte. */
 async function fill(path: string): Promise<void> {
   const { bavail, bsize } = await statfs(join(path, '..'))
-  // What the peer writes at the same time may be in the way of the last bytes; a full disk is what is wanted.
+  // Concurrent writes of the peer may take some of the free space, so retry with less.
   for (let bytes = bavail * bsize; bytes > 0; bytes -= 64 * 1024) {
     const done = await writeFile(path, Buffer.alloc(bytes)).then(
       () => true,
@@ -91,10 +91,10 @@ async function fill(path: string): Promise<void> {
   }
 }
 
-describe('a disk that does not sync', () => {
+describe('a disk whose fsync fails', () => {
   const cluster = useCluster(5, { repair: { graceMs: 1_000 } })
 
-  test('EIO of the log: the peer stops at once, the others go on, and nothing is lost', async () => {
+  test('EIO on the Raft log stops the peer, while the others continue and no data is lost', async () => {
     const failures = await report.run(
       'EIO of the log',
       ROUNDS,
@@ -125,7 +125,7 @@ describe('a disk that does not sync', () => {
     return (await cluster().followers())[0]!
   }
 
-  test('EIO of the blocks: the peer gives up its slots, what it had is made elsewhere, puts go on', async () => {
+  test('EIO on block files marks the store as failed, its blocks are re-replicated, and puts succeed', async () => {
     const failures = await report.run(
       'EIO of the blocks',
       Math.ceil(ROUNDS / 2),
@@ -147,7 +147,7 @@ describe('a disk that does not sync', () => {
         await files.check(there)
         await waitFor('three good copies on other disks', () => hasCopiesElsewhere(mesh, files.paths, victim))
         took('three copies on other disks', performance.now() - startMs)
-        // A new disk, as it were.
+        // The restart simulates a disk replacement.
         await victim.stop()
         await victim.start()
         await mesh.weigh(victim.id, 1)

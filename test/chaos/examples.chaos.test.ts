@@ -48,7 +48,7 @@ async function runWithDeath(cwd) {
   return stdout
 }
 
-test('thumbnails', async () => {
+test('examples/thumbnails creates every thumbnail although a peer is killed', async () => {
   await using project = await installed('thumbnails')
   await writePhotos(join(project.path, 'photos'), 300)
   await using mesh = await cluster().connect()
@@ -62,7 +62,7 @@ test('thumbnails', async () => {
     expect(await sharp(bytes).metadata()).toMatchObject({ width: 256, height: 192 })
 })
 
-test('embeddings', async ({ skip }) => {
+test('examples/embeddings embeds every valid sentence although a peer is killed', async ({ skip }) => {
   await using project = await installed('embeddings')
   await run(process.execPath, ['download.ts'], { cwd: project.path, timeout: 300_000 }).catch(error => {
     skip(`the model could not be downloaded: ${error.stderr}`)

@@ -14,7 +14,7 @@ import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { createLocal, type SqlContext } from '../../src/sql/index.ts'
 
-/** Executors die all the time, and tasks, workers and requesters do what they should not. */
+/** Executors are killed repeatedly, and tasks, workers and requesters misbehave. */
 const cluster = useCluster(5)
 const report = new ChaosRounds()
 
@@ -24,7 +24,7 @@ const KILLS = 3 * ROUNDS
 const KILL_EVERY_MS = 5_000
 /** A job that never ends is a failure like a wrong answer. */
 const JOB_TIMEOUT_MS = 240_000
-/** What the leader waits for a silent requester, and much more than it takes to say so. */
+/** The lease of a silent requester, plus a wide margin. */
 const LEASE_TIMEOUT_MS = 60_000
 
 const heal = (): Promise<void> => cluster().heal()
@@ -74,7 +74,7 @@ async function patiently(): Promise<void> {
   })
 }
 
-/** One peer after the other is killed at its time and comes back before the next one goes. */
+/** Kills peers at a fixed interval. Each one restarts before the next is killed. */
 async function killOneAfterTheOther(
   kills: number,
   random: { next(): number },
@@ -94,7 +94,7 @@ async function killOneAfterTheOther(
   }
 }
 
-test('with a random peer killed every five seconds each answer is the same to the bit as in one process', async () => {
+test('with a random peer killed every 5 s, job results are bit-identical to those of a local run', async () => {
   const failures = await report.run(
     'a peer every 5 s',
     1,
@@ -123,7 +123,7 @@ test('with a random peer killed every five seconds each answer is the same to th
   expect(failures).toEqual([])
 })
 
-/** Every worker of the mesh has something to do, and does it. */
+/** Runs a job that needs every worker of the mesh. */
 async function allWork(mesh: Mesh): Promise<void> {
   const signal = AbortSignal.timeout(JOB_TIMEOUT_MS)
   expect(await mesh.range(0, 500, 1, 20).sum({ signal })).toBe((500 * 499) / 2)
@@ -133,7 +133,7 @@ async function pids(): Promise<number[]> {
   return await Promise.all(cluster().peers.map(async peer => (await peer.status()).pid))
 }
 
-test('a requester that is killed has its endless job cancelled within its lease, and its workers freed', async () => {
+test('when a requester is killed, its endless job is cancelled at lease expiry and its workers are freed', async () => {
   const failures = await report.run(
     'kill the requester',
     Math.ceil(ROUNDS / 5),
@@ -176,7 +176,7 @@ test('a requester that is killed has its endless job cancelled within its lease,
   expect(failures).toEqual([])
 })
 
-test('a task that kills its worker, or eats its heap, ends its job with a code and no peer; all go on', async () => {
+test('a task that kills its worker or exhausts its heap fails with TASK_POISON or TASK_OOM; no peer dies', async () => {
   const failures = await report.run(
     'poison',
     Math.ceil(ROUNDS / 5),
@@ -212,7 +212,7 @@ test('a task that kills its worker, or eats its heap, ends its job with a code a
   expect(failures).toEqual([])
 })
 
-test('a peer on which everything takes far longer holds up no job: others do its tasks as well, each counts once', async () => {
+test('speculative execution keeps a straggler peer from delaying a job, and each task counts once', async () => {
   const [taskMs, stragglerMs] = [500, 40_000]
   const failures = await report.run(
     'straggler',

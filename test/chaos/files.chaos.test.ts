@@ -21,14 +21,14 @@ const report = new ChaosRounds()
 
 /** Hash of every file whose `put` was acknowledged, by path. */
 const acknowledged = new Map<string, string>()
-/** Files whose `put` ended without anybody knowing how: whole or not there, both are right. */
+/** Files whose `put` has an unknown outcome. Each may be complete or absent. */
 const unknown = new Map<string, string>()
 
 afterAll(() => {
   console.log(`\n${report.table()}\n${acknowledged.size} files acknowledged, ${unknown.size} unknown`)
 })
 
-/** Writes one file in pieces of 64 KiB and keeps the books about how that ended. */
+/** Writes one file in chunks of 64 KiB and records the outcome. */
 async function put(mesh: Mesh, path: string, bytes: Buffer): Promise<void> {
   const hash = createHash('sha256').update(bytes).digest('hex')
   async function* source(): AsyncGenerator<Uint8Array> {
@@ -46,7 +46,7 @@ async function put(mesh: Mesh, path: string, bytes: Buffer): Promise<void> {
   }
 }
 
-/** Every acknowledged file reads back; what is listed beyond is one of unknown outcome, and whole. */
+/** Every acknowledged file must read back. Any other file must have an unknown outcome and be complete. */
 async function check(mesh: Mesh, directory: string): Promise<void> {
   const listed = (await mesh.fs.ls(directory).catch(error => orNothing(error))).map(entry => entry.path)
   const here = [...acknowledged.keys()].filter(path => path.startsWith(`${directory}/`))
@@ -58,7 +58,7 @@ async function check(mesh: Mesh, directory: string): Promise<void> {
   }
 }
 
-/** A directory without a single file is not there: it is made with the first one. */
+/** The directory does not exist until its first file is created. */
 function orNothing(error: unknown): never[] {
   if (hasCode(error, 'NOT_FOUND')) return []
   throw error
@@ -66,7 +66,7 @@ function orNothing(error: unknown): never[] {
 
 const heal = (): Promise<void> => cluster().heal()
 
-test('a peer is killed at a random moment of a put', async () => {
+test('a put succeeds when a peer is killed at a random moment', async () => {
   const failures = await report.run(
     'kill a peer during put',
     ROUNDS,
@@ -81,7 +81,7 @@ test('a peer is killed at a random moment of a put', async () => {
         await victim!.kill()
         await writing
         took('put', performance.now() - startMs)
-        // One peer of five is no reason to fail: two acknowledgements are enough.
+        // Losing one of five peers must not fail the put: two acknowledgements are enough.
         expect([...unknown.keys()]).not.toContain(path)
         await check(mesh, '/put')
       } finally {
@@ -93,65 +93,68 @@ test('a peer is killed at a random moment of a put', async () => {
   expect(failures).toEqual([])
 })
 
-test.each(['the leader', 'all five'] as const)('a folder is put in packs, and %s killed', async victims => {
-  await using folder = await tempFolder('folder')
-  const hashes = new Map<string, string>()
-  for (let at = 0; at < FOLDER_FILES; at++) {
-    const bytes = randomBytes((at * 37) % (6 * KIB))
-    await writeFile(join(folder.path, String(at)), bytes)
-    hashes.set(String(at), createHash('sha256').update(bytes).digest('hex'))
-  }
-  const failures = await report.run(
-    `kill ${victims} during a folder put`,
-    Math.ceil(ROUNDS / 4),
-    async ({ round, random }) => {
-      const leader = await cluster().leader()
-      const others = cluster()
-        .running()
-        .filter(peer => peer !== leader)
-      const directory = `/folders/${victims}/${round}`
-      for (const [name, hash] of hashes) unknown.set(`${directory}/${name}`, hash)
-      let stored = 0
-      {
-        await using mesh = await cluster().connect(shuffled(random, others)[0])
-        const over = new AbortController()
-        const due = Promise.withResolvers<void>()
-        const killAfter = 1 + below(random, FOLDER_FILES / 2)
-        const putting = mesh.fs.uploadTree(folder.path, directory, {
-          parents: true,
-          parallel: 200,
-          signal: over.signal,
-          onFile: ({ path }) => {
-            acknowledged.set(path, unknown.get(path)!)
-            unknown.delete(path)
-            if (++stored === killAfter) due.resolve()
-          },
-        })
-        const ended = Promise.allSettled([putting])
-        await Promise.race([due.promise, putting])
-        await wait(below(random, 30))
-        if (victims === 'the leader') {
-          await leader.kill()
-          await putting
-          expect(stored).toBe(FOLDER_FILES)
-        } else {
-          await Promise.all(cluster().peers.map(peer => peer.kill()))
-          over.abort()
-          await ended
+test.each(['the leader', 'all five'] as const)(
+  'a folder upload into packs loses no acknowledged file with %s killed',
+  async victims => {
+    await using folder = await tempFolder('folder')
+    const hashes = new Map<string, string>()
+    for (let at = 0; at < FOLDER_FILES; at++) {
+      const bytes = randomBytes((at * 37) % (6 * KIB))
+      await writeFile(join(folder.path, String(at)), bytes)
+      hashes.set(String(at), createHash('sha256').update(bytes).digest('hex'))
+    }
+    const failures = await report.run(
+      `kill ${victims} during a folder put`,
+      Math.ceil(ROUNDS / 4),
+      async ({ round, random }) => {
+        const leader = await cluster().leader()
+        const others = cluster()
+          .running()
+          .filter(peer => peer !== leader)
+        const directory = `/folders/${victims}/${round}`
+        for (const [name, hash] of hashes) unknown.set(`${directory}/${name}`, hash)
+        let stored = 0
+        {
+          await using mesh = await cluster().connect(shuffled(random, others)[0])
+          const over = new AbortController()
+          const due = Promise.withResolvers<void>()
+          const killAfter = 1 + below(random, FOLDER_FILES / 2)
+          const putting = mesh.fs.uploadTree(folder.path, directory, {
+            parents: true,
+            parallel: 200,
+            signal: over.signal,
+            onFile: ({ path }) => {
+              acknowledged.set(path, unknown.get(path)!)
+              unknown.delete(path)
+              if (++stored === killAfter) due.resolve()
+            },
+          })
+          const ended = Promise.allSettled([putting])
+          await Promise.race([due.promise, putting])
+          await wait(below(random, 30))
+          if (victims === 'the leader') {
+            await leader.kill()
+            await putting
+            expect(stored).toBe(FOLDER_FILES)
+          } else {
+            await Promise.all(cluster().peers.map(peer => peer.kill()))
+            over.abort()
+            await ended
+          }
         }
-      }
-      await heal()
-      await using again = await cluster().connect()
-      await check(again, directory)
-    },
-    heal,
-  )
-  expect(failures).toEqual([])
-  for (const { dataDirectory } of cluster().peers)
-    expect(await readdir(join(dataDirectory, 'blocks', 'packs'))).not.toEqual([])
-})
+        await heal()
+        await using again = await cluster().connect()
+        await check(again, directory)
+      },
+      heal,
+    )
+    expect(failures).toEqual([])
+    for (const { dataDirectory } of cluster().peers)
+      expect(await readdir(join(dataDirectory, 'blocks', 'packs'))).not.toEqual([])
+  },
+)
 
-test('all five peers are killed at once while files are written, and started again', async () => {
+test('acknowledged files survive when all five peers are killed at once during writes', async () => {
   const failures = await report.run(
     'kill all five',
     ROUNDS,

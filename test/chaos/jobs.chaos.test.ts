@@ -22,7 +22,7 @@ const JOB_TIMEOUT_MS = 120_000
 const ORACLE = new Map<number, number>()
 for (const count of countWords(TEXT).values()) ORACLE.set(count, (ORACLE.get(count) ?? 0) + 1)
 
-/** The same through three stages; each task also waits a little, so that there is a middle of the job to kill in. */
+/** The same histogram as a three-stage job. Tasks sleep briefly so that a fault can hit mid-job. */
 async function histogram(mesh: Mesh): Promise<Map<number, number>> {
   const pairs = await mesh
     .textFile('/chaos.txt')
@@ -53,7 +53,7 @@ beforeAll(async () => {
   await writer.close()
   const times: number[] = []
   for (let i = 0; i < 5; i++) {
-    // A client of its own each time: a second job of one client would find its map outputs.
+    // Use a new client each time, because a second job of one client would reuse its map outputs.
     const mesh = await cluster().connect()
     const startMs = performance.now()
     expect(await histogram(mesh)).toEqual(ORACLE)
@@ -91,7 +91,7 @@ async function runWithFault(
 
 const heal = (): Promise<void> => cluster().heal()
 
-test('an executor is killed at a random moment of a job', async () => {
+test('a job returns the correct result when an executor is killed at a random moment', async () => {
   const failures = await report.run(
     'kill an executor',
     ROUNDS,
@@ -123,7 +123,7 @@ test('the leader is killed at a random moment of a job', async () => {
   expect(failures).toEqual([])
 })
 
-test('any two peers are killed one after the other during a job', async () => {
+test('a job returns the correct result when any two peers are killed one after the other', async () => {
   const failures = await report.run(
     'kill two peers',
     ROUNDS,
@@ -140,7 +140,7 @@ test('any two peers are killed one after the other during a job', async () => {
   expect(failures).toEqual([])
 })
 
-test('the leader stands still for ten seconds during a job and comes back as a follower', async () => {
+test('a job returns the correct result when the leader is paused for 10 s and a new one is elected', async () => {
   const failures = await report.run(
     'stop the leader 10 s',
     Math.ceil(ROUNDS / 5),

@@ -11,9 +11,9 @@ import { waitFor } from '../support/wait-for.ts'
 const KIB = 1024
 const FILES = 60
 const FILE_BYTES = 512 * KIB
-/** A dead peer may come back for so long before others take its slots, unless hardly a copy is left. */
+/** Time before the slots of a dead peer are reassigned, unless a block is about to be lost. */
 const GRACE_MS = 10_000
-/** Slow enough that what waits for its turn can be told from what does not. */
+/** Slow enough to make the order of repairs observable. */
 const COPY_BYTES_PER_SECOND = 1024 * KIB
 
 const cluster = useCluster(5, { repair: { graceMs: GRACE_MS }, copyBytesPerSecond: COPY_BYTES_PER_SECOND })
@@ -21,7 +21,7 @@ const report = new ChaosRounds()
 
 afterAll(() => console.log(`\n${report.table()}`))
 
-test('two of three holders die: what has one copy left is copied before all else, then the rest', async () => {
+test('when two peers die, blocks with one replica left are repaired before all others', async () => {
   const failures = await report.run(
     'two of three holders die',
     ROUNDS,
@@ -44,7 +44,7 @@ test('two of three holders die: what has one copy left is copied before all else
       )
       const startMs = performance.now()
       await Promise.all([first.kill(), second.kill()])
-      // With one copy left of some, everything can still be read.
+      // All files stay readable although some blocks have only one replica.
       const reading = files.check(mesh)
       reading.catch(() => {})
       const safer = new Map<number, number[]>([1, 2, 3].map(copies => [copies, []]))
@@ -88,7 +88,7 @@ async function blocksOf(mesh: Mesh, directory: string): Promise<CheckedBlock[]> 
   return blocks
 }
 
-/** Good copies on peers that live, whether or not that was noticed. */
+/** Good replicas on live peers, whether or not the mesh has detected the deaths. */
 function living({ holders }: CheckedBlock, dead: readonly PeerProcess[] = []): number {
   return holders.filter(({ peer, state }) => state === 'good' && !dead.some(({ id }) => id === peer)).length
 }

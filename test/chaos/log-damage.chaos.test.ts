@@ -7,7 +7,7 @@ import { ClusterLoad } from '../support/chaos/cluster-load.ts'
 import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-// Places in the last 64 KiB of a log on a real disk, one after the other, flipped and cut: the unit test with a shorter stride.
+// Runs the unit test with a shorter stride: it flips and truncates the last 64 KiB of a log on a real disk.
 process.env['SHOAL_STRIDE'] ??= '61'
 process.env['SHOAL_SEED'] ??= String(SEED)
 await import('../unit/gossip/log-damage.test.ts')
@@ -20,7 +20,7 @@ let operations = 0
 
 afterAll(() => console.log(`\n${report.table()}\n${operations} operations in checked histories`))
 
-test('a peer whose log was damaged while it was down goes on or starts empty, and nothing is lost', async () => {
+test('a peer whose log was corrupted while it was down rejoins and catches up, and no data is lost', async () => {
   const failures = await report.run(
     'log of one peer damaged',
     ROUNDS,

@@ -8,9 +8,9 @@ import type { PeerProcess } from '../support/cluster/peer-process.ts'
 import { useCluster } from '../support/cluster/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-/** How long a leader stands still, and how long a partition lasts. */
+/** Duration of a leader pause or a partition. */
 const TROUBLE_MS = 10_000
-/** Creates per second that are asked for; what was reached is in the table. */
+/** Target rate of creates. The report shows the achieved rate. */
 const CREATES_PER_S = 200
 const CREATORS = 20
 /** Enough that no two creates collide. */
@@ -29,7 +29,7 @@ afterAll(() => {
 
 const heal = (): Promise<void> => cluster().heal()
 
-/** Another peer than those leads, and says so itself. */
+/** Waits until a peer that is not in `than` reports itself as the leader. */
 async function otherLeader(than: readonly PeerProcess[]): Promise<PeerProcess> {
   return await waitFor('another leader', async () => {
     for (const peer of cluster().running()) {
@@ -41,7 +41,7 @@ async function otherLeader(than: readonly PeerProcess[]): Promise<PeerProcess> {
   })
 }
 
-test('the leader is killed while files are created: none that was acknowledged is lost', async () => {
+test('no acknowledged create is lost when the leader is killed', async () => {
   const failures = await report.run(
     'kill the leader during creates',
     ROUNDS,
@@ -76,7 +76,7 @@ test('the leader is killed while files are created: none that was acknowledged i
   expect(report.percentile('kill the leader during creates', 'new leader', 0.95)).toBeLessThan(5_000)
 })
 
-test('a leader that stood still is not obeyed, and its peer answers nothing old', async () => {
+test('a leader that was paused and replaced steps down and serves no stale reads', async () => {
   const failures = await report.run(
     'leader stands still for 10 s',
     ROUNDS,
@@ -93,7 +93,7 @@ test('a leader that stood still is not obeyed, and its peer answers nothing old'
       await otherLeader([leader])
       took('new leader', performance.now() - pauseMs)
       await far.fs.put(path, bytesOf('new'), { overwrite: true })
-      // A command of the old leader that may be in flight when it stops: it sits in its buffers until it goes on.
+      // This request stays in the socket buffers of the old leader until it resumes.
       const late = near.fs.put(`${path}-late`, bytesOf('late'))
       late.catch(() => {})
       await sleep(Math.max(0, TROUBLE_MS - (performance.now() - pauseMs)))
@@ -123,7 +123,7 @@ test('a leader that stood still is not obeyed, and its peer answers nothing old'
   expect(failures).toEqual([])
 })
 
-/** An answer that says nothing about the files is fine; anything else is not. */
+/** Tolerates errors that make no claim about the files, and rethrows the others. */
 function refusal(error: unknown): undefined {
   if (error instanceof Error && !hasCode(error, 'NOT_FOUND') && !hasCode(error, 'INTERNAL')) return undefined
   throw error
@@ -131,7 +131,7 @@ function refusal(error: unknown): undefined {
 
 const KINDS = ['2/3 split', 'one-way', 'non-transitive'] as const
 
-test('partitions: the minority refuses, what was answered has one order, and it heals', async () => {
+test('in a network partition the minority rejects requests, history stays linearizable, and the mesh heals', async () => {
   const failures = await report.run(
     'partitions of 10 s',
     ROUNDS,
@@ -149,16 +149,16 @@ test('partitions: the minority refuses, what was answered has one order, and it 
       await sleep(1_000)
       const names = (peers: PeerProcess[]): string[] => peers.map(({ name }) => name)
       const startMs = performance.now()
-      // Silence, as when packets are dropped, or resets, as when a host says that there is no way.
+      // Either drop packets silently or reset connections.
       const fault = random.next() < 0.5 ? { stall: true } : { cut: true }
       if (kind === '2/3 split') {
-        // In turns with the leader among the few, and among the many.
+        // The leader alternates between the minority and the majority.
         const minority = round % 2 === 0 ? [leader, others[0]!] : others.slice(0, 2)
         const majority = cluster().peers.filter(peer => !minority.includes(peer))
         const cutOff = await cluster().connectWith({ waitMs: 0 }, minority[1])
         links.between(names(minority), names(majority), fault)
         const cutMs = performance.now()
-        // A leader that does not know yet may have written it down, and a silent link may yet bring it to another.
+        // An isolated leader may still append the entry, and a stalled link may deliver it later.
         const first = refusalOf(cutOff.fs.mkdir(`/nobody-agrees-${round}`))
         await Promise.all(minority.map(peer => leadsNot(peer)))
         took('minority does not lead', performance.now() - cutMs)
@@ -168,7 +168,7 @@ test('partitions: the minority refuses, what was answered has one order, and it 
         expect(['NO_QUORUM', 'UNKNOWN_OUTCOME']).toContain(refused.code)
         took('minority has answered', refused.tookMs)
         const second = await refusalOf(cutOff.fs.mkdir(`/nobody-agrees-${round}-again`))
-        // Whom it asks who leads may get the question when the silence is over.
+        // A stalled link may still deliver the request after it heals.
         expect(fault.stall === true ? ['NO_QUORUM', 'UNKNOWN_OUTCOME'] : ['NO_QUORUM']).toContain(second.code)
         took('minority has refused', second.tookMs)
         const read = await refusalOf(cutOff.fs.stat('/'))
@@ -198,7 +198,7 @@ test('partitions: the minority refuses, what was answered has one order, and it 
   )
   expect(failures).toEqual([])
   expect(report.percentile('partitions of 10 s', 'minority does not lead', 1)).toBeLessThan(3_000)
-  // A peer asks around for 3 s, in case that a leader comes.
+  // A peer looks for a leader for 3 s before it rejects a request.
   expect(report.percentile('partitions of 10 s', 'minority has answered', 1)).toBeLessThan(3_500)
   expect(report.percentile('partitions of 10 s', 'minority has refused', 1)).toBeLessThan(3_500)
   expect(report.percentile('partitions of 10 s', 'minority reads nothing', 1)).toBeLessThan(3_500)
@@ -221,7 +221,7 @@ async function refusalOf(command: Promise<unknown>): Promise<{ code: string; too
   return { code, tookMs: performance.now() - startMs }
 }
 
-test('all five peers are killed at once: all that was acknowledged is back', async () => {
+test('all acknowledged changes survive when all five peers are killed at once', async () => {
   const failures = await report.run(
     'kill all five during changes',
     ROUNDS,

@@ -11,8 +11,8 @@ const PEERS = 5
 const TROUBLE_MS = 10_000
 const KINDS = ['2/3 split', 'one-way', 'non-transitive'] as const
 
-/** Real packets, really dropped. Where that cannot be done it is skipped. */
-describe.skipIf(!Namespaces.arePossible())('peers in network namespaces of their own', () => {
+/** The kernel drops real packets. Skipped where network namespaces are unavailable. */
+describe.skipIf(!Namespaces.arePossible())('peers in separate network namespaces', () => {
   let spaces: Namespaces
   let cluster: LocalCluster
   const report = new ChaosRounds()
@@ -40,7 +40,7 @@ describe.skipIf(!Namespaces.arePossible())('peers in network namespaces of their
     })
   }
 
-  test.each(KINDS)('%s: answers have one order, and it heals', async kind => {
+  test.each(KINDS)('%s partition: history stays linearizable, and the mesh heals', async kind => {
     const name = `${kind} by dropped packets`
     const failures = await report.run(
       name,

@@ -28,7 +28,7 @@ function overloadProcessors() {
   }
 }
 
-test('the processors are overloaded for a minute: nothing fails, and the mesh is calm soon afterwards', async () => {
+test('a minute of CPU overload fails no operation, causes no election and marks no peer as down', async () => {
   const failures = await report.run(
     'overload',
     Math.ceil(ROUNDS / 10),

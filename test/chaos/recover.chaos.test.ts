@@ -19,7 +19,7 @@ afterEach(async ({ task }) => {
   cluster = undefined
 })
 
-test('a mesh that lost two of three voters for good comes back from the third, with the files that it has', async () => {
+test('shoal recover restores a mesh and its files from the last of three voters', async () => {
   cluster = await LocalCluster.start(3)
   const [, , third] = cluster.peers
   const mesh = await cluster.connect()
@@ -63,12 +63,12 @@ test('a mesh that lost two of three voters for good comes back from the third, w
     return members.filter(({ state }) => state === 'down').length === 2 ? members : undefined
   })
   expect(members).toHaveLength(3)
-  // A mesh of one: what is written has one copy, which is as many as there can be.
+  // A mesh of one peer accepts writes with a single replica.
   await again.fs.put('/alone.txt', bytesOf('alone\n'))
   expect(await textOf(again.fs.get('/alone.txt'))).toBe('alone\n')
 })
 
-test('a voter whose log is damaged rejoins by itself, without a vote at first, and votes again', async () => {
+test('a voter with a corrupt log rejoins automatically and regains its vote', async () => {
   cluster = await LocalCluster.start(3)
   const mesh = await cluster.connect()
   for (let file = 0; file < 20; file++) await mesh.fs.put(`/f${file}`, bytesOf(`${file}\n`))
@@ -95,7 +95,7 @@ test('a voter whose log is damaged rejoins by itself, without a vote at first, a
   expect(await readdir(meta)).toContain(back.damagedLogs[0]!.folder)
   const again = await cluster.connect(broken)
   for (let file = 0; file < 20; file++) expect(await textOf(again.fs.get(`/f${file}`))).toBe(`${file}\n`)
-  // It counts: with another voter gone there is a majority only with it.
+  // With another voter dead, a majority needs the vote of the recovered peer.
   await followers[1]!.kill()
   await again.fs.put('/with-its-vote', bytesOf('yes\n'))
 })

@@ -56,7 +56,7 @@ test('a relay is killed in mid-transfer: another takes over, and nothing acknowl
       })
       const sent = (): number => links.sentBytes(writer.name, relay.name)
       const before = sent()
-      // It may fail. When it does not, its file must be whole.
+      // This put may fail, but if it succeeds its file must be complete.
       const during = put('during').catch(() => undefined)
       await waitFor('a part of the file to pass the relay', async () => sent() - before > FILE_BYTES / 4)
       links.between([writer.name], [spare.name], {})

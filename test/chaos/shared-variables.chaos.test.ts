@@ -12,7 +12,7 @@ const PARTITIONS = 24
 const ROWS = PARTITIONS * 10
 const KEYS = 6
 
-test('a slow task that is tried a second time elsewhere counts once', async () => {
+test('a task with a speculative attempt updates an accumulator only once', async () => {
   const mesh = await cluster().connect()
   const record = join(cluster().directory, 'speculation')
   const counted = mesh.accumulator(0)
@@ -30,8 +30,8 @@ test('a slow task that is tried a second time elsewhere counts once', async () =
   expect(counted.value).toBe(80)
 })
 
-test('accumulators are exact and broadcasts readable though an executor is killed, and the leader that one is attached to', async () => {
-  // One without a vote: the leader's death must leave a majority.
+test('accumulators stay exact and broadcasts readable when an executor or the attached leader is killed', async () => {
+  // Kill a non-voter, so that a majority remains when the leader is killed too.
   const { voters } = await (await cluster().leader()).status()
   const followers = await cluster().followers()
   const victim = followers.find(({ id }) => !voters.includes(id))
@@ -83,7 +83,7 @@ test('accumulators are exact and broadcasts readable though an executor is kille
   })
   await victim!.kill()
   await check(withoutExecutor)
-  // Or nothing was tried again, and this has shown nothing.
+  // Without a retry, the test would prove nothing.
   const tries = [...byPartition(readAttempts(first), 'map').values()].map(({ length }) => length)
   expect(Math.max(...tries)).toBeGreaterThan(1)
 

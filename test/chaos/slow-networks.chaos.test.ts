@@ -11,12 +11,12 @@ import { useCluster } from '../support/cluster/use-cluster.ts'
 import { countWords } from '../support/rdd/word-oracle.ts'
 
 const DELAY_MS = 200
-/** Each way, each time it is drawn, stands still with this probability until it is drawn again. */
+/** Probability that one direction of a link stalls for the next `STALL_MS`. */
 const STALL_SHARE = 0.05
 const STALL_MS = 250
 /** 1 Mbit/s. */
 const SLOW_BYTES_PER_SECOND = 125_000
-/** A leader may change no more often than once in this time, so a network is bad for as long as this. */
+/** Duration of the network fault. At most one election is allowed per such period. */
 const BAD_MS = 60_000
 const TASKS = 40
 const TASK_MS = 1_000
@@ -36,7 +36,7 @@ afterAll(() =>
   ),
 )
 
-/** Some ten seconds of work that is no computing, two stages and a shuffle of a few KiB. */
+/** A job of about ten seconds that mostly sleeps, with two stages and a shuffle of a few KiB. */
 async function job(mesh: Mesh): Promise<number> {
   const startMs = performance.now()
   const counts = await mesh
@@ -61,7 +61,7 @@ beforeAll(async () => {
   await writer.close()
   const times: number[] = []
   for (let i = 0; i < 3; i++) {
-    // A client of its own each time: a second job of one client would find its map outputs.
+    // Use a new client each time, because a second job of one client would reuse its map outputs.
     const mesh = await cluster().connect()
     times.push(await job(mesh))
     await mesh.close()
@@ -71,7 +71,7 @@ beforeAll(async () => {
 
 const heal = (): Promise<void> => cluster().heal()
 
-/** What a bad network may cost: no more than one election, and a job three times its time. */
+/** Checks that a degraded network causes at most one election and at most triples the time of a job. */
 async function bear(
   bad: () => Promise<AsyncDisposable>,
   name: string,
@@ -101,7 +101,7 @@ async function bear(
   await load.audit()
 }
 
-test(`${DELAY_MS} ms each way and one way in twenty standing still: leaders stay, jobs end`, async () => {
+test(`with ${DELAY_MS} ms of latency each way and 5% of links stalled, leadership is stable and jobs finish`, async () => {
   const failures = await report.run(
     'delay and stalls',
     Math.ceil(ROUNDS / 4),
@@ -140,13 +140,13 @@ async function stallAtRandom(random: Random, signal: AbortSignal): Promise<void>
   }
 }
 
-test('one peer has 1 Mbit/s: leaders stay, jobs end', async () => {
+test('with one peer limited to 1 Mbit/s, leadership is stable and jobs finish', async () => {
   const failures = await report.run(
     'one slow peer',
     Math.ceil(ROUNDS / 4),
     async ({ round, random, took }) => {
       const leader = await cluster().leader()
-      // In turns the leader and somebody else.
+      // The slow peer alternates between the leader and a follower.
       const slow = round % 2 === 0 ? leader : (await cluster().followers())[0]!
       const others = cluster().peers.filter(peer => peer !== slow)
       await bear(

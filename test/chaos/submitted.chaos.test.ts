@@ -34,12 +34,12 @@ describe.each([
   describe.runIf(testsPostgres)('and PostgreSQL', () => {
     const postgres = usePostgres()
 
-    test('examples/nightly gives the tables and the report of a plain loop', async () => {
+    test('examples/nightly produces the correct tables and report although peers are killed', async () => {
       expect(await failuresOf('nightly', round => playNightly(cluster(), postgres(), round))).toEqual([])
     })
   })
 
-  test('a training loop resumes, and gives the weights of a plain loop', async () => {
+  test('a training loop resumes after peers are killed, and computes the same weights as a local loop', async () => {
     expect(await failuresOf('training', round => playTraining(cluster(), round))).toEqual([])
   })
 })

@@ -13,7 +13,7 @@ const cluster = useCluster(2)
 
 const CLIENT = fileURLToPath(new URL('../support/chaos/endless-client-main.ts', import.meta.url))
 
-test('two jobs at once are shared fairly: a small one behind a large one does not wait for its end', async () => {
+test('concurrent jobs share workers fairly: a small job does not wait for an earlier large one', async () => {
   const [mesh, other] = await cluster().clients(2)
   const run = async (asked: typeof mesh, partitions: number) =>
     await asked!
@@ -35,10 +35,10 @@ test('two jobs at once are shared fairly: a small one behind a large one does no
   expect((await large).filter(({ atMs }) => atMs > endedMs).length).toBeGreaterThan(10)
 })
 
-test('an executor that joins in the middle of a job gets work of it', async () => {
+test('an executor that joins in the middle of a job receives tasks of that job', async () => {
   const [mesh] = await cluster().clients(1)
   const gate = join(cluster().directory, 'joined')
-  // The first tasks wait for it; far more of them than executors are given ahead come after.
+  // The first tasks wait for the new peer. Far more tasks follow than fit in the executors' queues.
   const partitions = 120
   const job = mesh!
     .range(0, partitions, 1, partitions)
@@ -59,7 +59,7 @@ test('an executor that joins in the middle of a job gets work of it', async () =
   expect(pids.filter(pid => pid === joined.pid).length).toBeGreaterThan(0)
 })
 
-test('a requester that is killed has its job cancelled when its lease ends, and the workers are free again', async () => {
+test('when a requester is killed, its job is cancelled at lease expiry and the workers are freed', async () => {
   const [mesh] = await cluster().clients(1)
   const addresses = cluster()
     .running()
@@ -79,6 +79,6 @@ test('a requester that is killed has its job cancelled when its lease ends, and 
   }
   const job = await waitFor('its end', async () => await listed('cancelled'), 60_000)
   expect(job.reason).toMatch(/requester/)
-  // Every worker was busy for ever; this can only end when they are free.
+  // The endless job occupied every worker, so this job finishes only if they were freed.
   expect(await mesh!.range(0, 300, 1, 12).count()).toBe(300)
 })

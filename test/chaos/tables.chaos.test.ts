@@ -92,7 +92,7 @@ async function audit(mesh: Mesh, table: string, { acknowledged, failed, versions
   expect(codes.filter(code => ['WRITE_CONFLICT', 'ALREADY_EXISTS', 'INTERNAL'].includes(code))).toEqual([])
 }
 
-test('peers are killed while clients append to a table: each acknowledged row is there once', async () => {
+test('each acknowledged row appears exactly once when peers are killed during appends to a table', async () => {
   const failures = await report.run(
     'kill peers during appends to a table',
     Math.ceil(ROUNDS / 2),

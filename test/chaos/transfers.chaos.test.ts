@@ -148,7 +148,7 @@ async function auditVersions(mesh: Mesh, table: string, mayBeVacuumed: boolean):
   }
 }
 
-test('peers are killed while MERGE moves amounts beside OPTIMIZE and VACUUM: every version has the same total', async () => {
+test('every table version has the same total when peers are killed during MERGE, OPTIMIZE and VACUUM', async () => {
   const failures = await report.run(
     'kill peers during transfers between accounts',
     Math.ceil(ROUNDS / 4),

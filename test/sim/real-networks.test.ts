@@ -108,11 +108,11 @@ describe.each(SEEDS)('seed %i', seed => {
       return early
     }
 
-    it('heartbeats behind them in one queue cost it its term', () => {
+    it('and is deposed if heartbeats queue behind the data on one connection', () => {
       expect(played(false)).toEqual({ isDeposed: true, isSuspected: true })
     })
 
-    it('heartbeats on a connection of their own do not', () => {
+    it('and stays leader if heartbeats use a separate connection', () => {
       expect(played(true)).toEqual(UNHARMED)
     })
   })
@@ -125,7 +125,7 @@ describe.each(SEEDS)('seed %i', seed => {
     expect(mesh.log.acked.size).toBe(30)
   })
 
-  describe('two peers wake at other addresses', () => {
+  describe('two peers resume from sleep with new addresses', () => {
     function isBackWithin(limitMs: number, change: (mesh: Mesh) => void = () => {}): boolean {
       const mesh = new Mesh(seed, 5)
       change(mesh)
@@ -133,15 +133,15 @@ describe.each(SEEDS)('seed %i', seed => {
       return mesh.world.time.runUntilTrue(() => mesh.isWell(), limitMs)
     }
 
-    it('they are found again, by each other too', () => {
+    it('and all peers reconnect within 10 s, including these two to each other', () => {
       expect(isBackWithin(10_000)).toBe(true)
     })
 
-    it('they are not while nobody watches connections', () => {
+    it('and the mesh does not recover without connection liveness checks', () => {
       expect(isBackWithin(60_000, ({ world }) => (world.network.addresses.isWatched = false))).toBe(false)
     })
 
-    it('they do not find each other unless they announce their addresses', () => {
+    it('and the mesh does not recover unless they announce their addresses', () => {
       const silence = ({ programs }: Mesh): void => {
         for (const program of programs.values()) program.moved = () => {}
       }
@@ -149,7 +149,7 @@ describe.each(SEEDS)('seed %i', seed => {
     })
   })
 
-  it('a follower that does not hear the leader, but is heard, does not depose it', () => {
+  it('a follower that can send to the leader but not receive from it does not depose it', () => {
     const mesh = new Mesh(seed, 5)
     mesh.world.network.cut(mesh.leader, mesh.followers[0]!)
     expect(mesh.watch(30_000).isDeposed).toBe(false)

@@ -4,7 +4,7 @@ import { runs } from '../support/seeds.ts'
 
 const SEEDS = runs(15, 2_000)
 const SEEDS_PER_TEST = runs(15, 25)
-/** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
+/** Every nth seed runs twice. Nondeterminism rarely shows in only one seed. */
 const REPEAT_EVERY = 5
 
 const firstRuns = new Map<number, ReturnType<typeof runSeed>>()
@@ -17,13 +17,13 @@ function resultOf(seed: number): ReturnType<typeof runSeed> {
 }
 
 /**
- * In each run all promises hold; a seed that runs again runs the same to the last event.
+ * Every run must satisfy all invariants, and a repeated seed must produce the same trace.
  * More seeds: `npm run test:sim -- --seeds 100000 --from 1`.
  */
 describe('simulated meshes of 1 to 7 peers', () => {
   for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
     const to = from + SEEDS_PER_TEST - 1
-    it(`seeds ${from} to ${to}: nothing acknowledged is lost, and all is well after healing`, () => {
+    it(`seeds ${from} to ${to}: no acknowledged write is lost, and the mesh recovers after faults`, () => {
       for (let seed = from; seed <= to; seed++) {
         const first = resultOf(seed)
         const repeat = `npm run test:sim -- --from ${seed} --seeds 1 --trace 200`
@@ -34,7 +34,7 @@ describe('simulated meshes of 1 to 7 peers', () => {
     })
   }
 
-  it('different seeds are different runs, and they do work', () => {
+  it('different seeds give different runs, which commit writes under several fault profiles', () => {
     const results = Array.from({ length: 15 }, (_, index) => resultOf(index + 1))
     expect(new Set(results.map(result => result.traceHash)).size).toBe(results.length)
     const acked = results.reduce((sum, result) => sum + result.acked, 0)

@@ -11,7 +11,7 @@ import { RaftChecker } from './raft/raft-checker.ts'
 import { World } from './world.ts'
 import { runs } from '../support/seeds.ts'
 
-/** A machine with far more to do than it can: every process stands still again and again, and so does the disk. */
+/** A heavily overloaded machine: every process and the disk stall repeatedly. */
 interface Machine {
   voters: number
   peers: number
@@ -49,7 +49,7 @@ class StarvedMesh {
     for (const peer of this.peers) this.#starve(peer, machine)
   }
 
-  /** Longest time without anybody who leads and knows what is committed, while clients write. */
+  /** The longest time without a ready leader while clients write. */
   longestWithoutLeaderMs(untilMs: number): number {
     const { world } = this
     let sinceMs = world.time.nowMs
@@ -89,26 +89,26 @@ const ALWAYS_STILL: Pick<Machine, 'stillMs' | 'awakeMs'> = { stillMs: [200, 3_00
 /** The bounds have room over what 40 seeds showed: 47 s and 18 writes, 96 s and 26, 20 s and 72. */
 const MACHINES: { name: string; machine: Machine; boundMs: number; writes: number }[] = [
   {
-    name: '30 peers with two voters, still for two thirds of the time, flushes of up to 1 s',
+    name: '30 peers with two voters, paused two thirds of the time, flushes of up to 1 s',
     machine: { voters: 2, peers: 30, ...ALWAYS_STILL, flushMs: 1_000 },
     boundMs: 90_000,
     writes: 10,
   },
   {
-    name: '12 peers with five voters, still as often, flushes of up to 4 s',
+    name: '12 peers with five voters, paused two thirds of the time, flushes of up to 4 s',
     machine: { voters: 5, peers: 12, ...ALWAYS_STILL, flushMs: 4_000 },
     boundMs: 130_000,
     writes: 10,
   },
   {
-    name: '3 peers with two voters that always run, flushes of up to 4 s',
+    name: '3 peers with two voters, never paused, flushes of up to 4 s',
     machine: { voters: 2, peers: 3, stillMs: [0, 0], awakeMs: [1_000, 1_000], flushMs: 4_000 },
     boundMs: 40_000,
     writes: 40,
   },
 ]
 
-describe('a mesh on a machine that is starved finds a leader and writes', () => {
+describe('a mesh on an overloaded machine elects a leader and commits writes', () => {
   for (const { name, machine, boundMs, writes } of MACHINES) {
     it(name, () => {
       for (let seed = 1; seed <= SEEDS; seed++) {

@@ -27,7 +27,7 @@ function planOf(name: string): Plan {
   return { version: 1, nodes, closures: [], action: { kind: 'collect' } }
 }
 
-/** One task of the first job ends each worker that runs it. */
+/** One task of the first job kills every worker that runs it. */
 function runTwoJobs(seed: number, mutant: JobMutant = {}) {
   const world = new JobWorld(seed, new Trace(0), mutant)
   const { requester, time } = world
@@ -42,12 +42,12 @@ function runTwoJobs(seed: number, mutant: JobMutant = {}) {
     other,
     guiltyDeaths: deathsOf(guilty.jobId).filter(({ id }) => id.stage === 0 && id.partition === partition),
     otherDeaths: deathsOf(other.jobId),
-    // A second attempt at a slow task is at another peer from its beginning.
+    // A speculative attempt starts on another peer, and kills workers there too.
     isSpeculated: world.speculated > 0,
   }
 }
 
-it('a task that ends its workers costs two of one peer and fails its own job; the other job ends right', () => {
+it('a poison task kills two workers of one peer and fails its own job, while another job succeeds', () => {
   let seen = 0
   let suspects = 0
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -67,7 +67,7 @@ it('a task that ends its workers costs two of one peer and fails its own job; th
   expect(suspects).toBeGreaterThan(0)
 })
 
-it('finds a scheduler that has another peer try what is proven', () => {
+it('catches a mutant scheduler that retries a confirmed poison task on another peer', () => {
   const mutant: JobMutant = {
     rewriteEvent: event => {
       if (event.type !== 'task-ended' || event.outcome.type !== 'worker-died') return [event]

@@ -9,7 +9,7 @@ import type { JobMutant } from './job-world.ts'
  * one.
  */
 export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: RegExp; from?: number }> = {
-  'believes in the outputs of an executor that is gone': {
+  'still uses the map outputs of a lost executor': {
     mutant: () => ({
       scheduler: class extends Scheduler {
         protected override dropOutputs(_outputs: MapOutputTracker, _peer: string): void {}
@@ -17,7 +17,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     }),
     symptom: /at the absent peer|which is gone/,
   },
-  'lets attempts run on whose task is done': {
+  'does not cancel the other attempts of a finished task': {
     mutant: () => ({
       scheduler: class extends Scheduler {
         protected override cancelAttempts(): void {}
@@ -25,7 +25,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     }),
     symptom: /still runs|no task says so/,
   },
-  'goes on with what was computed from a map output that has changed since': {
+  'reuses data computed from a map output that has since changed': {
     mutant: () => ({
       scheduler: class extends Scheduler {
         protected override restartReaders(): void {}
@@ -35,7 +35,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     from: 1_250,
   },
   'accepts a result twice': { mutant: () => ({ acceptsTwice: true }), symptom: /accepted twice/ },
-  'takes a sealed result for an accepted one': {
+  'treats a stored result as accepted by the requester': {
     mutant: () => ({
       rewriteEvent: event =>
         event.type === 'task-ended' && event.outcome.type === 'result'
@@ -44,7 +44,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     }),
     symptom: /did not end|has not all/,
   },
-  'counts the loss of an executor as the user’s failure': {
+  'counts the loss of an executor as a failure of user code': {
     mutant: () => ({
       rewriteEvent: (event, leader) => {
         if (event.type !== 'executor-gone') return [event]
@@ -62,66 +62,66 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     // The failures precede executor-gone, so a reader may be sent there once more.
     symptom: /TASK_FAILED|which is gone|is failed/,
   },
-  'takes results that went with an answer for heard': {
+  'assumes that a result sent in a reply was received': {
     mutant: () => ({ trustsAnswers: true }),
     symptom: /did not end/,
   },
-  'takes a task for guilty when the first worker dies under it': {
+  'declares a task poison after the first worker death': {
     mutant: () => ({ condemnsSuspects: true }),
     symptom: /failed with TASK_POISON/,
   },
-  'loses the tasks that its leader calls back': {
+  'drops the tasks that the leader recalls': {
     mutant: () => ({ losesRecalled: true }),
     symptom: /did not end/,
   },
-  'trusts a leader of an earlier term with its reports': {
+  'sends task reports to a leader of an earlier term': {
     mutant: () => ({ reportsToAnybody: true }),
     symptom: /did not end/,
     from: 140,
   },
-  'does not hear that a sealed result is lost': {
+  'ignores the loss of a stored result': {
     mutant: () => ({ rewriteEvent: event => (event.type === 'result-lost' ? [] : [event]) }),
     symptom: /did not end/,
   },
-  'does not hear that an executor is gone': {
+  'ignores the loss of an executor': {
     mutant: () => ({ rewriteEvent: event => (event.type === 'executor-gone' ? [] : [event]) }),
     symptom: /did not end|which is gone/,
   },
-  'does not hear of cancellations': {
+  'ignores job cancellations': {
     mutant: () => ({ rewriteEvent: event => (event.type === 'job-cancelled' ? [] : [event]) }),
     symptom: /after it ended/,
   },
-  'does not hear of slow links': {
+  'ignores reports of slow links': {
     mutant: () => ({ rewriteEvent: event => (event.type === 'rates-observed' ? [] : [event]) }),
     symptom: /through a slow link/,
   },
-  'takes a bucket that it could not prefetch for empty': {
+  'treats a bucket as empty when its prefetch fails': {
     mutant: () => ({ trustsFailedPrefetches: true }),
     symptom: /\d+, not \d+|different computations/,
     from: 780,
   },
-  'forgets the leases': {
+  'ignores lease renewals': {
     mutant: () => ({ rewriteEvent: event => (event.type === 'lease-renewed' ? [] : [event]) }),
-    // Of detached jobs the leader renews them.
+    // The leader itself renews the leases of detached jobs.
     symptom: /JOB_CANCELLED|is failed/,
   },
-  'keeps from the executors that a requester is behind another peer now': {
+  'does not notify executors when a requester fails over to another peer': {
     mutant: () => ({ tellsNobodyOfMoves: true }),
     symptom: /did not end|something is left/,
   },
-  'does not tell the leader that it is behind another peer now': {
+  'does not notify the leader when a requester fails over to another peer': {
     mutant: () => ({ movesInSilence: true }),
     symptom: /did not end/,
   },
   'obeys a leader of an earlier term': { mutant: () => ({ obeysAnybody: true }), symptom: /obeys term/ },
-  'begins what acts on the world outside a second time, beside an attempt that runs': {
+  'runs a second concurrent attempt of a task with side effects': {
     mutant: () => ({
       rewriteEvent: event =>
         event.type === 'job-submitted' ? [{ ...event, job: { ...event.job, runsOnce: [] } }] : [event],
     }),
     symptom: /acts twice/,
   },
-  'waits for ever for a peer that kept a partition': {
+  'waits forever for a peer that cached a partition': {
     mutant: () => ({
       scheduler: class extends Scheduler {
         protected override waitsForCache(job: JobState, { task }: PendingTask): boolean {
@@ -132,20 +132,20 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; symptom: Reg
     symptom: /did not end/,
     from: 1_650,
   },
-  'takes a kept partition for there that is lost': {
+  'assumes that a lost cached partition still exists': {
     mutant: () => ({ trustsWhatWasKept: true }),
     symptom: /is \d+, not \d+/,
   },
-  'takes a kept partition that was computed from a map output that has changed since': {
+  'uses a cached partition computed from a map output that has since changed': {
     mutant: () => ({ takesAnyVersion: true }),
     symptom: /different computations/,
     from: 27_380,
   },
-  'commits an output anew each time that it has no answer': {
+  'retries an unanswered output commit under a new identity': {
     mutant: () => ({ winnerOf: (jobId, tries) => `${jobId}, try ${tries}` }),
     symptom: /is not committed: ALREADY_COMMITTED/,
   },
-  'begins detached jobs from their beginning when it leads anew': {
+  'restarts detached jobs from scratch after a leader change': {
     mutant: () => ({ forgetsWhatIsKept: true }),
     symptom: /begins \d+ again, which is kept/,
   },

@@ -10,7 +10,7 @@ const REPEAT_EVERY = 5
 /** The number of seeds within which each mutant must fail. */
 const MUTANT_SEEDS = 6_000
 
-/** Of the first run of each seed: who asks for it again means the same run. */
+/** Caches the first run of each seed, which several tests share. */
 const results = new Map<number, ReturnType<typeof runJobSeed>>()
 
 function resultOf(seed: number): ReturnType<typeof runJobSeed> {
@@ -23,7 +23,7 @@ function resultOf(seed: number): ReturnType<typeof runJobSeed> {
 describe('simulated jobs on 1 to 5 peers', () => {
   for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
     const to = from + SEEDS_PER_TEST - 1
-    it(`seeds ${from} to ${to}: every job ends as it must, each result is right and accepted once, and nothing is left`, () => {
+    it(`seeds ${from} to ${to}: jobs end as expected, results are correct and accepted once, and no state leaks`, () => {
       for (let seed = from; seed <= to; seed++) {
         const first = resultOf(seed)
         const repeat = `npm run test:sim -- --jobs --from ${seed} --seeds 1 --trace 2000`
@@ -36,7 +36,7 @@ describe('simulated jobs on 1 to 5 peers', () => {
     })
   }
 
-  it('different seeds are different runs, most jobs of which are done and some of which must fail', () => {
+  it('different seeds give different runs, in which most jobs succeed and some fail as planned', () => {
     const all = Array.from({ length: SEEDS }, (_, index) => resultOf(index + 1))
     expect(new Set(all.map(({ traceHash }) => traceHash)).size).toBe(all.length)
     const sum = (of: (result: (typeof all)[number]) => number): number =>
@@ -48,10 +48,10 @@ describe('simulated jobs on 1 to 5 peers', () => {
   })
 
   for (const [name, { mutant, symptom, from = 1 }] of Object.entries(JOB_MUTANTS)) {
-    it(`find a mesh that ${name}, within ${MUTANT_SEEDS}`, () => {
+    it(`catch a mutant that ${name}, within ${MUTANT_SEEDS} seeds`, () => {
       for (let seed = from; seed < from + MUTANT_SEEDS; seed++) {
         const { failure } = runJobSeed(seed, { mutant: mutant() })
-        // A seed that fails without the bug says nothing of it.
+        // A seed that also fails without the mutation proves nothing.
         if (failure === undefined || runJobSeed(seed).failure !== undefined) continue
         expect(failure.message).toMatch(symptom)
         return

@@ -67,7 +67,7 @@ it('a save commits parts of one computation or fails, and always commits when it
 it.each([
   ['all stages', 1],
   ['map stages', 100],
-] as const)('finds a leader that does not log the shuffles of %s', (readsUnlogged, from) => {
+] as const)('catches a mutant leader that does not log the shuffle reads of %s', (readsUnlogged, from) => {
   expect(() => {
     for (let seed = from; seed <= MUTANT_SEEDS; seed++) runSeed(seed, { readsUnlogged })
   }).toThrow(/different computations/)

@@ -17,21 +17,21 @@ function costPerTask(executors: number): { executors: number; requests: number; 
   return { executors, requests: requests / TASKS, microseconds: Math.round((user + system) / TASKS) }
 }
 
-test('a task costs the leader about two requests, and little more processor time with 100 times the executors', () => {
-  // The figures of the full mode are those of compiled code.
+test('a task costs the leader about two requests, and under 7 times the CPU with 100 times the executors', () => {
+  // Warm up the JIT, so that compiled code is measured.
   for (const executors of [10, 100]) costPerTask(executors)
   const costs = [10, 100, 1_000].map(costPerTask)
   for (const { requests } of costs) expect(requests).toBeLessThan(2.5)
   expect(costs[2]!.microseconds).toBeLessThan(7 * costs[0]!.microseconds)
 }, 120_000)
 
-test('a job of three partitions, and the end of its session, reach three of 1,000 executors', () => {
+test('a job with three partitions and its session cleanup contact only three of 1,000 executors', () => {
   const crowd = new ExecutorCrowd(1_000)
   crowd.run(jobOf({ stages: [3, 3] }))
   expect(crowd.requests.size).toBe(3)
 })
 
-test('the end of a session reaches all executors if they may have its broadcasts or cached partitions', () => {
+test('session cleanup contacts all executors if they may hold its broadcasts or cached partitions', () => {
   for (const shared of [{ hasBroadcasts: true }, { fillsCache: true }]) {
     const crowd = new ExecutorCrowd(10)
     crowd.run({ ...jobOf({ stages: [1] }), ...shared })
@@ -39,7 +39,7 @@ test('the end of a session reaches all executors if they may have its broadcasts
   }
 })
 
-test('a shuffle on 1,000 executors outlives ten of them', () => {
+test('a shuffle on 1,000 executors completes although ten of them are killed', () => {
   const crowd = new ExecutorCrowd(1_000)
   for (let index = 0; index < 10; index++)
     crowd.time.after(70 * index, () => {

@@ -19,7 +19,7 @@ test('an idle peer wakes once a second, and makes no new connections', () => {
   expect(busiest.handshakes).toBe(0)
 })
 
-test('probes use the connections that the transport keeps', () => {
+test('a peer probes the same neighbours that the transport stays connected to', () => {
   const crowd = settled()
   const peers = Array.from({ length: crowd.size }, (_, place) => crowd.peer(place))
   for (const [place, peer] of peers.entries()) {
@@ -28,14 +28,14 @@ test('probes use the connections that the transport keeps', () => {
   }
 })
 
-test('a death and a join cost a few handshakes', () => {
+test('the death or join of a member causes only a few handshakes', () => {
   const { death, join } = churnLoad(LARGE)
   expect(death.handshakes).toBeLessThanOrEqual(3)
   // Six neighbours, two seeds, and the few that were seeking the dead member just then.
   expect(join.handshakes).toBeLessThanOrEqual(11)
 })
 
-test('members that die with all their neighbours are noticed, and the survivors observe each other', () => {
+test('members that die with all their neighbours are detected, and the survivors monitor each other', () => {
   const crowd = settled()
   const neighbours = crowd.machine(0).neighbours()
   const places = Array.from({ length: crowd.size }, (_, place) => place)
@@ -52,13 +52,13 @@ test('members that die with all their neighbours are noticed, and the survivors 
   }
 })
 
-test('a long partition heals', () => {
+test('membership converges within 10 s after a long partition heals', () => {
   const { buried, healedMs } = healing(LARGE, 0.5, 90_000)
   expect(buried).toBe(LARGE.peers)
   expect(healedMs).toBeLessThan(10_000)
 })
 
-test('the end of a partition kills nobody on the larger side', () => {
+test('when a partition heals, no peer of the majority declares another peer of the majority dead', () => {
   const crowd = settled()
   const few = crowd.size / 5
   crowd.split(few)
@@ -70,13 +70,13 @@ test('the end of a partition kills nobody on the larger side', () => {
   ).toEqual([])
 })
 
-test('peers that all restart find each other without connecting to all', () => {
+test('after a restart of all peers, membership converges without all-to-all connections', () => {
   const { agreedMs, handshakes } = powerCut(LARGE)
   expect(agreedMs).toBeLessThan(30_000)
   expect(handshakes).toBeLessThan(25)
 })
 
-test('lack of processor time kills nobody, and does not hide a process that has ended', () => {
+test('CPU starvation gets no peer declared dead, and a later crash is still detected', () => {
   const crowd = settled()
   crowd.overload = { slowdown: 8, delayMs: 2_000 }
   crowd.pause(1, 25_000)
@@ -90,7 +90,7 @@ test('lack of processor time kills nobody, and does not hide a process that has 
   expect(crowd.until(() => crowd.agreed(), 12_000)).toBeDefined()
 })
 
-test('one sync compares a table that takes several messages', () => {
+test('a sync splits the digest of a large member table across several messages', () => {
   const crowd = new MemberCrowd({ peers: 2, seed: 77 })
   const member = crowd.machine(0).member(crowd.peer(0))!
   const updates = Array.from({ length: 998 }, (_, at) => ({
@@ -110,7 +110,7 @@ test('one sync compares a table that takes several messages', () => {
 test.each([
   ['the leader', 1, 1],
   ['every peer', LARGE.peers - 1, 8],
-])('a dead member can be marked down although %s stalls again and again', (_, stalling, slowdown) => {
+])('a dead member can be marked down although %s stalls repeatedly', (_, stalling, slowdown) => {
   const crowd = settled()
   crowd.overload.slowdown = slowdown
   crowd.crash(0)

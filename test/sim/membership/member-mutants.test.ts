@@ -4,11 +4,11 @@ import { MEMBER_SCENARIOS } from './member-mutants.ts'
 
 for (const scenario of MEMBER_SCENARIOS) {
   describe(scenario.name, () => {
-    it('does no harm', () => {
+    it('is handled correctly by the real membership protocol', () => {
       scenario.play()
     })
     for (const [bug, machine] of Object.entries(scenario.catches)) {
-      it(`shows a membership that ${bug}`, () => {
+      it(`exposes a mutant that ${bug}`, () => {
         expect(() => scenario.play(machine)).toThrow(CheckFailure)
       })
     }

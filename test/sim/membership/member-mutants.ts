@@ -6,7 +6,7 @@ import type { MemberProgramInit } from './member-program.ts'
 
 type Machine = NonNullable<MemberProgramInit['machine']>
 
-/** A way of life that a sound membership gets through, and the planted bugs that do harm in it. */
+/** A scenario that the correct protocol passes, and the mutants that fail it. */
 export interface MemberScenario {
   name: string
   play(machine?: Machine): void
@@ -27,7 +27,7 @@ const everybody = (crowd: MemberCrowd): number[] => Array.from({ length: crowd.s
 
 export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
   {
-    name: 'a peer that stands still for 3 s and lives',
+    name: 'a live peer that pauses for 3 s',
     play(machine) {
       const crowd = crowdOf({ peers: 7, seed: 11 }, machine)
       crowd.pause(2, 3_000)
@@ -35,7 +35,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
       check(!crowd.changes.some(({ change }) => change === 'dead'), 'a living peer was taken for dead')
     },
     catches: {
-      'never refutes': class extends Membership {
+      'never refutes a suspicion': class extends Membership {
         protected override mustRefute(): boolean {
           return false
         }
@@ -43,7 +43,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
   },
   {
-    name: 'a peer that comes back after its death',
+    name: 'a partitioned peer that returns after it was declared dead',
     play(machine) {
       const crowd = crowdOf({ peers: 6, seed: 12 }, machine)
       crowd.split(1)
@@ -64,7 +64,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
           return 1
         }
       },
-      'exchanges nothing with the dead': class extends Membership {
+      'never contacts members that were declared dead': class extends Membership {
         protected override maySeekDead(): boolean {
           return false
         }
@@ -72,7 +72,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
   },
   {
-    name: 'a peer that is gone for good',
+    name: 'a peer that crashes permanently',
     play(machine) {
       const crowd = crowdOf({ peers: 6, seed: 13, options: { forgetMs: 60_000 } }, machine)
       crowd.crash(3)
@@ -86,7 +86,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
       check(known.length === 0, `the dead one is remembered by ${known.join()}`)
     },
     catches: {
-      'never forgets the dead': class extends Membership {
+      'never removes dead members from its table': class extends Membership {
         protected override mustForget(): boolean {
           return false
         }
@@ -94,7 +94,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
   },
   {
-    name: 'a peer that itself stands still again and again',
+    name: 'a peer that pauses repeatedly',
     play(machine) {
       const crowd = crowdOf({ peers: 5, seed: 14 }, machine)
       // A stall while the peer sleeps goes unnoticed, and delays nothing.
@@ -114,7 +114,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
       check(waryRounds > 30, 'a peer that stands still trusts itself')
     },
     catches: {
-      'accuses others of its own stall': class extends Membership {
+      'suspects other peers after its own pause': class extends Membership {
         protected override mayAccuse(): boolean {
           return true
         }
@@ -126,7 +126,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
   },
   {
-    name: 'a peer that dies and comes back four times',
+    name: 'a peer that crashes and restarts four times',
     play(machine) {
       const crowd = crowdOf({ peers: 6, seed: 15 }, machine)
       const quarantined = (): boolean => crowd.machine(0).isQuarantined(crowd.peer(5))
@@ -152,7 +152,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
           return []
         }
       },
-      'counts no turns': class extends Membership {
+      'never counts a restart as flapping': class extends Membership {
         protected override countsAsFlap(): boolean {
           return false
         }
@@ -160,7 +160,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
     },
   },
   {
-    name: 'a peer that is cut off from all others three times',
+    name: 'a peer that is partitioned from all others three times',
     play(machine) {
       const crowd = crowdOf({ peers: 6, seed: 16 }, machine)
       for (let turn = 0; turn < 3; turn++) {
@@ -183,7 +183,7 @@ export const MEMBER_SCENARIOS: readonly MemberScenario[] = [
       check(blamed.length === 0, `the one that was cut off blames ${blamed.join()}`)
     },
     catches: {
-      'blames others for its own partition': class extends Membership {
+      'quarantines other peers after its own partition': class extends Membership {
         protected override countsAsFlap(): boolean {
           return true
         }

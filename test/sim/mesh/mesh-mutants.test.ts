@@ -6,7 +6,7 @@ import { meshProfile } from './storage-nemesis.ts'
 
 const SEEDS_MAX = 150
 
-describe('seeds of whole peers find a peer that', () => {
+describe('the storage simulation catches a mutant peer that', () => {
   for (const [name, { mutant, profile, harm, from = 1 }] of Object.entries(PLANTED_BUGS)) {
     it(name, () => {
       for (let seed = from; seed < from + SEEDS_MAX; seed++) {
@@ -20,7 +20,7 @@ describe('seeds of whole peers find a peer that', () => {
     })
   }
 
-  it('breaks a rule of storage: at least fifteen are planted', () => {
+  it('violates a storage rule: at least 15 such mutants are defined', () => {
     expect(Object.keys(PLANTED_BUGS).length).toBeGreaterThanOrEqual(15)
   })
 })

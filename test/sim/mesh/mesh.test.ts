@@ -7,10 +7,10 @@ import { runs } from '../../support/seeds.ts'
 
 const SEEDS = runs(6, 100)
 const SEEDS_PER_TEST = runs(6, 10)
-/** Every nth seed runs twice: what makes runs differ is rarely in one seed only. */
+/** Every nth seed runs twice. Nondeterminism rarely shows in only one seed. */
 const REPEAT_EVERY = runs(6, 3)
 
-/** Of the first run of each seed: who asks for it again means the same run. */
+/** Caches the first run of each seed, which several tests share. */
 const results = new Map<number, ReturnType<typeof runMeshSeed>>()
 
 function resultOf(seed: number): ReturnType<typeof runMeshSeed> {
@@ -20,13 +20,13 @@ function resultOf(seed: number): ReturnType<typeof runMeshSeed> {
 }
 
 /**
- * In each run all promises hold; a seed that runs again runs the same to the last event.
+ * Every run must satisfy all invariants, and a repeated seed must produce the same trace.
  * More seeds: `npm run test:sim -- --only mesh --seeds 10000`.
  */
-describe('simulated meshes with files on disks that fail', () => {
+describe('simulated meshes that store files on failing disks', () => {
   for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
     const to = from + SEEDS_PER_TEST - 1
-    it(`seeds ${from} to ${to}: no acknowledged byte is lost or wrong, and all is well after healing`, () => {
+    it(`seeds ${from} to ${to}: no acknowledged byte is lost or corrupted, and the mesh recovers after faults`, () => {
       for (let seed = from; seed <= to; seed++) {
         const first = resultOf(seed)
         const repeat = `npm run test:sim -- --only mesh --from ${seed} --seeds 1 --trace 200`
@@ -38,7 +38,7 @@ describe('simulated meshes with files on disks that fail', () => {
     })
   }
 
-  it('different seeds are different runs, and they do work', () => {
+  it('different seeds give different runs, which complete operations of many kinds', () => {
     const some = Array.from({ length: runs(6, 12) }, (_, index) => resultOf(index + 1))
     expect(new Set(some.map(result => result.traceHash)).size).toBe(some.length)
     expect(new Set(some.map(result => result.profile)).size).toBeGreaterThan(3)
@@ -56,7 +56,7 @@ describe('simulated meshes with files on disks that fail', () => {
     expect(sum(({ deletions }) => deletions)).toBeGreaterThan(runs(50, 100))
   })
 
-  it('an answer that was true once and comes too late is found in the history', () => {
+  it('the linearizability checker detects a stale read injected into a history', () => {
     const { history, failure } = resultOf(4)
     expect(failure).toBeUndefined()
     const late = history.findLast(
@@ -68,7 +68,7 @@ describe('simulated meshes with files on disks that fail', () => {
     expect(checkLinearizable(meshModel, wrong).verdict).toBe('violated')
   })
 
-  it('peers that are restored from earlier copies are noticed, catch up and vote again', () => {
+  it('peers restored from old backups are detected, catch up and vote again', () => {
     let noticed = 0
     for (const name of ['old copies', 'marked copies']) {
       for (let seed = 1; seed <= runs(2, 20); seed++) {
@@ -80,7 +80,7 @@ describe('simulated meshes with files on disks that fail', () => {
     expect(noticed).toBeGreaterThan(0)
   })
 
-  it('wall clocks that jump by an hour or a day, ten times a second, end no lease and harm nothing', () => {
+  it('wall-clock jumps of an hour or a day, ten times a second, expire no lease and break no invariant', () => {
     const calm = meshProfile('calm')
     const profile = { ...calm, name: 'mad clocks', everyMs: 100, acts: { 'clock-jump': 1 } }
     for (let seed = 1; seed <= runs(1, 20); seed++) {

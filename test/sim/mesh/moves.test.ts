@@ -10,7 +10,7 @@ const PEERS = 5
 const FILES = 200
 const BLOCK_BYTES = 100
 const SETTLE_MS = 120_000
-/** What a change of the members may move, as a multiple of what it must. */
+/** Allowed data movement after a membership change, as a multiple of the minimum. */
 const MOVES_MAX = 1.3
 
 /** A healthy mesh with files of one block each, three copies of every block. */
@@ -32,7 +32,7 @@ function filledMesh(seed: number): SimMesh {
   return mesh
 }
 
-/** Until every promise holds that is to hold in peace, and no repair is under way. */
+/** Runs until all steady-state invariants hold and no repair is in progress. */
 function settle(mesh: SimMesh): void {
   let why: string | undefined
   const settled = (): boolean => {
@@ -56,7 +56,7 @@ function movedBy(mesh: SimMesh, change: () => void): number {
   return mesh.checker.copiedBytes - before
 }
 
-describe('a change of the members moves at most 1.3 times the bytes that it must', () => {
+describe('a membership change moves at most 1.3 times the minimum number of bytes', () => {
   for (let seed = 1; seed <= runs(1, 6); seed++) {
     it(`when a peer joins, another is drained, and a third is lost (seed ${seed})`, () => {
       const mesh = filledMesh(seed)

@@ -37,7 +37,7 @@ describe('elections', () => {
     },
   )
 
-  it('a voter that can send but not receive does not hold the others up', () => {
+  it('a voter that can send but not receive does not delay an election', () => {
     const longestMs = longestFailoverMs(5, ({ world, leader, running }) => {
       const deaf = running.find(peer => peer !== leader)!.machine.self
       for (const peer of running) if (peer !== leader) world.network.cut(peer.machine.self, deaf)
@@ -45,7 +45,7 @@ describe('elections', () => {
     expect(longestMs).toBeLessThan(1_200)
   })
 
-  it('under overload, a voter that has long asked for pre-votes in vain does not go first', () => {
+  it('under overload, a voter whose pre-votes have long gone unanswered does not delay an election', () => {
     const mesh = new LogMesh(1, 5)
     const { world, leader } = mesh
     const [deaf, ...others] = mesh.running.filter(peer => peer !== leader)
@@ -83,7 +83,7 @@ describe('elections', () => {
     expect(mesh.until(() => mesh.hasLeader)).toBeLessThan(1_000)
   })
 
-  it('a transfer under steady writes takes one term, and a second transferee is ignored', () => {
+  it('a leadership transfer under steady writes takes one term, and a second transfer request is ignored', () => {
     for (let seed = 1; seed <= 10; seed++) {
       const mesh = new LogMesh(seed, 5)
       const { leader } = mesh
@@ -99,7 +99,7 @@ describe('elections', () => {
     }
   })
 
-  it('a peer that hears heartbeats is never due a tick', () => {
+  it('a follower that receives heartbeats needs no timer ticks', () => {
     const mesh = new LogMesh(1, 7)
     let ticks = 0
     for (const peer of mesh.running.filter(each => each !== mesh.leader)) {

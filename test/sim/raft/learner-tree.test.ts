@@ -18,31 +18,34 @@ function deepMesh(raft = {}) {
   return { mesh, leaf, parent: leaf.machine.parent! }
 }
 
-describe('the tree of learners', () => {
-  it.for([10, 100, 1_000])('keeps the busiest of %i peers as busy', async (peers, { annotate }) => {
-    const mesh = new LogMesh(7, peers)
-    mesh.messages.clear()
-    mesh.run(9_000)
-    const idle = Math.max(...mesh.messages.values()) / 9
-    mesh.messages.clear()
-    for (let write = 0; write < WRITES; write++) mesh.write()
-    const perWrite = Math.max(...mesh.messages.values()) / WRITES
-    const lagMs = mesh.untilAllApplied()
-    await annotate(
-      `messages in and out: ${perWrite} a write, ${idle.toFixed(1)} a second at rest; lag ${lagMs} ms`,
-    )
-    expect(idle).toBeLessThan(30)
-    expect(perWrite).toBeLessThan(18)
-    expect(lagMs).toBeLessThan(1_000)
-  })
+describe('the replication tree of learners', () => {
+  it.for([10, 100, 1_000])(
+    'bounds the message load on the busiest of %i peers',
+    async (peers, { annotate }) => {
+      const mesh = new LogMesh(7, peers)
+      mesh.messages.clear()
+      mesh.run(9_000)
+      const idle = Math.max(...mesh.messages.values()) / 9
+      mesh.messages.clear()
+      for (let write = 0; write < WRITES; write++) mesh.write()
+      const perWrite = Math.max(...mesh.messages.values()) / WRITES
+      const lagMs = mesh.untilAllApplied()
+      await annotate(
+        `messages in and out: ${perWrite} a write, ${idle.toFixed(1)} a second at rest; lag ${lagMs} ms`,
+      )
+      expect(idle).toBeLessThan(30)
+      expect(perWrite).toBeLessThan(18)
+      expect(lagMs).toBeLessThan(1_000)
+    },
+  )
 
-  it('is not used by eight peers', () => {
+  it('is not used in a mesh of eight peers', () => {
     const mesh = new LogMesh(1, 8)
     expect(mesh.leader.machine.progress()).toHaveLength(7)
     expect(mesh.running.filter(({ machine }) => machine.parent !== undefined)).toEqual([])
   })
 
-  it('keeps its edges and its leader at rest, with rare announcements', () => {
+  it('keeps its edges and its leader while idle, and sends few announcements', () => {
     const { mesh } = deepMesh()
     const edges = () => mesh.running.map(({ machine }) => [machine.parent, machine.leader])
     const before = edges()
@@ -54,7 +57,7 @@ describe('the tree of learners', () => {
     expect(mesh.published).toBeLessThanOrEqual(2)
   })
 
-  it('moves few edges when a member leaves', () => {
+  it('changes few edges when a member leaves', () => {
     const peers = Array.from({ length: 200 }, (_, at) => asPeerId(`p${at}`))
     const view = { peers, voters: peers.slice(0, 5), leader: peers[0], fanout: 6 }
     const after = { ...view, peers: peers.toSpliced(10, 1) }
@@ -74,7 +77,7 @@ describe('the tree of learners', () => {
     mesh.until(() => leaf.machine.parent === parent)
   })
 
-  it('leaves a parent that reaches only its child', () => {
+  it('reassigns a learner whose parent is partitioned from all other peers', () => {
     const { mesh, leaf, parent } = deepMesh()
     mesh.world.network.partition(
       [parent],
@@ -96,7 +99,7 @@ describe('the tree of learners', () => {
     expect(mesh.until(() => leaf.appliedIndex >= index)).toBeLessThan(what === 'proposal' ? 80 : 130)
   })
 
-  it('names a new leader at once, replaces the dead voter, and names none without a quorum', () => {
+  it('propagates a new leader at once, replaces the dead voter, and reports no leader without a quorum', () => {
     const { mesh, leaf } = deepMesh()
     const dead = mesh.leader.machine.self
     mesh.world.crash(dead)
@@ -113,22 +116,28 @@ describe('the tree of learners', () => {
     expect(mesh.until(() => leaf.machine.leader === undefined)).toBeLessThan(10_100)
   })
 
-  it.for(['needs a snapshot', 'lost its log'])('leaves a learner that %s to the leader for a while', what => {
-    const { mesh, leaf } = deepMesh({ snapshotEntries: 20, trailingEntries: 5 })
-    const { self } = leaf.machine
-    mesh.world.crash(self)
-    for (let write = 0; write < 50; write++) mesh.write()
-    mesh.untilAllApplied()
-    if (what === 'lost its log') {
-      mesh.checker.loses(self)
-      mesh.disks.get(self)!.lose()
-    }
-    mesh.world.start(self)
-    mesh.untilAllApplied()
-    mesh.until(() => !mesh.checker.machine(self).forgot && mesh.leader.machine.progress().length === 4)
-  })
+  it.for(['needs a snapshot', 'lost its log'])(
+    'lets the leader replicate directly to a learner that %s, until it has caught up',
+    what => {
+      const { mesh, leaf } = deepMesh({ snapshotEntries: 20, trailingEntries: 5 })
+      const { self } = leaf.machine
+      mesh.world.crash(self)
+      for (let write = 0; write < 50; write++) mesh.write()
+      mesh.untilAllApplied()
+      if (what === 'lost its log') {
+        mesh.checker.loses(self)
+        mesh.disks.get(self)!.lose()
+      }
+      mesh.world.start(self)
+      mesh.untilAllApplied()
+      mesh.until(() => !mesh.checker.machine(self).forgot && mesh.leader.machine.progress().length === 4)
+    },
+  )
 
-  it.for(Array.from({ length: runs(4, 100) }, (_, at) => at + 1))('survives the nemesis, seed %i', seed => {
-    expect(runSeed(seed, { tree: true }).failure).toBeUndefined()
-  })
+  it.for(Array.from({ length: runs(4, 100) }, (_, at) => at + 1))(
+    'preserves all invariants under random faults, seed %i',
+    seed => {
+      expect(runSeed(seed, { tree: true }).failure).toBeUndefined()
+    },
+  )
 })

@@ -18,19 +18,19 @@ function played(scenario: Scenario, mutant?: MutantName): Stage {
   return stage
 }
 
-describe('directed schedules', () => {
+describe('scripted scenarios', () => {
   for (const scenario of SCENARIOS) {
     describe(scenario.name, () => {
-      it('does no harm, and a leader goes on afterwards', () => {
+      it('violates no invariant, and a leader commits an entry afterwards', () => {
         const stage = played(scenario)
         const { survivors } = scenario
         for (const peer of survivors) if (!stage.runs(peer)) stage.start(peer)
         stage.settle(...survivors)
         const leads = (): string | undefined => survivors.find(peer => stage.machine(peer).ready)
         for (let turn = 0; leads() === undefined && turn < 20; turn++) {
-          // Everybody may try: whose log is behind is refused.
+          // Every survivor may campaign. One whose log is behind gets no votes.
           const candidate = survivors[turn % survivors.length]!
-          // One that took itself for the leader notices that nobody has answered for long.
+          // The timeout makes a stale leader step down.
           stage.timeOut(candidate)
           stage.elect(candidate, ...survivors.filter(peer => peer !== candidate))
           stage.settle(...survivors)
@@ -44,7 +44,7 @@ describe('directed schedules', () => {
       })
 
       for (const [mutant, harm] of Object.entries(scenario.catches)) {
-        it(`catches a peer that ${mutant}`, () => {
+        it(`catches a mutant that ${mutant}`, () => {
           let caught: unknown
           try {
             played(scenario, mutant as MutantName)
@@ -58,15 +58,15 @@ describe('directed schedules', () => {
     })
   }
 
-  it('there is one for every planted bug', () => {
+  it('cover every Raft mutant', () => {
     const caught = new Set(SCENARIOS.flatMap(scenario => Object.keys(scenario.catches)))
     expect([...caught].sort()).toEqual(Object.keys(MUTANTS).sort())
   })
 })
 
 describe('random seeds', () => {
-  // With the seed from which on to look, so that the search is short. The others need schedules that chance does not find in so
-  // few seeds: that is what the directed ones are for.
+  // Each value is the first seed to try, which keeps the search short. Random seeds rarely expose the other
+  // mutants, so only the scripted scenarios cover them.
   const FOUND_BY_CHANCE: Partial<Record<MutantName, number>> = {
     'votes twice in a term': 1,
     'forgets its vote in a crash': 1,
@@ -76,7 +76,7 @@ describe('random seeds', () => {
     'answers reads before its own first entry is committed': 11,
   }
   for (const [name, from] of Object.entries(FOUND_BY_CHANCE)) {
-    it(`find a peer that ${name}, within 300`, () => {
+    it(`catch a mutant that ${name}, within 300 seeds`, () => {
       // Two candidates in one term are rare, unless the timeouts that keep them apart are all alike.
       const options = name === 'votes twice in a term' && {
         profile: PROFILES.find(profile => profile.name === 'leaders')!,
@@ -91,7 +91,7 @@ describe('random seeds', () => {
 
   const MEMBER_HARM = { 'believes old news': /went back/, 'never refutes': /not healed/ }
   for (const [name, machine] of Object.entries(MEMBER_MUTANTS)) {
-    it(`find a peer whose membership ${name}, within 100`, () => {
+    it(`catch a mutant whose membership protocol ${name}, within 100 seeds`, () => {
       for (let seed = 1; seed <= 100; seed++) {
         const { failure } = runSeed(seed, { memberMutant: machine })
         if (failure === undefined) continue

@@ -5,7 +5,7 @@ import type { MemberProgramInit } from '../membership/member-program.ts'
 import type { Mutant } from './raft-program.ts'
 
 /**
- * Bugs planted one at a time, each the breach of one rule. A checker that misses them proves nothing by its silence.
+ * Bugs injected one at a time, each violating one rule. They show that the checker can detect such violations.
  * All are made from outside: a subclass of the real machine, or a driver that breaks its contract.
  */
 export const MUTANTS = {

@@ -7,7 +7,7 @@ export interface Scenario {
   name: string
   founders: readonly string[]
   learners?: readonly string[]
-  /** The bugs that this schedule turns into harm, and what harm. */
+  /** The mutants that this scenario exposes, with the expected failure message. */
   catches: Partial<Record<MutantName, RegExp>>
   play(stage: Stage): void
   /** Afterwards these peers, as a majority, agree on one leader and go on. */
@@ -27,7 +27,7 @@ function restoredAfterAcknowledging(stage: Stage, marked: boolean): void {
   stage.restore('c', copy, marked)
 }
 
-/** Two candidates of one term; `c` votes for `a` and, as far as it remembers or cares, may vote for `b`. */
+/** Two candidates in one term. `c` votes for `a`, and a faulty `c` also votes for `b`. */
 function rivals(stage: Stage, between: () => void): void {
   stage.wait('c')
   for (const candidate of ['a', 'b']) {
@@ -56,7 +56,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter crashes after its vote left, and is asked by another candidate of that term',
+    name: 'a voter crashes after sending its vote, and another candidate of that term requests its vote',
     founders: ['a', 'b', 'c'],
     catches: { 'forgets its vote in a crash': /voted for a and b/ },
     play: stage =>
@@ -101,7 +101,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['b', 'c'],
   },
   {
-    name: 'a leader crashes after its followers wrote an entry that its own disk never got',
+    name: 'a leader crashes after a follower has persisted an entry that the leader has not',
     founders: ['a', 'b', 'c'],
     catches: { 'counts its own entries before its disk has them': /lacks committed entry/ },
     play: stage => {
@@ -172,7 +172,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c', 'd'],
   },
   {
-    name: 'a leader removes voter after voter without waiting, until it is a majority by itself',
+    name: 'a leader removes voters without waiting for commits, until it alone is a majority',
     founders: ['a', 'b', 'c', 'd'],
     catches: { 'changes voters while a change is pending': /lacks committed entry/ },
     play: stage => {
@@ -189,7 +189,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     // Only the peer that is being removed has the longer log, so only it can be elected (Raft thesis §4.2.2).
-    name: 'a leader removes itself and is cut off before anybody else has the change',
+    name: 'a leader removes itself and is partitioned before the change is replicated',
     founders: ['a', 'b'],
     catches: {},
     play: stage => {
@@ -203,7 +203,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b'],
   },
   {
-    name: 'a hand-over comes so late that the transferee lacks what was committed since',
+    name: 'a leadership transfer arrives so late that its target lacks committed entries',
     founders: ['a', 'b', 'c'],
     catches: { 'votes for a log that lacks entries': /lacks committed entry/ },
     play: stage => {
@@ -223,7 +223,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a deposed leader, whose timers have not fired yet, is asked for a read',
+    name: 'a deposed leader whose timers have not fired yet receives a read',
     founders: ['a', 'b', 'c'],
     catches: { 'answers reads without asking a majority': /stale read/ },
     play: stage => {
@@ -238,7 +238,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a new leader that does not know yet what its predecessor committed is asked for a read',
+    name: 'a new leader receives a read before it knows what its predecessor committed',
     founders: ['a', 'b', 'c'],
     catches: { 'answers reads before its own first entry is committed': /stale read/ },
     play: stage => {
@@ -261,7 +261,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['b', 'c'],
   },
   {
-    name: 'a voter acknowledges an entry, loses its log, and is asked for its vote by one that lacks the entry',
+    name: 'a voter acknowledges an entry, loses its log, and gets a vote request from a peer without the entry',
     founders: ['a', 'b', 'c'],
     catches: { 'votes after losing its log': /lacks committed entry/ },
     play: stage => {
@@ -277,7 +277,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter loses its log, and with it the later leader, and is fed by a deposed one',
+    name: 'a voter loses its log, forgets the current leader, and receives entries from a deposed one',
     founders: ['a', 'b', 'c'],
     catches: { 'counts the answers of a peer that lost its log': /differs from another peer's/ },
     play: stage => {
@@ -296,7 +296,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter that lost its log is removed, has it again, and is promoted',
+    name: 'a voter that lost its log catches up, is removed, and is promoted again',
     founders: ['a', 'b', 'c'],
     catches: {},
     play: stage => {
@@ -320,7 +320,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter that was removed and promoted once loses its log: the old removal settles nothing',
+    name: 'a voter loses its log after an earlier removal and promotion, which must not restore its vote',
     founders: ['a', 'b', 'c'],
     catches: {},
     play: stage => {
@@ -340,7 +340,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter is restored from an earlier copy, hears its leader once, and is asked for its vote',
+    name: 'a voter is restored from an old backup, receives one heartbeat, and then a vote request',
     founders: ['a', 'b', 'c'],
     catches: { 'goes on as before on an earlier copy of its disk': /lacks committed entry/ },
     play: stage => {
@@ -357,7 +357,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter is restored from a copy that is marked as one, hears no leader, and is asked for its vote',
+    name: 'a voter is restored from a marked backup, and receives a vote request before any heartbeat',
     founders: ['a', 'b', 'c'],
     catches: { 'votes after losing its log': /lacks committed entry/ },
     play: stage => {
@@ -369,7 +369,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a former leader is restored from a copy with entries that were never committed',
+    name: 'a former leader is restored from a backup with entries that were never committed',
     founders: ['a', 'b', 'c'],
     catches: { 'commits whatever it holds up to the index of a heartbeat': /differs from another peer's/ },
     play: stage => {
@@ -393,7 +393,7 @@ export const SCENARIOS: readonly Scenario[] = [
     survivors: ['a', 'b', 'c'],
   },
   {
-    name: 'a voter is restored from the same copy twice: the first settlement does not hold for the second time',
+    name: 'a voter is restored from the same backup twice, and must regain its vote each time',
     founders: ['a', 'b', 'c'],
     catches: {},
     play: stage => {

@@ -46,7 +46,7 @@ async function echoes(from: PeerTransport, to: PeerTransport, data = DATA): Prom
 }
 
 test.each([{ cut: true }, { stall: true }])(
-  'a pair with %o talks through a member, in both directions',
+  'two peers whose link has the fault %o communicate through a relay, in both directions',
   async fault => {
     await using net = new LinkedTransports(QUICK)
     const { a, b, relays } = await mesh(net, fault)
@@ -102,7 +102,7 @@ test('a transfer fails when its relay dies, and the next one takes another relay
   expect(a.linkTo(b.self)?.relay).toBe(relays.find(each => each !== first)!.self)
 })
 
-test('a pair returns to a direct path without losing a transfer, and closes its circuit', async () => {
+test('relayed peers return to a direct connection without losing a transfer, and close the circuit', async () => {
   await using net = new LinkedTransports({ ...QUICK, channelLimits: { idleLimitMs: 3_000 } })
   const { a, b } = await mesh(net, { cut: true })
   await echoes(a, b, randomBytes(10))
@@ -123,7 +123,7 @@ test('a pair returns to a direct path without losing a transfer, and closes its 
   expect(events).toEqual([])
 })
 
-test('a relay serves members only, and a peer with relays off is not reached', async () => {
+test('a relay rejects non-members, and a peer with relaying disabled is unreachable through it', async () => {
   await using net = new LinkedTransports(QUICK)
   const { a, b, relays } = await mesh(net, { cut: true }, { ofB: { relay: false } })
   await expect(echoes(a, b)).rejects.toMatchObject({ code: 'UNREACHABLE' })
@@ -135,7 +135,7 @@ test('a relay serves members only, and a peer with relays off is not reached', a
   })
 })
 
-test('admission holds from end to end: a relay lets nobody in with a key that the target refuses', async () => {
+test('admission is end to end: a peer whose key the target rejects cannot connect through a relay', async () => {
   await using net = new LinkedTransports(QUICK)
   const ring = new KeyRing(net.secret)
   const { a, b } = await mesh(net, { cut: true }, { ofB: { secret: ring } })
@@ -144,7 +144,7 @@ test('admission holds from end to end: a relay lets nobody in with a key that th
   expect(b.linkTo(a.self)).toBeUndefined()
 })
 
-test('the nearest relay is taken, unless it is slow or busy', () => {
+test('the relay with the lowest latency is preferred, unless it is slow or busy', () => {
   const offer = (name: string, rttMs: number, bytesPerSecond?: number, circuits = 0) => ({
     relay: asPeerId(name),
     legs: [{ rttMs: 1 }, { rttMs, bytesPerSecond }] as const,

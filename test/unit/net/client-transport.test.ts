@@ -13,7 +13,7 @@ import { BulkLane } from '../../../src/net/rpc/bulk-lane.ts'
 import { ephemeralIdentity } from '../../../src/net/security/identity.ts'
 import { TRANSFERS_SOCKETS } from '../../support/net/socket-transfer.ts'
 
-/** Clients come in without libp2p; what both ends then do together is in the transport contract (peer-transport.test.ts). */
+/** Clients connect without libp2p. The transport contract (peer-transport.test.ts) covers the shared behaviour. */
 
 const secret = randomBytes(32)
 const meshId = asMeshId('0123456789abcdef0123456789abcdef')
@@ -43,7 +43,7 @@ const mirror = message({
   from: 'everyone',
 })
 
-test('a client is one to its peer, until it lets go', async () => {
+test('a peer lists a connected client with the client role, and reports when it disconnects', async () => {
   const peer = await start()
   const client = newClient()
   const gone = new Promise(resolve => {
@@ -58,7 +58,7 @@ test('a client is one to its peer, until it lets go', async () => {
   expect(await gone).toBe(client.self)
 })
 
-test('16 MiB go there and come back at once, whole', async () => {
+test('a 16 MiB body is echoed intact while it is still being sent', async () => {
   const peer = await start()
   peer.handle(mirror, ({ body }) => Promise.resolve({ head: {}, body }))
   const client = newClient()
@@ -77,54 +77,57 @@ test('16 MiB go there and come back at once, whole', async () => {
   expect(received.digest('hex')).toBe(sent.digest('hex'))
 })
 
-test.each(['up', 'down'])('a client that moves many bytes %s opens a threaded bulk connection', async way => {
-  const peer = await start()
-  const client = newClient()
-  await client.dialAddress(peer.addresses()[0]!)
-  using attached = vi.spyOn(BulkLane.prototype, 'attach')
-  using onBulk = vi.spyOn(BulkLane.prototype, 'onBodyFrame')
-  using threaded = vi.spyOn(HelperThread.prototype, 'serve')
-  const [sent, received] = [createHash('sha256'), createHash('sha256')]
-  const block = randomBytes(2 ** 20)
-  let mibs = 0
-  async function* bytes() {
-    for (; onBulk.mock.calls.length < 8 && mibs < 1_000; mibs++) {
-      if (mibs === 15) expect(attached).not.toHaveBeenCalled()
-      const piece = block.subarray(mibs)
-      sent.update(piece)
-      yield piece
-      if (mibs > 20) await sleep(20)
+test.each(['up', 'down'])(
+  'a client that streams a large body %s opens a threaded bulk connection',
+  async way => {
+    const peer = await start()
+    const client = newClient()
+    await client.dialAddress(peer.addresses()[0]!)
+    using attached = vi.spyOn(BulkLane.prototype, 'attach')
+    using onBulk = vi.spyOn(BulkLane.prototype, 'onBodyFrame')
+    using threaded = vi.spyOn(HelperThread.prototype, 'serve')
+    const [sent, received] = [createHash('sha256'), createHash('sha256')]
+    const block = randomBytes(2 ** 20)
+    let mibs = 0
+    async function* bytes() {
+      for (; onBulk.mock.calls.length < 8 && mibs < 1_000; mibs++) {
+        if (mibs === 15) expect(attached).not.toHaveBeenCalled()
+        const piece = block.subarray(mibs)
+        sent.update(piece)
+        yield piece
+        if (mibs > 20) await sleep(20)
+      }
     }
-  }
-  peer.handle(mirror, async ({ body }) => {
-    for await (const chunk of body) received.update(chunk)
-    return way === 'down' ? { head: {}, body: bytes() } : { head: {} }
-  })
-  const reply = await client.call(peer.self, mirror, {}, way === 'up' ? { body: bytes() } : {})
-  for await (const chunk of reply.body) received.update(chunk)
-  expect(received.digest('hex')).toBe(sent.digest('hex'))
-  expect(attached).toHaveBeenCalledTimes(2)
-  expect(threaded).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 1 : 0)
-  expect(peer.connections()).toHaveLength(1)
-  await client.close()
-  await expect.poll(() => attached.mock.calls.some(([connection]) => connection.takesBodies)).toBe(false)
-})
+    peer.handle(mirror, async ({ body }) => {
+      for await (const chunk of body) received.update(chunk)
+      return way === 'down' ? { head: {}, body: bytes() } : { head: {} }
+    })
+    const reply = await client.call(peer.self, mirror, {}, way === 'up' ? { body: bytes() } : {})
+    for await (const chunk of reply.body) received.update(chunk)
+    expect(received.digest('hex')).toBe(sent.digest('hex'))
+    expect(attached).toHaveBeenCalledTimes(2)
+    expect(threaded).toHaveBeenCalledTimes(TRANSFERS_SOCKETS ? 1 : 0)
+    expect(peer.connections()).toHaveLength(1)
+    await client.close()
+    await expect.poll(() => attached.mock.calls.some(([connection]) => connection.takesBodies)).toBe(false)
+  },
+)
 
-test('a dialler without the secret is refused with the reason', async () => {
+test('a client with the wrong secret is rejected with NOT_ADMITTED', async () => {
   const peer = await start()
   const outsider = newClient(randomBytes(32))
   await expect(outsider.dialAddress(peer.addresses()[0]!)).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
   expect(peer.connections()).toEqual([])
 })
 
-test('a client of one mesh does not go on with another', async () => {
+test('a client of one mesh fails with MESH_MISMATCH when it dials another mesh', async () => {
   const [peer, other] = [await start(), await start(asMeshId('fedcba9876543210fedcba9876543210'))]
   const client = newClient()
   await client.dialAddress(peer.addresses()[0]!)
   await expect(client.dialAddress(other.addresses()[0]!)).rejects.toMatchObject({ code: 'MESH_MISMATCH' })
 })
 
-test('nobody there, somebody else and something else are UNREACHABLE', async () => {
+test('a closed port, a wrong peer ID, an unconnected peer and a non-Shoal server give UNREACHABLE', async () => {
   const [peer, gone] = [await start(), await start()]
   const [address] = gone.addresses()
   await gone.close()
@@ -142,7 +145,7 @@ test('nobody there, somebody else and something else are UNREACHABLE', async () 
   await expect(client.dialAddress(`/ip4/127.0.0.1/tcp/${port}`)).rejects.toMatchObject(unreachable)
 })
 
-test('a peer that takes the connection and says nothing does not hold up the next one for long', async () => {
+test('an address that accepts the connection but never responds delays the next address only briefly', async () => {
   const peer = await start()
   const silent = createServer(() => {})
   await new Promise<void>(resolve => {
@@ -158,7 +161,7 @@ test('a peer that takes the connection and says nothing does not hold up the nex
   expect(performance.now() - startMs).toBeLessThan(4_000)
 })
 
-test('addresses are those that peers listen on', () => {
+test('parseTarget accepts TCP multiaddrs and host:port, and rejects other addresses', () => {
   expect(parseTarget('/ip4/10.0.0.1/tcp/4001')).toEqual({ host: '10.0.0.1', port: 4001, peer: undefined })
   expect(parseTarget('/ip6/::1/tcp/1/p2p/12D3')).toEqual({ host: '::1', port: 1, peer: '12D3' })
   expect(parseTarget('/dns4/p1.example.org/tcp/4001')).toMatchObject({ host: 'p1.example.org' })

@@ -30,7 +30,7 @@ test('an mDNS reply replaces the previous one, but not the addresses that the me
   expect(book.get('member')).toEqual([ofMember('10.0.0.1'), ofMember('192.168.1.5')])
 })
 
-test('strangers, members that are connected, and addresses outside of private networks are ignored', () => {
+test('mDNS replies are ignored for non-members, connected members and non-private addresses', () => {
   const { finds, book } = setUp()
   const before = structuredClone(book)
   finds.take('stranger', [at('10.0.0.9')])
@@ -41,7 +41,7 @@ test('strangers, members that are connected, and addresses outside of private ne
   expect(connected.book).toEqual(before)
 })
 
-test('each mesh has a valid service name of its own', () => {
+test('each mesh has its own valid mDNS service name', () => {
   const tags = ['a', 'b'].map(digit => serviceTag(asMeshId(digit.repeat(32))))
   expect(tags[0]).not.toBe(tags[1])
   for (const tag of tags) expect(tag).toMatch(/^_[a-z\d-]{1,15}\._udp\.local$/)

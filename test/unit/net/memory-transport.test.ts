@@ -22,7 +22,7 @@ const hello = message({
   from: 'everyone',
 })
 
-test('memory: peers cut off from each other cannot call, others can, and healing restores it', async () => {
+test('memory: calls fail only between partitioned peers, and succeed again after healing', async () => {
   const network = new MemoryNetwork()
   const [a, b, c] = [network.join('a'), network.join('b'), network.join('c')]
   for (const peer of [a, b, c]) peer.handle(hello, () => ({}))

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { abortConnection } from '../../../../src/net/libp2p/abort-connection.ts'
 
-test('aborting a connection whose socket is closing does not throw, though libp2p does', () => {
-  // What libp2p's connection does: the muxer says good-bye on the socket, which is closing already.
+test("abortConnection does not throw when libp2p's abort throws on a closing socket", () => {
+  // As in libp2p, whose muxer writes a final frame to the socket that is already closing.
   const connection = {
     abort(): void {
       throw new Error('Cannot write to a stream that is closed')

@@ -24,7 +24,7 @@ async function pair(
   return { a, b, events }
 }
 
-test('notes and gossip that go into a dead connection find a new one, at the address that was learnt last', async () => {
+test('one-way messages and gossip move from a dead connection to a new one at the latest address', async () => {
   await using net = new LinkedTransports(QUICK)
   const { a, b } = await pair(net)
   const heard = new Set<string>()
@@ -53,7 +53,7 @@ test('notes and gossip that go into a dead connection find a new one, at the add
   await gossips(2)
 })
 
-test('a peer that only stood still keeps its connection, and loses nothing', async () => {
+test('a connection survives a temporary stall without losing messages', async () => {
   await using net = new LinkedTransports(QUICK)
   const { a, b, events } = await pair(net)
   const seen: number[] = []
@@ -70,7 +70,7 @@ test('a peer that only stood still keeps its connection, and loses nothing', asy
   expect(events).toEqual([])
 })
 
-test('a peer that is said to be dead loses its connection when it does not answer', async () => {
+test('disconnect() closes the connection to a peer that does not respond', async () => {
   await using net = new LinkedTransports({ channelLimits: { livenessTimeoutMs: 200 } })
   const { a, b, events } = await pair(net)
   net.links.between(['a'], ['b'], { stall: true })
@@ -78,7 +78,7 @@ test('a peer that is said to be dead loses its connection when it does not answe
   await until(() => expect(events).toEqual(['closed']))
 })
 
-test('both ends learn round trip and rate from a transfer', async () => {
+test('both ends measure round-trip time and throughput from a transfer', async () => {
   await using net = new LinkedTransports()
   net.links.between(['a'], ['b'], { delayMs: 10, bytesPerSecond: 1e6 })
   const { a, b } = await pair(net)
@@ -94,7 +94,7 @@ test('both ends learn round trip and rate from a transfer', async () => {
   })
 })
 
-test('a peer drops a client that has fallen silent', async () => {
+test('a peer disconnects a client that stops responding', async () => {
   await using net = new LinkedTransports({
     channelLimits: { pingIntervalMs: 50, keepAliveMs: 100, clientRestLimitMs: 1_000 },
   })
@@ -111,7 +111,7 @@ test('a peer drops a client that has fallen silent', async () => {
 const [LOOPBACK, OLD, NEW] = ['127.0.0.1', '192.0.2.71', '192.0.2.72'].map(ip => `/ip4/${ip}/tcp/4001`)
 const peer = asPeerId('peer')
 
-test('the loopback address of another host is not offered, unless it is a tunnel', () => {
+test('the address book omits the loopback address of another host, unless a dial to it succeeded', () => {
   const book = new AddressBook(16)
   book.add(peer, [LOOPBACK!, OLD!])
   expect(book.of(peer)).toEqual([OLD])
@@ -119,14 +119,14 @@ test('the loopback address of another host is not offered, unless it is a tunnel
   expect(book.of(peer)).toEqual([OLD, LOOPBACK])
 })
 
-test('peers of one host find each other on loopback after the host has moved', () => {
+test('the address book keeps the loopback address of a peer that shares an old address of this host', () => {
   const book = new AddressBook(16)
   book.add(peer, [LOOPBACK!, OLD!])
   book.addOwn([OLD!])
   expect(book.of(peer)).toEqual([LOOPBACK, OLD])
 })
 
-test('an old address that others repeat stays behind the one that was announced last', () => {
+test('an old address that other peers repeat does not take priority over the latest announced one', () => {
   const book = new AddressBook(16)
   book.add(peer, [OLD!])
   book.announced(peer, [LOOPBACK!, NEW!], false)

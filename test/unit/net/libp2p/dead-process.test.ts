@@ -15,7 +15,7 @@ const meshId = asMeshId('0'.repeat(32))
 const url = (path: string) =>
   JSON.stringify(pathToFileURL(join(import.meta.dirname, '../../../..', path)).href)
 
-/** A peer in its own process that answers with a body without end. */
+/** A peer in its own process that replies with an endless body. */
 const script = `
   const { z } = await import('zod')
   const { asMeshId, message, silentLogger } = await import(${url('src/base/index.ts')})
@@ -77,7 +77,7 @@ async function readOn(body: AsyncIterator<Uint8Array>): Promise<void> {
   while ((await body.next()).done !== true) continue
 }
 
-test('a body from a process that is killed throws CONNECTION_LOST, it does not end', async () => {
+test('reading a body from a killed process throws CONNECTION_LOST instead of ending normally', async () => {
   const { peer, body, closed } = await streaming()
   const reading = expect(readOn(body)).rejects.toMatchObject({ code: 'CONNECTION_LOST', details: { peer } })
   child.kill('SIGKILL')
@@ -85,7 +85,7 @@ test('a body from a process that is killed throws CONNECTION_LOST, it does not e
   expect(await closed).toEqual([peer, 'closed'])
 })
 
-test('a body from a process that is stopped throws CONNECTION_LOST after the idle limit', async () => {
+test('reading a body from a stopped process throws CONNECTION_LOST after the idle limit', async () => {
   const { peer, body, closed } = await streaming()
   const reading = expect(readOn(body)).rejects.toMatchObject({ code: 'CONNECTION_LOST', details: { peer } })
   const startMs = performance.now()

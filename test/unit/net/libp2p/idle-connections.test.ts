@@ -50,11 +50,11 @@ test('the last two live peers find each other', () => {
   expect(neighbours(PEERS[0]!, PEERS, PEERS.slice(2))).toContain(PEERS[1])
 })
 
-test('one end of each pair dials first', () => {
+test('exactly one peer of each pair dials first', () => {
   for (const peer of PEERS.slice(1)) expect(dialsFirst(PEERS[0]!, peer)).toBe(!dialsFirst(peer, PEERS[0]!))
 })
 
-test('the least recently used idle connections are surplus', () => {
+test('the least recently used idle connections over the limit are selected for closing', () => {
   const connections = [95, 10, 99, 30, 20].map(usedMs => ({ usedMs }))
   expect(surplusOf(connections, 100, { idleAfterMs: 50, idleConnectionsMax: 1 })).toEqual([
     { usedMs: 20 },
@@ -62,7 +62,7 @@ test('the least recently used idle connections are surplus', () => {
   ])
 })
 
-test('messages that race with an idle close all arrive, and no listener hears of the close', async () => {
+test('messages that race with an idle close all arrive, and listeners see no close event', async () => {
   await using net = new LinkedTransports(EAGER)
   net.links.between(['a'], ['b'], { delayMs: 10 })
   const { a, b, events } = await pair(net)
@@ -82,7 +82,7 @@ test('messages that race with an idle close all arrive, and no listener hears of
 })
 
 test.each(['one end keeps it', 'gossip uses it', 'a call is open'])(
-  'a connection stays while %s',
+  'a connection is not closed as idle while %s',
   async reason => {
     await using net = new LinkedTransports(EAGER)
     const { a, b, events } = await pair(net)
@@ -116,7 +116,7 @@ test("a relay is found among the target's neighbours, though none of them is con
   expect(a.linkTo(b.self)?.relay).toBe(relay.self)
 })
 
-test('listeners hear of a restart that happened after an idle close', async () => {
+test('listeners are notified when a peer restarts after an idle close', async () => {
   await using net = new LinkedTransports(EAGER)
   const { key } = ephemeralIdentity()
   const [a, b] = await Promise.all([net.start('a'), net.start('b', { key })])

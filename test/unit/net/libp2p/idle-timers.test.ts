@@ -39,20 +39,20 @@ function idleChannel() {
   return { a, b, link }
 }
 
-test('a connection that carries messages is pinged only to measure it', () => {
+test('a connection with regular traffic is pinged only to measure its round-trip time', () => {
   const { a, b, link } = idleChannel()
   setInterval(() => [a, b].forEach(end => end.onReceived(100)), 6_000)
   vi.advanceTimersByTime(TEN_MINUTES_MS)
   expect(link.pings).toBe(2 * 5)
 })
 
-test('one end sends the keep-alives of an unused connection', () => {
+test('only one end sends keep-alives on an idle connection', () => {
   const { link } = idleChannel()
   vi.advanceTimersByTime(TEN_MINUTES_MS)
   expect(link.pings).toBeLessThan(1.5 * (TEN_MINUTES_MS / keepAliveMs))
 })
 
-test('a silent connection is suspect at both ends one keep-alive after its last message', () => {
+test('both ends suspect a silent connection keepAliveMs plus suspectMs after its last message', () => {
   const { a, b, link } = idleChannel()
   vi.advanceTimersByTime(17_000)
   for (const end of [a, b]) end.onReceived(100)
@@ -61,7 +61,7 @@ test('a silent connection is suspect at both ends one keep-alive after its last 
   expect([a.isSuspect, b.isSuspect]).toEqual([true, true])
 })
 
-test('the answer to a one-way message ends the checks for silence', () => {
+test('incoming data cancels the liveness timer that a one-way message started', () => {
   const { a } = idleChannel()
   const timers = vi.getTimerCount()
   a.onNoteSent()
@@ -94,7 +94,7 @@ test('a seed that is dialled again gets no second channel', async () => {
   expect(streams.filter(({ protocol }) => protocol === FRAME_PROTOCOL)).toHaveLength(1)
 })
 
-test('a seed that was still joining names its mesh when it is dialled again', async () => {
+test('redialling a seed that was still joining yields its mesh ID', async () => {
   await using net = new LinkedTransports({ limits: { redialIntervalMs: 1e9 } })
   const member = await net.start('member')
   const seed = await net.start('seed', { meshId: undefined })
@@ -105,7 +105,7 @@ test('a seed that was still joining names its mesh when it is dialled again', as
   expect(joiner.meshId).toBe(member.meshId)
 })
 
-test('only wildcard addresses depend on the interfaces', () => {
+test('isWildcard matches only the unspecified IPv4 and IPv6 addresses', () => {
   const hosts = ['ip4/0.0.0.0', 'ip6/::', 'ip6/0::0', 'ip4/10.0.0.0', 'ip6/::1', 'dns/example.org']
   expect(hosts.filter(host => isWildcard(`/${host}/tcp/0`))).toEqual(hosts.slice(0, 3))
 })

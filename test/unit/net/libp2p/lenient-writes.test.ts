@@ -2,7 +2,7 @@ import { multiaddrConnectionPair } from '@libp2p/utils'
 import { expect, test } from 'vitest'
 import { lenientWrites } from '../../../../src/net/libp2p/lenient-writes.ts'
 
-test('writing to a connection that has ended throws in libp2p, and is lost with us', () => {
+test('lenientWrites discards a write to a closed connection, where libp2p would throw', () => {
   const [strict] = multiaddrConnectionPair()
   strict.abort(new Error('gone'))
   expect(() => strict.send(Buffer.from('late'))).toThrow('closed')
@@ -13,7 +13,7 @@ test('writing to a connection that has ended throws in libp2p, and is lost with 
   expect(lenient.send(Buffer.from('late'))).toBe(true)
 })
 
-test('until then everything arrives', async () => {
+test('lenientWrites delivers writes while the connection is open', async () => {
   const [near, far] = multiaddrConnectionPair()
   lenientWrites(near)
   const heard = new Promise<string>(resolve => {

@@ -20,7 +20,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-test('handshakes take turns, deferred ones last, and those that hang make way', async () => {
+test('the handshake queue serves deferred handshakes last, and hung handshakes free their slots', async () => {
   const queue = new HandshakeQueue()
   const first = await Promise.all(Array.from({ length: HANDSHAKES.concurrency }, () => queue.acquire()))
   const granted: boolean[] = []
@@ -33,7 +33,7 @@ test('handshakes take turns, deferred ones last, and those that hang make way', 
   await deferred
 })
 
-test('a peer that answers but has a long queue causes no relay, no second dial and no failed call', async () => {
+test('a long handshake queue causes no relaying, no second dial and no failed call', async () => {
   await using net = new LinkedTransports({ limits: { relayAfterMs: 1_000 } })
   const [a, b, relay] = await Promise.all([net.start('a'), net.start('b'), net.start('relay')])
   for (const each of [a, b, relay]) {
@@ -75,7 +75,7 @@ test('one-way messages to a dead peer cause dials with backoff', async () => {
   vi.restoreAllMocks()
 })
 
-test.each([1, 4])('silence limits and call timeouts stretch with a slowdown of %i', factor => {
+test.each([1, 4])('liveness limits and call timeouts scale with a slowdown of %i', factor => {
   vi.useFakeTimers()
   const startMs = performance.now()
   const atMs: Record<string, number> = {}

@@ -53,7 +53,7 @@ async function attach(...peers: PeerTransport[]): Promise<ClientTransport> {
   return client
 }
 
-/** A node that has the mesh's secret but speaks as it likes. */
+/** A libp2p node that has the mesh secret but can send arbitrary bytes. */
 async function rawHost(key: KeyObject): Promise<Libp2p> {
   const host = await createHost({ key, secret, listen: [], logger: silentLogger })
   closers.push(async () => host.stop())
@@ -75,7 +75,7 @@ const stream = message({
 })
 
 describe('a peer that is starting', () => {
-  test('lets requests wait for their handlers, and calls a type unknown only when all are there', async () => {
+  test('queues requests until their handlers exist, and returns UNKNOWN_MESSAGE only once all are registered', async () => {
     const starting = await start({ handlersFollow: true })
     const client = await attach(starting)
     let settled = 0
@@ -92,7 +92,7 @@ describe('a peer that is starting', () => {
       from: 'everyone',
     })
     starting.handle(known, () => ({}))
-    // What has a handler is answered at once; it left after the others.
+    // A request with a handler is answered at once, although it was sent after the others.
     await client.call(starting.self, known, {})
     expect(settled).toBe(0)
     starting.handle(echo, ({ head }) => ({ n: head.n + 1 }))
@@ -101,7 +101,7 @@ describe('a peer that is starting', () => {
     expect(await unknown).toBe('UNKNOWN_MESSAGE')
   })
 
-  test('says BUSY when handlers do not come, or too many wait for them', async () => {
+  test('returns BUSY when a handler is not registered in time, or too many requests are waiting', async () => {
     const dispatcher = new Dispatcher(true, { waitMs: 50, waitingMax: 2 })
     const ask = () =>
       dispatcher
@@ -164,7 +164,7 @@ transportContract('libp2p', async () => {
 })
 
 describe('peer transport', () => {
-  test('64 MiB go there and come back at once, whole, over TLS', async () => {
+  test('a 64 MiB body is echoed intact over TLS while it is still being sent', async () => {
     const [a, b] = await Promise.all([start(), start()])
     a.addAddresses(b.self, b.addresses())
     b.handle(stream, ({ body }) => Promise.resolve({ head: {}, body }))
@@ -187,7 +187,7 @@ describe('peer transport', () => {
     expect(received.digest('hex')).toBe(sent.digest('hex'))
   })
 
-  test('two that dial each other at the same moment both get through', async () => {
+  test('calls succeed in both directions when two peers dial each other simultaneously', async () => {
     const [a, b] = await Promise.all([start(), start()])
     for (const peer of [a, b]) peer.handle(echo, ({ head }) => head)
     a.addAddresses(b.self, b.addresses())
@@ -201,7 +201,7 @@ describe('peer transport', () => {
     expect(a.connections()).toEqual([{ peer: b.self, role: 'peer', name: 'test' }])
   })
 
-  test('an outsider with a wrong secret is refused, in both dial directions, and the member says why', async () => {
+  test('a peer with the wrong secret is rejected in both dial directions, and the member logs the reason', async () => {
     const { logger, warnings } = recorder()
     const member = await start({ logger })
     const outsider = await start({ secret: randomBytes(32) })
@@ -222,7 +222,7 @@ describe('peer transport', () => {
     expect(warnings[0]).toContain(outsider.self)
   })
 
-  test('an outsider without the admission step gets no connection at all', async () => {
+  test('a plain libp2p node that skips admission cannot connect', async () => {
     const member = await start()
     const opened: string[] = []
     member.onConnection(peer => opened.push(peer))
@@ -264,14 +264,14 @@ describe('peer transport', () => {
     expect(new Set(heard)).toEqual(new Set(['probe']))
   })
 
-  test('who does not know its mesh yet learns it from the first peer', async () => {
+  test('a joining peer learns the mesh ID from the first peer that it dials', async () => {
     const member = await start()
     const joining = await start({ meshId: undefined })
     expect(await joining.dialAddress(member.addresses()[0]!)).toBe(member.self)
     expect(joining.meshId).toBe(meshId)
   })
 
-  test('a taken port is PORT_TAKEN with its address, what is no address CONFIG_INVALID', async () => {
+  test('a port in use gives PORT_TAKEN with its address, and a malformed address gives CONFIG_INVALID', async () => {
     const first = await start()
     const address = first.addresses()[0]!.split('/p2p/')[0]!
     await expect(start({ listen: [address] })).rejects.toMatchObject({
@@ -282,7 +282,7 @@ describe('peer transport', () => {
     await expect(first.dialAddress('there')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
   })
 
-  test('nobody there is UNREACHABLE, and so is a peer without known address', async () => {
+  test('a closed port and a peer without a known address give UNREACHABLE', async () => {
     const [a, gone] = await Promise.all([start(), start()])
     const [address] = gone.addresses()
     await gone.close()
@@ -291,7 +291,7 @@ describe('peer transport', () => {
     await expect(a.call(asPeerId('nonsense'), echo, { n: 1 })).rejects.toMatchObject({ code: 'UNREACHABLE' })
   })
 
-  test('an address at which another peer answers is UNREACHABLE, not taken for the one that was meant', async () => {
+  test('a call fails with UNREACHABLE when a different peer answers at the address', async () => {
     const [a, b] = await Promise.all([start(), start()])
     const absent = ephemeralIdentity()
     b.handle(echo, ({ head }) => head)
@@ -299,10 +299,10 @@ describe('peer transport', () => {
     await expect(a.call(absent.id, echo, { n: 1 })).rejects.toMatchObject({ code: 'UNREACHABLE' })
   })
 
-  test('silent addresses do not block the one that answers, whichever is the newest', async () => {
+  test('unresponsive addresses do not block a dial to the working one, whether they are older or newer', async () => {
     const [a, b] = await Promise.all([start(), start()])
     b.handle(echo, ({ head }) => head)
-    // They take connections and never say a word, as a firewall's do.
+    // These accept connections and never respond, like some firewalls.
     const silent = await Promise.all([1, 2, 3].map(() => silentAddress()))
     a.addAddresses(b.self, [silent[0]!, b.addresses()[0]!, silent[1]!, silent[2]!])
     const startMs = performance.now()
@@ -310,7 +310,7 @@ describe('peer transport', () => {
     expect(performance.now() - startMs).toBeLessThan(3_000)
   })
 
-  test('host and port will do for an address, for peers and for clients', async () => {
+  test('peers and clients accept host:port as an address', async () => {
     const [a, b] = await Promise.all([start({ listen: ['127.0.0.1:0'] }), start()])
     const port = a.listening()[0]!.split('/')[4]!
     expect(await b.dialAddress(`127.0.0.1:${port}`)).toBe(a.self)
@@ -319,16 +319,16 @@ describe('peer transport', () => {
     expect(await client.dialAddress(`localhost:${port}`)).toBe(a.self)
   })
 
-  test('however many programs are attached, other peers get in', async () => {
+  test("a peer can connect although more clients are attached than libp2p's connection limit allows", async () => {
     const a = await start()
-    // libp2p itself takes 300 connections, whosever they are.
+    // By default, libp2p accepts 300 connections in total.
     for (let wave = 0; wave < 64; wave++) await Promise.all(Array.from({ length: 5 }, () => attach(a)))
     await until(() => a.connections().length === 320)
     const b = await start()
     expect(await b.dialAddress(a.addresses()[0]!)).toBe(a.self)
   })
 
-  test('a client over the limit is refused, and peers are not counted with clients', async () => {
+  test('a client over clientsMax is rejected with BUSY, and peers do not count towards that limit', async () => {
     const [a, b] = await Promise.all([start({ limits: { clientsMax: 2 } }), start()])
     const [one] = await Promise.all([attach(a), attach(a), b.dialAddress(a.addresses()[0]!)])
     await until(() => a.connections().length === 3)
@@ -351,7 +351,7 @@ describe('peer transport', () => {
     expect(b.addresses()).toEqual(b.listening())
   })
 
-  test('garbage on the protocol stream closes that stream and harms nothing else', async () => {
+  test('garbage on a protocol stream closes only that stream', async () => {
     const { logger, warnings } = recorder()
     const member = await start({ logger })
     const healthy = await start()
@@ -376,7 +376,7 @@ describe('peer transport', () => {
     expect(member.connections().map(({ peer }) => peer)).toEqual([healthy.self])
   })
 
-  test('garbage on the bare port does not harm either', async () => {
+  test('a peer still accepts connections after garbage on its TCP port', async () => {
     const member = await start()
     const port = Number(member.addresses()[0]!.split('/')[4])
     await new Promise(resolve => {
@@ -388,7 +388,7 @@ describe('peer transport', () => {
     expect(await other.dialAddress(member.addresses()[0]!)).toBe(member.self)
   })
 
-  test('a peer that comes back at its address is dialled again without being called', async () => {
+  test('a peer that restarts at the same address is redialled automatically', async () => {
     const { key } = ephemeralIdentity()
     const a = await start({ limits: { redialIntervalMs: 50 } })
     const first = await start({ key })
@@ -408,7 +408,7 @@ describe('peer transport', () => {
     expect((await a.call(second.self, echo, { n: 3 })).head.n).toBe(3)
   })
 
-  test('only wanted peers are dialled again', async () => {
+  test('only the peers given to setWantedPeers are dialled automatically', async () => {
     const [a, b, c] = await Promise.all([start({ limits: { redialIntervalMs: 20 } }), start(), start()])
     a.setWantedPeers(() => [b.self])
     a.addAddresses(b.self, b.addresses())
@@ -421,14 +421,14 @@ describe('peer transport', () => {
     expect(a.connections().map(({ peer }) => peer)).toEqual([b.self])
   })
 
-  test('the listener learns where the dialler listens', async () => {
+  test('the accepting peer learns the listen addresses of the dialling peer', async () => {
     const [a, b] = await Promise.all([start(), start()])
     await a.dialAddress(b.addresses()[0]!)
     await until(() => b.connections().length === 1)
     expect(b.addressesOf(a.self)).toEqual(a.addresses())
   })
 
-  test('one-way messages sent before there is a connection arrive in order; those to nobody are dropped', async () => {
+  test('one-way messages sent before connecting arrive in order, and those to unknown peers are dropped', async () => {
     const [a, b] = await Promise.all([start(), start()])
     const seen: number[] = []
     const note = message({
@@ -449,7 +449,7 @@ describe('peer transport', () => {
     expect(seen).toEqual(Array.from({ length: 31 }, (_, n) => n))
   })
 
-  test('a one-way message that is too large is refused to its sender, whether there is a connection or not', async () => {
+  test('sending an oversized one-way message throws, with or without a connection', async () => {
     const [a, b] = await Promise.all([start(), start()])
     const note = message({
       name: 'test.note',
@@ -464,7 +464,7 @@ describe('peer transport', () => {
     expect(send).toThrow(/head of test.note/)
   })
 
-  test('gossip reaches peers that are not connected to its author, under the name of the author', async () => {
+  test('gossip reaches peers that are not connected to its author, and identifies the author', async () => {
     const [a, b, c] = await Promise.all([start(), start(), start()])
     const heard: string[] = []
     a.subscribe('news', () => undefined)

@@ -58,7 +58,7 @@ async function deliversAndCloses(from: SecureSocket, to: SecureSocket): Promise<
   expect(Buffer.concat(pieces).equals(DATA)).toBe(true)
 }
 
-test('without the hint both ends stay on this thread, and read into one buffer', async () => {
+test('without the thread hint, both ends run TLS on the main thread and batch their reads', async () => {
   const { a, b, inThread } = await pair(false)
   expect(inThread).toEqual([false, false])
   using push = vi.spyOn(b, 'push')
@@ -66,7 +66,7 @@ test('without the hint both ends stay on this thread, and read into one buffer',
   expect(push.mock.calls.length).toBeLessThan(DATA.length / 2 ** 15)
 })
 
-test('with the hint both ends move, see the certificates, and flush before they close', async () => {
+test('with the thread hint, both ends run TLS in a thread, see the certificates, and flush before closing', async () => {
   const { a, b, inThread } = await pair(true)
   expect(inThread).toEqual([TRANSFERS_SOCKETS, TRANSFERS_SOCKETS])
   expect([a, b].map(each => each.getPeerX509Certificate()?.fingerprint)).toEqual(
@@ -75,12 +75,12 @@ test('with the hint both ends move, see the certificates, and flush before they 
   await deliversAndCloses(b, a)
 })
 
-test('a listener that knows no hint accepts a threaded dialler', async () => {
+test('a listener that does not support the thread hint accepts a threaded dialler', async () => {
   const { a, b } = await pair(true, async socket => startTls(socket, LISTENER))
   await deliversAndCloses(a, b)
 })
 
-test('a socket that Node refuses to transfer is encrypted here', async () => {
+test('TLS falls back to the main thread when Node cannot transfer the socket', async () => {
   using _ = vi.spyOn(MessagePort.prototype, 'postMessage').mockImplementation(() => {
     throw new Error('not transferable')
   })
@@ -89,7 +89,7 @@ test('a socket that Node refuses to transfer is encrypted here', async () => {
   await deliversAndCloses(a, b)
 })
 
-test('a reader that pauses stops the writer, which goes on afterwards', async () => {
+test('a paused reader applies backpressure to the writer, which continues when reading resumes', async () => {
   const { a, b } = await pair(true)
   let [sent, received] = [0, 0]
   const isDrained = () => Promise.race([once(a, 'drain').then(() => true), sleep(200, false)])
@@ -107,7 +107,7 @@ test("destroying libp2p's socket closes both ends", async () => {
   expect(raw[1].destroyed).toBe(true)
 })
 
-test('a broken or missing ClientHello ends only its connection', async () => {
+test('a malformed or missing ClientHello closes only its own connection', async () => {
   const [out, into] = await sockets()
   out.end('no TLS, but shoal-tls-thread')
   await closed(await listen(into))

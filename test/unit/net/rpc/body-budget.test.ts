@@ -36,7 +36,7 @@ test('body budget: any order of admissions and releases stays inside both limits
   )
 })
 
-test('body budget: those that wait are admitted in order', () => {
+test('body budget: waiting bodies are admitted in FIFO order', () => {
   const budget = new BodyBudget({ bodiesMax: 1, bytesMax: BODY_WINDOW_BYTES })
   const order: string[] = []
   const first = budget.admit(() => order.push('first'))

@@ -54,7 +54,7 @@ async function opensBulk(a: PeerTransport, b: PeerTransport): Promise<void> {
   await fetches(a, b, MIB)
 }
 
-test('small bodies need no second connection; large ones get it from the end that dialled, and stay whole', async () => {
+test('only large bodies open a bulk connection, from the dialling end, and they arrive intact', async () => {
   await using net = new LinkedTransports()
   const { a, b } = await pair(net)
   for (let i = 0; i < 20; i++) await fetches(a, b, 60_000)
@@ -108,7 +108,7 @@ test('an idle bulk connection is closed, and opened again when it is needed', as
   expect(events).toEqual([])
 })
 
-test('a body that has moved fails with the error of its source, or when its connection breaks', async () => {
+test('a body on the bulk connection fails with the error of its source, or when the connection breaks', async () => {
   await using net = new LinkedTransports()
   const { a, b } = await pair(net)
   await opensBulk(a, b)
@@ -127,7 +127,7 @@ test('a body that has moved fails with the error of its source, or when its conn
   await fetches(a, b, MIB)
 })
 
-test('a refused peer loses both connections', async () => {
+test('refuse() closes both the main and the bulk connection of a peer', async () => {
   await using net = new LinkedTransports()
   const { a, b } = await pair(net)
   await opensBulk(a, b)
@@ -135,7 +135,7 @@ test('a refused peer loses both connections', async () => {
   await until(() => expect([a, b].flatMap(({ host }) => host.getConnections())).toEqual([]))
 })
 
-test('a busy pair moves to a threaded connection, whose bodies stay whole and fail when it breaks', async () => {
+test('heavy traffic moves to a threaded connection, where bodies arrive intact or fail if it breaks', async () => {
   await using net = new LinkedTransports()
   const { a, b, taken } = await pair(net)
   using serve = vi.spyOn(HelperThread.prototype, 'serve')

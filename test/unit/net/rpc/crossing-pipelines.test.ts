@@ -13,7 +13,7 @@ const BLOCK = {
   needed: 1,
 }
 
-test('more pipelines than a peer admits, in opposite directions, all get through', async () => {
+test('write pipelines in opposite directions do not deadlock when they exceed the body budget', async () => {
   await using mesh = new LinkedTransports()
   const [ann, bob] = [await mesh.start('ann'), await mesh.start('bob')]
   await ann.dialAddress(bob.addresses()[0]!)
@@ -44,7 +44,7 @@ test('more pipelines than a peer admits, in opposite directions, all get through
   expect(await Promise.all(writes)).toHaveLength(2 * count)
 })
 
-test('the handler of a local call that is cancelled does not take the body for complete', async () => {
+test("cancelling a local call makes the handler's body fail with CANCELLED instead of ending normally", async () => {
   await using mesh = new LinkedTransports()
   const ann = await mesh.start('ann')
   const cancel = new AbortController()

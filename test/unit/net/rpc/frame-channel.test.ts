@@ -71,7 +71,7 @@ function end(
 interface PairOptions extends DuplexPairOptions {
   limits?: Partial<ChannelLimits>
   bodiesMax?: number
-  /** What the dialler answers; the listener's is given apart. */
+  /** The handler of the dialler. That of the listener is a separate argument. */
   dialler?: Answer
 }
 
@@ -145,7 +145,7 @@ function expectNothingLeft(...ends: End[]): void {
 }
 
 describe('frame channel', () => {
-  test('bodies come back byte for byte, however both streams are cut', async () => {
+  test('bodies are echoed intact for any chunking of the source and the port', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 0, max: 600_000 }),
@@ -166,7 +166,7 @@ describe('frame channel', () => {
     )
   })
 
-  test('both ends ask at once without mixing anything up', async () => {
+  test('concurrent calls from both ends each receive their own reply body', async () => {
     const { a, b } = await pair(({ head, body }) => ({ head, body }), {
       dialler: ({ head, body }) => ({ head, body }),
     })
@@ -196,7 +196,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('nobody is sent more than the credit: a reader that does not read holds the source back', async () => {
+  test('a sender stays within its credit, so a stalled reader applies backpressure to the source', async () => {
     let chunks = 0
     const { a, b } = await pair(({ head }) => ({
       head,
@@ -218,7 +218,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a port that is full is not sent more bodies and heads', async () => {
+  test('no more heads or bodies are written to a full port until it drains', async () => {
     const { a, b } = await pair(async ({ head, body }) => ({ head, body: bodyOf(await readAll(body)) }), {
       highWaterBytes: 200_000,
     })
@@ -239,21 +239,21 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('more bodies than the budget allows wait for their turn', async () => {
+  test('bodies over the budget wait until others finish', async () => {
     const { a, b } = await pair(({ head }) => ({ head, body: cutUp(Buffer.alloc(300_000), 100_000) }), {
       bodiesMax: 2,
     })
     const replies = await Promise.all(Array.from({ length: 5 }, () => call(a)))
     await settled(() => b.port.sentBytes)
     expect(a.budgets.fetch.bodies).toBe(2)
-    // Read last to first would stall on the waiting ones, so at once.
+    // Read concurrently, because reading in reverse order would block on the waiting bodies.
     const sizes = await Promise.all(replies.map(async reply => (await readAll(reply.body)).byteLength))
     expect(sizes).toEqual(Array.from({ length: 5 }, () => 300_000))
     await until(() => b.channel.exchanges === 0)
     expectNothingLeft(a, b)
   })
 
-  test('bodies of one class do not take the place of another', async () => {
+  test('bodies of one class do not use the budget of another class', async () => {
     const { a } = await pair(({ head }) => ({ head, body: cutUp(Buffer.alloc(300_000), 100_000) }), {
       bodiesMax: 1,
     })
@@ -262,7 +262,7 @@ describe('frame channel', () => {
     expect((await readAll(leaf.body)).byteLength).toBe(300_000)
   })
 
-  test('an error in the source reaches the reader with its code, never as an end', async () => {
+  test('an error in the source reaches the reader with its code, instead of ending the body', async () => {
     const broken = async function* () {
       yield new Uint8Array(300_000)
       throw new ShoalError('CORRUPT_REPLICA', { block: 'b', peer: 'p' })
@@ -279,7 +279,7 @@ describe('frame channel', () => {
     expectNothingLeft(other.a, other.b)
   })
 
-  test('leaving a body early stops its source and frees its credit', async () => {
+  test('breaking out of a body early stops its source and frees its credit', async () => {
     let stopped = false
     const { a, b } = await pair(({ head }) => ({
       head,
@@ -308,7 +308,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a body that nobody reads fails after the idle limit and leaks nothing', async () => {
+  test('an unread body fails after the idle limit and leaks nothing', async () => {
     let stopped = false
     const { a, b } = await pair(
       ({ head }) => ({
@@ -345,7 +345,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test("the caller's signal aborts the handler's, before and after the reply", async () => {
+  test("aborting a call aborts the handler's signal, and an already aborted signal rejects the call", async () => {
     const aborted: unknown[] = []
     const { a, b } = await pair(({ head, signal }) => {
       signal.addEventListener('abort', () => aborted.push(signal.reason))
@@ -367,7 +367,7 @@ describe('frame channel', () => {
     await expect(call(a, undefined, { signal: controller.signal })).rejects.toEqual(coded('CANCELLED'))
   })
 
-  test('a call past its deadline rejects with TIMEOUT; the late reply does no harm', async () => {
+  test('a call past its deadline rejects with TIMEOUT, and the late reply is ignored', async () => {
     const late = Promise.withResolvers<RawAnswer>()
     const { a, b } = await pair(() => late.promise)
     await expect(call(a, undefined, { timeoutMs: 30 })).rejects.toEqual(coded('TIMEOUT'))
@@ -402,7 +402,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('giving calls up does not let a remote run more handlers than allowed', async () => {
+  test('cancelling calls does not let a remote run more handlers than requestsMax', async () => {
     let running = 0
     const { a, b } = await pair(
       () => {
@@ -425,7 +425,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a head over the limit is refused where it is sent, in both directions', async () => {
+  test('the sender rejects an oversized head of a request, reply or one-way message with TOO_LARGE', async () => {
     const { a, b } = await pair(() => ({ head: Buffer.alloc(2000) }), { limits: { headBytesMax: 1000 } })
     const big = a.channel.call('test', Buffer.alloc(1001), { bodyClass: 'fetch', timeoutMs: 1000 })
     await expect(big).rejects.toEqual(coded('TOO_LARGE'))
@@ -434,7 +434,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('what a handler throws crosses with code, details and cause; even what cannot be packed', async () => {
+  test("a handler's error reaches the caller with code, details and cause; an oversized one as INTERNAL", async () => {
     const { a } = await pair(() => {
       throw new ShoalError('NOT_FOUND', { path: '/x' }, 'no', {
         cause: new ShoalError('BUSY', { what: 'disk', limit: 1 }),
@@ -452,7 +452,7 @@ describe('frame channel', () => {
     expectNothingLeft(huge.a, huge.b)
   })
 
-  test('a killed remote makes calls and bodies throw CONNECTION_LOST, never end', async () => {
+  test('calls and bodies throw CONNECTION_LOST when the remote is killed, instead of ending normally', async () => {
     const aborted: unknown[] = []
     const { a, b } = await pair(({ head, signal, body }) => {
       signal.addEventListener('abort', () => aborted.push(signal.reason))
@@ -479,7 +479,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a remote that falls silent with requests in flight is disconnected; an idle one is not', async () => {
+  test('a remote that stops answering pings during a request is disconnected; a slow handler is tolerated', async () => {
     const limits = { pingIntervalMs: 20, idleLimitMs: 150 }
     const { a, b } = await pair(() => new Promise<RawAnswer>(() => undefined), { limits })
     const controller = new AbortController()
@@ -500,14 +500,14 @@ describe('frame channel', () => {
     expect(a.port.closed).toBe(true)
   })
 
-  test('a remote that falls silent is given up also when nothing is sent to it', async () => {
+  test('an unresponsive remote is disconnected even when the channel is idle', async () => {
     const limits = { pingIntervalMs: 20, keepAliveMs: 50, suspectMs: 60, peerRestLimitMs: 300 }
     const { a, b } = await pair(echo, { limits })
     b.port.frozen = true
     expect(await Promise.race([a.closed, b.closed])).toEqual(coded('TIMEOUT'))
   })
 
-  test('one-way messages arrive in order, and are dropped, not queued without end, when the remote is stuck', async () => {
+  test('one-way messages arrive in order, and are dropped when the queue to a stalled remote is full', async () => {
     const { a, b } = await pair(echo, { limits: { notesMax: 10 }, highWaterBytes: 1000 })
     a.port.frozen = true
     const taken = Array.from({ length: 300 }, (_, i) =>
@@ -519,14 +519,14 @@ describe('frame channel', () => {
     a.port.thaw()
     await until(() => b.notes.length > 0)
     await settled(() => b.notes.length)
-    // Of what comes together the remote drops what is over its own limit.
+    // The remote drops the part of a burst that exceeds its own limit.
     const arrived = b.notes.map(note => Number(note.split(' ')[1]))
     expect(arrived.slice(0, 10)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
     expect(arrived).toEqual(arrived.toSorted((one, other) => one - other))
     expect(a.channel.note('n', Buffer.from('again'))).toBe(true)
   })
 
-  test('a burst that comes in one read is handled whole up to twice notesMax, in order', async () => {
+  test('a burst of twice notesMax one-way messages in one read is handled completely and in order', async () => {
     const { a, b } = await pair(echo, { limits: { notesMax: 10 } })
     a.port.frozen = true
     for (let i = 0; i < 20; i++) expect(a.channel.note('n', Buffer.from(`${i}`))).toBe(true)
@@ -552,7 +552,7 @@ describe('frame channel', () => {
     expect(writes).toBe(1)
   })
 
-  test('one-way messages go out although no more calls may', async () => {
+  test('one-way messages are still sent when requestsMax is reached', async () => {
     const gate = Promise.withResolvers<void>()
     const { a, b } = await pair(
       async ({ head }) => {
@@ -570,7 +570,7 @@ describe('frame channel', () => {
     expectNothingLeft(a, b)
   })
 
-  test('a hello that is refused closes both ends with the same reason', async () => {
+  test('a rejected hello closes the channel with its reason, and a malformed refusal with BAD_MESSAGE', async () => {
     const [portA, portB] = MemoryPort.pair()
     const a = end(portA, true, echo, {})
     portB.onBytes(() => {})
@@ -584,7 +584,7 @@ describe('frame channel', () => {
     await expect(c.channel.opened).rejects.toEqual(coded('BAD_MESSAGE'))
   })
 
-  test('a remote that never says hello is given up', async () => {
+  test('a remote that sends no hello is disconnected with TIMEOUT', async () => {
     const [portA] = MemoryPort.pair()
     const a = end(portA, true, echo, { helloTimeoutMs: 30 })
     await expect(a.channel.opened).rejects.toEqual(coded('TIMEOUT'))
@@ -594,11 +594,11 @@ describe('frame channel', () => {
   const hello = encodeFrame(FRAME.hello, 0, Buffer.from('hello'))
   const request = (id: number) => encodeRequest(FRAME.request, id, 'x', HEAD, [], true)
   test.each<[string, Uint8Array[]]>([
-    ['speaks before its hello', [request(2)]],
-    ['says hello twice', [hello, hello]],
+    ['sends a request before its hello', [request(2)]],
+    ['sends hello twice', [hello, hello]],
     ['uses our request ids', [hello, request(1)]],
     ['uses an id that is in use', [hello, request(2), request(2)]],
-    ['answers what was not asked by us', [hello, encodeReply(2, HEAD, [], false)]],
+    ['replies with an id that is not ours', [hello, encodeReply(2, HEAD, [], false)]],
     [
       'sends bytes without credit',
       [hello, request(2), encodeHeader(FRAME.data, 2, 200_000), Buffer.alloc(200_000)],
@@ -607,8 +607,8 @@ describe('frame channel', () => {
       'sends a one-way message with a body',
       [hello, encodeRequest(FRAME.note, 0, 'x', HEAD, [Buffer.from('b')], false)],
     ],
-    ['sends no frames', [Buffer.from('GET / HTTP/1.1\r\n\r\n')]],
-  ])('a remote that %s is refused with BAD_MESSAGE or TOO_LARGE, and not heard any more', async (_, sent) => {
+    ['sends bytes that are not frames', [Buffer.from('GET / HTTP/1.1\r\n\r\n')]],
+  ])('a remote that %s is disconnected with BAD_MESSAGE or TOO_LARGE', async (_, sent) => {
     const [portA, portB] = MemoryPort.pair()
     // The budget is taken, so that no body has credit.
     const a = end(portA, true, () => new Promise(() => undefined), {}, 1)
@@ -621,7 +621,7 @@ describe('frame channel', () => {
     expect(['BAD_MESSAGE', 'TOO_LARGE']).toContain((reason as ShoalError).code)
     expect(a.channel.exchanges).toBe(0)
     expect(portA.closed).toBe(true)
-    // It is told why.
+    // The remote receives the reason.
     await until(() => portB.closed)
     let last = Buffer.concat(received)
     while (last.byteLength > 9 + last.readUInt32BE()) last = last.subarray(9 + last.readUInt32BE())
@@ -629,7 +629,7 @@ describe('frame channel', () => {
     expect(decodeError(last.subarray(9)).code).toBe((reason as ShoalError).code)
   })
 
-  test('any bytes after the hello neither throw nor leave anything behind', async () => {
+  test('arbitrary frames after the hello neither throw nor leak resources', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(
@@ -657,7 +657,7 @@ describe('frame channel', () => {
     )
   })
 
-  test('a remote that makes us answer and reads nothing is given up', async () => {
+  test('a remote that sends pings but never reads the pongs is disconnected with TOO_LARGE', async () => {
     const [portA, portB] = MemoryPort.pair()
     const a = end(portA, true, echo, { outboundBytesMax: 10_000 })
     portB.send(hello)
@@ -667,7 +667,7 @@ describe('frame channel', () => {
     expect(portA.closed).toBe(true)
   })
 
-  test('64 MiB each way at once are whole', async () => {
+  test('64 MiB sent in both directions at once arrive intact', async () => {
     const { a, b } = await pair(({ head, body }) => ({ head, body }))
     const piece = randomBytes(1 << 20)
     const sent = createHash('sha256')

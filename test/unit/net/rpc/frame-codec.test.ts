@@ -67,7 +67,7 @@ function cut(whole: Uint8Array, sizes: number[]): Uint8Array[] {
 }
 
 describe('frame codec', () => {
-  test('any cutting of the bytes gives the same frames', () => {
+  test('the parser yields the same frames for any chunking of the input', () => {
     fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 12 }),
@@ -90,7 +90,7 @@ describe('frame codec', () => {
     )
   })
 
-  test('garbage throws nothing but BAD_MESSAGE or TOO_LARGE', () => {
+  test('parsing garbage throws only BAD_MESSAGE or TOO_LARGE', () => {
     fc.assert(
       fc.property(fc.array(bytes(0, 60), { maxLength: 6 }), chunks => {
         try {
@@ -102,7 +102,7 @@ describe('frame codec', () => {
     )
   })
 
-  test('damaging one byte of good frames throws nothing but coded errors', () => {
+  test('parsing frames with one corrupted byte throws only ShoalErrors', () => {
     fc.assert(
       fc.property(
         fc.array(anyFrame, { minLength: 1, maxLength: 6 }),
@@ -121,13 +121,13 @@ describe('frame codec', () => {
     )
   })
 
-  test('an oversized frame is refused by its header, before its payload comes', () => {
+  test('an oversized frame is rejected from its header, before its payload arrives', () => {
     const header = encodeFrame(FRAME.data, 1, new Uint8Array(1)).slice(0, 9)
     new DataView(header.buffer, header.byteOffset).setUint32(0, CHANNEL_LIMITS.dataBytesMax + 1)
     expect(() => parse([header])).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }))
   })
 
-  test('requests and replies come back as they went', () => {
+  test('requests and replies round-trip through encoding and decoding', () => {
     fc.assert(
       fc.property(
         fc.string({ maxLength: 60 }),
@@ -153,7 +153,7 @@ describe('frame codec', () => {
     )
   })
 
-  test('a damaged request or reply throws nothing but BAD_MESSAGE', () => {
+  test('decoding a corrupt request or reply throws only BAD_MESSAGE', () => {
     fc.assert(
       fc.property(bytes(6, 80), payload => {
         for (const decode of [decodeRequest, decodeReply]) {
@@ -167,7 +167,7 @@ describe('frame codec', () => {
     )
   })
 
-  test('a decoded head keeps nothing of the buffer it came in', () => {
+  test('a decoded head does not retain the socket buffer', () => {
     const frame = encodeRequest(FRAME.request, 1, 'x', Buffer.from('head'), [], false)
     const socketBuffer = new Uint8Array(100_000)
     socketBuffer.set(frame, 500)

@@ -20,7 +20,7 @@ test('a write cancelled while the port is full is never sent, and the others sta
   const write = (name: string) => (): void => {
     ran.push(name)
   }
-  // Larger than a batch: it goes to the port at once, which is full by it.
+  // Larger than a batch, so it is written at once and fills the port.
   writer.whenWritable(() => writer.write(new Uint8Array(100_000)))
   const [first, cancelled, last] = [write('first'), write('cancelled'), write('last')]
   for (const each of [first, cancelled, last]) expect(writer.whenWritable(each)).toBe(false)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { pipedBody } from '../../../../src/net/rpc/bodies/piped-body.ts'
 import { stillHeld } from '../../../support/garbage.ts'
 
-test('a body whose reader never catches up holds its window, and not what was read', async () => {
+test('a piped body with a slow reader retains only its window, not the chunks already read', async () => {
   const chunkBytes = 128 * 1024
   const sent = []
   async function* source() {

@@ -16,7 +16,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 const TIMEOUT_MS = 3_000
 const STEP_MS = 100
-/** Bytes that a port takes without saying that it is full, as a kernel does. */
+/** Bytes that a port accepts before it reports backpressure, like a kernel socket buffer. */
 const BUFFER_BYTES = 4 * MIB
 const NOTHING = new Uint8Array()
 
@@ -160,8 +160,8 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-describe('what makes progress does not time out', () => {
-  test('an upload that fits into the buffers at once, and takes ten timeouts to leave them', async () => {
+describe('a call that makes progress does not time out', () => {
+  test('an upload that is buffered at once and takes ten times the timeout to drain', async () => {
     expect(await settled(new Link(32 * KIB).upload(MIB))).toBe(MIB)
   })
 
@@ -179,14 +179,14 @@ describe('what makes progress does not time out', () => {
     )
   })
 
-  test('a request behind an upload', async () => {
+  test('a request queued behind an upload', async () => {
     const link = new Link(128 * KIB)
     const upload = link.upload(2 * MIB)
     await vi.advanceTimersByTimeAsync(1_000)
     await settled(Promise.all([upload, link.call('ping')]))
   })
 
-  test('a reply behind a download', async () => {
+  test('a reply queued behind a download', async () => {
     const link = new Link(128 * KIB)
     const download = sizeOf(await settled(link.open(2 * MIB)))
     await vi.advanceTimersByTimeAsync(1_000)
@@ -199,7 +199,7 @@ describe('what makes progress does not time out', () => {
     expect(head).toHaveLength(MIB)
   })
 
-  test('a request that was queued for long, whose handler then needs most of the timeout', async () => {
+  test('a request that was queued for a long time, and whose handler then uses most of the timeout', async () => {
     const late: Answer = () => sleep(TIMEOUT_MS * 0.7).then(() => ({ head: NOTHING }))
     const link = new Link(128 * KIB, { answers: { late } })
     const upload = link.upload(2 * MIB)
@@ -231,7 +231,7 @@ describe('what makes progress does not time out', () => {
     for (const index of [2, 1, 0]) expect(await settled(sizeOf(bodies[index]!))).toBe(sizes[index])
   })
 
-  test('a call whose handler passes its body on over a slow second hop', async () => {
+  test('a call whose handler forwards its body over a slow second hop', async () => {
     const second = new Link(32 * KIB)
     const relay: Answer = async ({ body, onProgress }) => {
       const whole = bodyOf(await collect(body, Infinity))
@@ -251,8 +251,8 @@ describe('what makes progress does not time out', () => {
   })
 })
 
-describe('what stalls times out', () => {
-  test('a handler that hangs, about on time', async () => {
+describe('a stalled call times out', () => {
+  test('a handler that hangs, close to the configured timeout', async () => {
     const call = new Link(MIB).call('hang')
     await expect(settled(call, TIMEOUT_MS - 500)).rejects.toThrow('not settled')
     await expect(settled(call, 1_500)).rejects.toMatchObject(TIMEOUT)
@@ -280,14 +280,14 @@ describe('what stalls times out', () => {
     await expect(settled(read, 30_000)).rejects.toMatchObject(TIMEOUT)
   })
 
-  test('a reply that nobody reads, while later ones come and go', async () => {
+  test('a reply that is never read, while later replies complete', async () => {
     const link = new Link(4 * MIB)
     const forgotten = await settled(link.open(4 * MIB))
     while (performance.now() < 8 * TIMEOUT_MS) await settled(link.open(MIB).then(sizeOf))
     await expect(settled(sizeOf(forgotten))).rejects.toMatchObject(TIMEOUT)
   })
 
-  test('a handler of 0.2.0 that hangs, whose peer answers the echo with an error and is heard all the time', async () => {
+  test('a handler that hangs on a 0.2.0 peer, which rejects the echo request but keeps sending pings', async () => {
     const link = new Link(MIB)
     const { down } = link
     const parser = new FrameParser(CHANNEL_LIMITS, {
@@ -305,7 +305,7 @@ describe('what stalls times out', () => {
     await expect(settled(link.call('hang'), 2 * TIMEOUT_MS)).rejects.toMatchObject(TIMEOUT)
   })
 
-  test('an upload whose link stops half way', async () => {
+  test('an upload whose link stalls halfway', async () => {
     const link = new Link(128 * KIB)
     const upload = link.upload(2 * MIB)
     await vi.advanceTimersByTimeAsync(2 * TIMEOUT_MS)
@@ -313,7 +313,7 @@ describe('what stalls times out', () => {
     await expect(settled(upload, TIMEOUT_MS + 1_000)).rejects.toMatchObject(TIMEOUT)
   })
 
-  test('a call whose second hop hangs, however long that one may take', async () => {
+  test('a call whose second hop hangs and has no timeout of its own', async () => {
     const second = new Link(MIB)
     const relay: Answer = async ({ onProgress }) => {
       await second.call('hang', { onProgress, timeoutMs: Infinity })

@@ -13,7 +13,7 @@ function reading() {
   return { socket, pieces }
 }
 
-test('all bytes come in order and stay as they are, however records and turns fall', async () => {
+test('readRecords delivers all bytes intact and in order, for any record sizes and timing', async () => {
   const size = fc.oneof({ arbitrary: fc.constant(FULL), weight: 20 }, fc.integer({ min: 1, max: 2 * FULL }))
   const turns = fc.array(fc.array(size, { maxLength: 50, size: 'max' }), { maxLength: 3 })
   const property = fc.asyncProperty(turns, async all => {
@@ -30,7 +30,7 @@ test('all bytes come in order and stay as they are, however records and turns fa
   await fc.assert(property, { seed: 1, numRuns: 30 })
 })
 
-test('full records wait for a short one or for the end of the turn; shared memory is left alone', async () => {
+test('readRecords batches full records until a short one or the next tick, and leaves shared buffers usable', async () => {
   const { socket, pieces } = reading()
   const shared = Buffer.alloc(2 * FULL)
   for (const bytes of [5, FULL, FULL, 7, FULL]) socket.emit('data', shared.subarray(0, bytes))
@@ -39,7 +39,7 @@ test('full records wait for a short one or for the end of the turn; shared memor
   expect(pieces[2]).toHaveLength(FULL)
 })
 
-test('a header and its payload leave in one write', async () => {
+test('writeCorked sends a header and its payload in one write', async () => {
   const writes: number[] = []
   const socket = new Writable({ writev: chunks => void writes.push(chunks.length) })
   for (const bytes of [9, 1000]) writeCorked(socket, Buffer.alloc(bytes))
@@ -47,7 +47,7 @@ test('a header and its payload leave in one write', async () => {
   expect(writes).toEqual([2])
 })
 
-test('a small part does not keep a large piece in memory, and a large part is not copied', () => {
+test('compacted copies a small slice to release its large buffer, and does not copy a large slice', () => {
   const piece = Buffer.alloc(2 ** 19)
   expect(compacted(piece.subarray(0, 100)).buffer === piece.buffer).toBe(false)
   expect(compacted(piece.subarray(0, 2 ** 18)).buffer === piece.buffer).toBe(true)

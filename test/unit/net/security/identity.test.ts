@@ -6,7 +6,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect, test } from 'vitest'
 import { IDENTITY_FILE, loadIdentity, rawKey } from '../../../../src/net/security/identity.ts'
 
-test('a peer is who libp2p derives from the seed in its file, each time it starts', async () => {
+test('the peer ID matches the one libp2p derives from the identity file, and is stable across loads', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'shoal-identity-'))
   try {
     const { id, key } = await loadIdentity(directory)

@@ -19,7 +19,7 @@ test.for([
   [1, 1, 1],
   [1, 1, 2],
   [1, 2, 3],
-])('rotations of rounds %i, %i and %i never part two peers, however they interleave or stop', rounds => {
+])("peers accept each other's keys in every interleaving of rotations with rounds %i, %i and %i", rounds => {
   const seen = new Set<string>()
   let finished = 0
   /** `done[rotation][peer]` counts the steps taken. A step that was taken may arrive again. */
@@ -51,7 +51,7 @@ test.for([
   expect(finished).toBeGreaterThan(0)
 })
 
-test('each step outlasts a restart, and a key that is copied in replaces all others', async () => {
+test('each rotation step survives a restart, and a manually replaced mesh.key supersedes all other keys', async () => {
   await using folder = await tempFolder('keys')
   const after = async (step: (typeof STEPS)[number]) => {
     await (await KeyStore.open(folder.path)).take({ step, round: 1, key: keyOf(2).toString('hex') })
@@ -76,7 +76,7 @@ test('the error about a damaged rotation.key does not quote it', async () => {
   expect(inspect(error)).not.toContain('abababab')
 })
 
-test('a key file keeps its mode and its links, and one with a strange key is left alone', async () => {
+test('replacing a key file preserves its mode and symlinks, and skips a file with an unexpected key', async () => {
   await using folder = await tempFolder('keys')
   const link = join(folder.path, 'link')
   await writeMeshKey(folder.path, keyOf(1))

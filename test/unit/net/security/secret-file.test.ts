@@ -6,7 +6,7 @@ import { tempFolder } from '../../../support/temp-folder.ts'
 
 const secretOf = (byte: number): Buffer => Buffer.alloc(SECRET_BYTES, byte)
 
-test('a key is made once, also where the file system has no hard links', async () => {
+test('a secret file is never overwritten, even on a file system without hard links', async () => {
   await using folder = await tempFolder('secret')
   const path = join(folder.path, 'mesh.key')
   const noLinks = (): Promise<void> =>

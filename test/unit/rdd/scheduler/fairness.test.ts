@@ -31,7 +31,7 @@ class Watch {
     return this.running.filter(start => start.jobId === jobId).length
   }
 
-  /** Nobody gets a worker for whom more run than for another one that waits. */
+  /** A job must not get a worker while it runs more tasks than another job that is waiting. */
   #look(effects: readonly SchedulerEffect[]): void {
     const begun = starts(effects)
     this.running.push(...begun)
@@ -45,8 +45,8 @@ class Watch {
   }
 }
 
-describe('jobs at the same time', () => {
-  test('within a program, the job with the fewest running tasks is next, for any arrivals', () => {
+describe('concurrent jobs', () => {
+  test('within a session, the job with the fewest running tasks is scheduled next, for any arrival order', () => {
     const act = fc.oneof(
       { weight: 1, arbitrary: fc.record({ tasks: fc.integer({ min: 1, max: 40 }) }) },
       { weight: 12, arbitrary: fc.record({ end: fc.nat() }) },
@@ -68,7 +68,7 @@ describe('jobs at the same time', () => {
   })
 
   test.each([1, 4])(
-    'a small job goes to executors at once, though their %i workers have full queues',
+    'a small job is dispatched at once, although the queues of executors with %i workers are full',
     workers => {
       const scene = new Scene(1, { a: workers, b: workers, c: workers })
       scene.submit(jobOf({ jobId: 'large/1', session: 'large', stages: [1_000] }))
@@ -79,7 +79,7 @@ describe('jobs at the same time', () => {
     },
   )
 
-  test('a program with many jobs gets no more than one with a single job, and queues stay bounded', () => {
+  test('a session with many jobs gets the same share as one with a single job, and queues stay bounded', () => {
     const scene = new Scene(1, { a: 1 })
     const running = ['s/1', 's/2', 's/3', 't/1'].flatMap(jobId =>
       starts(scene.submit(jobOf({ jobId, session: jobId[0]!, stages: [200] }))),

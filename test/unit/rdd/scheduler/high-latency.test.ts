@@ -30,7 +30,7 @@ test.each([
   [100, 100 * SCHEDULER.smallInputBytes, undefined],
   [9, 1_000, undefined],
 ])(
-  'near executors, for %i tasks behind map outputs of %i bytes, prefetch: %s',
+  'at low latency, %i tasks that read map outputs of %i bytes have prefetches set to %s',
   (tasks, sizeBytes, prefetches) => {
     const scene = sceneWith(0)
     const job = jobOf({ stages: [3, tasks] })
@@ -41,8 +41,8 @@ test.each([
   },
 )
 
-describe('executors that are far away', () => {
-  test('get one task more for each worker once the round trip exceeds a tenth of a task', () => {
+describe('executors with high latency', () => {
+  test('get one extra task per worker once the round trip exceeds a tenth of the task duration', () => {
     const job = jobOf({ stages: [12] })
     expect(countsOf(sceneWith(10).submit(job))).toEqual([1, 1, 1])
     expect(countsOf(sceneWith(11).submit(job))).toEqual([2, 2, 2])
@@ -63,17 +63,17 @@ describe('executors that are far away', () => {
         if (effect.type === 'run-tasks') expect(effect.prefetches).toBe(prefetches)
   })
 
-  test('get no queue while the tasks of a session may be long', () => {
+  test('get no queued tasks while the task duration of a session is unknown', () => {
     const job = jobOf({ jobId: 't/1', session: 't', stages: [12] })
     expect(countsOf(sceneWith(ROUND_TRIP_MS).submit(job))).toEqual([1, 1, 1])
   })
 
-  test('are not given tasks that would leave a worker idle, even where their input is', () => {
+  test('do not queue data-local tasks while a worker elsewhere is idle', () => {
     const preferred = { 0: { 0: ['a'], 1: ['a'], 2: ['a'] } }
     expect(countsOf(sceneWith(ROUND_TRIP_MS).submit(jobOf({ stages: [3], preferred })))).toEqual([1, 1, 1])
   })
 
-  test('keep queued tasks for as long as moving them takes; then these go to the idle worker, and not back', () => {
+  test('have queued tasks recalled only after a delay based on the round trip; the idle worker gets them', () => {
     const scene = sceneWith(ROUND_TRIP_MS)
     const preferred = { 0: Object.fromEntries([0, 1, 2, 3].map(partition => [partition, ['a', 'b']])) }
     const begun = starts(scene.submit(jobOf({ stages: [4], preferred })))
@@ -85,7 +85,7 @@ describe('executors that are far away', () => {
   })
 })
 
-test('the round trip of one busy host changes nothing', () => {
+test('a round trip below roundTripMinMs does not increase the queue depth', () => {
   const job = jobOf({ stages: [12] })
   expect(countsOf(sceneWith(SCHEDULER.roundTripMinMs - 1, 20).submit(job))).toEqual([1, 1, 1])
   expect(countsOf(sceneWith(SCHEDULER.roundTripMinMs, 20).submit(job))).toEqual([2, 2, 2])
@@ -94,7 +94,7 @@ test('the round trip of one busy host changes nothing', () => {
 test.each([
   [2, SCHEDULER.manyQueueMs / 2],
   [50, SCHEDULER.unknownDepthMax],
-])('of thousands of tasks that take %i ms, each near worker gets %i', (durationMs, depth) => {
+])('with thousands of tasks that take %i ms, each low-latency worker is assigned %i', (durationMs, depth) => {
   const scene = sceneWith(0, durationMs)
   expect(countsOf(scene.submit(jobOf({ stages: [3_000] })))).toEqual([depth, depth, depth])
 })

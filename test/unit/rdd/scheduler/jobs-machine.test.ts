@@ -15,7 +15,7 @@ function start(jobId: string, agoMs = 0): JobChange {
   return { type: 'job-start', jobId, name: 'n', requester: 'c', relay: 'r', planHash: 'h', agoMs }
 }
 
-test('one entry lists a job that began and ended before it, with when it began', () => {
+test('one log entry can record both the start and the end of a job, with a backdated start time', () => {
   const jobs = new Jobs()
   const command: JobsCommand = {
     type: 'jobs',
@@ -34,7 +34,7 @@ test('one entry lists a job that began and ended before it, with when it began',
   ])
 })
 
-test('an ended job stays ended, and one that runs goes on, when a new leader lists it again', () => {
+test('a repeated job-start from a new leader changes neither an ended job nor a running one', () => {
   const jobs = new Jobs()
   jobs.apply({ type: 'jobs', changes: [start('s/1'), start('s/2')] }, context(1))
   jobs.apply({ type: 'jobs', changes: [{ type: 'job-end', jobId: 's/1', status: 'cancelled' }] }, context(2))
@@ -55,7 +55,7 @@ describe('detached jobs', () => {
     return { type: 'detach', job: { jobId, name: 'n', requester: 'c', relay: 'r', planHash: 'h', detached } }
   }
 
-  test('are accepted once, whatever comes twice; what is no new one is refused', () => {
+  test('are submitted idempotently, and a conflicting or invalid job ID is rejected', () => {
     const jobs = new Jobs()
     expect(jobsCommand.parse(detach('a/1'))).toEqual(detach('a/1'))
     expect(jobs.apply(detach('a/1'), context(5))).toEqual({ ok: true })
@@ -69,7 +69,7 @@ describe('detached jobs', () => {
     expect(jobs.list()).toHaveLength(1)
   })
 
-  test('keep their result until it is taken or its time is over in log time, and no longer; those that save keep none', () => {
+  test('retain a result until it is fetched or its TTL expires in log time; successful saves retain none', () => {
     const jobs = new Jobs()
     const done = (jobId: string): JobChange => ({ type: 'job-end', jobId, status: 'done' })
     for (const jobId of ['a/1', 'b/1', 'c/1']) jobs.apply(detach(jobId, result), context(1))
@@ -86,7 +86,7 @@ describe('detached jobs', () => {
     expect(jobs.get('c/1')).toMatchObject({ status: 'failed', code: 'TASK_FAILED' })
   })
 
-  test('age only within a term, by `age-results` alone, also across a snapshot', () => {
+  test('have their results aged only by `age-results` and only within a term, also across a snapshot', () => {
     const jobs = new Jobs()
     const age = jobsCommand.parse({ type: 'age-results' })
     jobs.apply(detach('a/1', result), context(1))
@@ -102,7 +102,7 @@ describe('detached jobs', () => {
     expect(restored.get('a/1')?.keptUntilMs).toBe(5_070)
   })
 
-  test('are no more than jobsMax; one more is BUSY until a result is taken', () => {
+  test('are limited to jobsMax: another one is rejected with BUSY until a result is fetched', () => {
     const jobs = new Jobs()
     for (let i = 0; i < DETACHED.jobsMax; i++)
       expect(jobs.apply(detach(`j${i}/1`, result), context(1))).toEqual({ ok: true })
@@ -126,7 +126,7 @@ describe('detached jobs', () => {
     fc.array(change, { maxLength: 5 }).map(changes => ({ type: 'jobs', changes }) as const),
   )
 
-  test('whatever is said in whatever order: one end each, and a restored snapshot goes on the same', () => {
+  test('end at most once for any command sequence, and behave the same after a snapshot is restored', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(command, fc.nat(60)), { maxLength: 40 }), fc.nat(40), (log, cut) => {
         const jobs = new Jobs()
@@ -154,7 +154,7 @@ describe('detached jobs', () => {
     )
   })
 
-  test('history forgets the oldest that ended, and none that runs or whose result waits', () => {
+  test('stay in the history while running or holding a result, while the oldest ended jobs are evicted', () => {
     const jobs = new Jobs()
     jobs.apply(detach('runs/1'), context(1))
     jobs.apply(detach('kept/1', result), context(1))
@@ -174,7 +174,7 @@ describe('detached jobs', () => {
   })
 })
 
-test('the end of a job is dated to when it happened, and never before its start', () => {
+test('the end time of a job is backdated by agoMs, but never to before its start', () => {
   const jobs = new Jobs()
   jobs.apply({ type: 'jobs', changes: [start('s/1'), start('s/2')] }, context(1_000))
   const end = (jobId: string, agoMs: number): JobChange => ({ type: 'job-end', jobId, status: 'done', agoMs })

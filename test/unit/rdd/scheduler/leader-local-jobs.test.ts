@@ -16,7 +16,7 @@ function recalled(effects: readonly SchedulerEffect[]): string[] {
   )
 }
 
-test('a small job is over before any peer but its leader hears of it', () => {
+test('a small job runs entirely on the leader', () => {
   const scene = new Scene(1, PEERS, 'here')
   const job = jobOf({ stages: [8, 4] })
   scene.finishAll(scene.submit(job), job)
@@ -24,13 +24,13 @@ test('a small job is over before any peer but its leader hears of it', () => {
   expect(peersOf(scene.effects)).toEqual(['here'])
 })
 
-test('one with long tasks is soon spread, and its unstarted tasks are recalled', () => {
+test('a leader-local job with long tasks is soon distributed, and its unstarted tasks are recalled', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [3] }))
   expect(scene.wokenAt(SCHEDULER.leaderLocalCheckMs - 1)).toEqual([{ type: 'wake', afterMs: 1 }])
   const effects = scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
   expect(recalled(effects)).toEqual([0, 1, 2].map(partition => `here: ${attemptKey(taskId(0, partition))}`))
-  // The first one runs by now, and is not given back.
+  // The first task has already started, so it is not returned.
   const spread = [1, 2].flatMap(partition => scene.ended('here', taskId(0, partition), { type: 'returned' }))
   expect(begun(spread)).toEqual(['b: 0.1', 'c: 0.2'])
   const told = spread.flatMap(effect => (effect.type === 'run-tasks' ? effect.tasks : []))
@@ -42,7 +42,7 @@ test('one with long tasks is soon spread, and its unstarted tasks are recalled',
   expect(job!.progress).toMatchObject({ started: 3, retried: 0 })
 })
 
-test('one that found its leader alone is shared with those who come later', () => {
+test('a job that started when the leader was the only executor is shared with executors that join later', () => {
   const scene = new Scene(1, { here: 1 }, 'here')
   scene.submit(jobOf({ stages: [3] }))
   scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
@@ -53,7 +53,7 @@ test('one that found its leader alone is shared with those who come later', () =
   expect(begun(scene.ended('here', taskId(0, 2), { type: 'returned' }))).toEqual(['b: 0.2'])
 })
 
-test('a job does not wait behind what another of its program has queued at the only worker', () => {
+test('a job does not wait behind tasks that another job of its session has queued at the only worker', () => {
   const scene = new Scene(1, { a: 1 })
   const queued = starts(scene.submit(jobOf({ jobId: 's/1', stages: [100] })))
   expect(queued).toHaveLength(SCHEDULER.unknownDepthMax)
@@ -69,7 +69,7 @@ test('a job does not wait behind what another of its program has queued at the o
   expect(next?.jobId).toBe('s/2')
 })
 
-test('it stays as long as it is nearly over, by the pace of its tasks', () => {
+test('a job stays on the leader while its task rate predicts that it will finish soon', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [10] }))
   let nowMs = 0
@@ -83,7 +83,7 @@ test('it stays as long as it is nearly over, by the pace of its tasks', () => {
   expect(recalled(later)).toEqual([`here: ${attemptKey(taskId(0, 9))}`])
 })
 
-test('on a machine that has no time for the leader, a moment counts when it had it', () => {
+test('a late timer on an overloaded leader postpones distributing a job until the next check', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [2] }))
   const lateMs = 4 * SCHEDULER.leaderLocalCheckMs
@@ -91,7 +91,7 @@ test('on a machine that has no time for the leader, a moment counts when it had 
   expect(recalled(scene.wokenAt(lateMs + SCHEDULER.leaderLocalCheckMs))).toHaveLength(2)
 })
 
-test('many quick tasks are spread all the same', () => {
+test('a job with many short tasks is distributed to other peers', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [1_000] }))
   scene.nowMs = SCHEDULER.leaderLocalCheckMs
@@ -99,21 +99,21 @@ test('many quick tasks are spread all the same', () => {
   expect(peersOf(scene.wokenAt(SCHEDULER.leaderLocalCheckMs))).toEqual(['b', 'c'])
 })
 
-test('what fails is tried elsewhere at once', () => {
+test('a task that fails on the leader is retried on another peer at once', () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ stages: [1] }))
   const again = scene.ended('here', taskId(0, 0), userError('bad row'))
   expect(peersOf(again)).toEqual(['b'])
 })
 
-test('a leader whose own worker is busy with something long keeps no job to itself', () => {
+test("a new job is distributed at once while the leader's worker runs a long task", () => {
   const scene = new Scene(1, PEERS, 'here')
   scene.submit(jobOf({ jobId: 's/1', stages: [1] }))
   scene.wokenAt(SCHEDULER.leaderLocalCheckMs)
   expect(peersOf(scene.submit(jobOf({ jobId: 's/2', stages: [2] })))).toEqual(['b', 'c'])
 })
 
-test('a job that fills a cache is spread from the start, since later jobs follow its partitions', () => {
+test('a job that fills a cache is distributed from the start, since later jobs run where it is cached', () => {
   const scene = new Scene(1, PEERS, 'here')
   expect(peersOf(scene.submit(jobOf({ stages: [3], fillsCache: true })))).toEqual(['b', 'c', 'here'])
 })

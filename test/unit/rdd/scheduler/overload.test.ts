@@ -8,14 +8,14 @@ function overloaded(): Scene {
   return scene
 }
 
-test('an overloaded leader stretches leases', () => {
+test('an overloaded leader extends leases by its slowdown factor', () => {
   const scene = overloaded()
   scene.submit(jobOf({ stages: [1] }))
   expect(failureOf(scene.tickAt(4 * SCHEDULER.leaseMs - 1))).toBeUndefined()
   expect(failureOf(scene.tickAt(4 * SCHEDULER.leaseMs))?.code).toBe('JOB_CANCELLED')
 })
 
-test('an overloaded leader speculates later', () => {
+test('an overloaded leader delays speculative attempts', () => {
   const scene = overloaded()
   for (const { peer, id } of starts(scene.submit(jobOf({ stages: [4] }))).slice(1))
     scene.ended(peer, id, resultOf())
@@ -23,7 +23,7 @@ test('an overloaded leader speculates later', () => {
   expect(starts(scene.tickAt(5 * SCHEDULER.speculationMinMs))).toHaveLength(1)
 })
 
-test('timeouts under overload use less of the retry budget, which still ends', () => {
+test('timeouts under overload use less of the retry budget, but retries stay bounded', () => {
   const scene = overloaded()
   const timeout = { type: 'failed', error: { code: 'TIMEOUT', message: '', details: {} } } as const
   let tries = 0
@@ -32,7 +32,7 @@ test('timeouts under overload use less of the retry budget, which still ends', (
   expect(tries).toBe(4 * SCHEDULER.fetchFailuresMax + 1)
 })
 
-test('tasks that read little from many holders go in one batch, and are not stolen at once', () => {
+test('tasks that read small map outputs from many peers are sent in batches, and not stolen at once', () => {
   const scene = new Scene(1, Object.fromEntries(Array.from({ length: 8 }, (_, index) => [`p${index}`, 1])))
   const job = jobOf({ stages: [8, 24] })
   const effects = starts(scene.submit(job)).flatMap(({ peer, id }) =>

@@ -51,8 +51,8 @@ function tickAt(scene: Scene, nowMs: number): SchedulerEffect[] {
   return [...scene.step({ type: 'lease-renewed', session: 's', jobs: [], begun: 0 }), ...scene.tickAt(nowMs)]
 }
 
-describe('tasks that need a label', () => {
-  test('run one at a time on the peer that has it, not at the leader or at their input', () => {
+describe('tasks that need a resource', () => {
+  test('run one at a time on the peer with the resource, regardless of the leader and data locality', () => {
     for (const near of [{}, { preferred: { 0: { 0: ['a'] } } }, { cachedAt: { 0: { 0: ['a'] } } }]) {
       const scene = mesh()
       expect(begun(scene.submit(needing(jobOf({ stages: [3], ...near }), GPU)))).toEqual(['g: 0.0'])
@@ -60,7 +60,7 @@ describe('tasks that need a label', () => {
     }
   })
 
-  test('hold up no other job, and take no tasks back from it', () => {
+  test('neither block another job nor cause its tasks to be recalled', () => {
     const scene = mesh()
     scene.submit(needing(jobOf({ stages: [5_000] }), GPU))
     scene.submit(needing(jobOf({ jobId: 's/2', stages: [5_000] }), GPU))
@@ -69,7 +69,7 @@ describe('tasks that need a label', () => {
     expect(typesOf(scene.wokenAt(SCHEDULER.recallBackoffMaxMs))).toEqual([])
   })
 
-  test('hold up no other stage of their job', () => {
+  test('do not block other stages of their job', () => {
     const chain = needing(jobOf({ stages: [5_000, 3, 1] }), GPU)
     const [left, right, last] = chain.stages
     const stages = [
@@ -81,7 +81,7 @@ describe('tasks that need a label', () => {
     expect(ids.toSorted((a, b) => a - b)).toEqual([0, 1, 1, 1])
   })
 
-  test('of two jobs take turns', () => {
+  test('alternate between two jobs that compete for the resource', () => {
     const scene = mesh()
     let [running] = starts(scene.submit(needing(jobOf({ stages: [9] }), GPU)))
     scene.submit(needing(jobOf({ jobId: 's/2', stages: [9] }), GPU))
@@ -92,13 +92,13 @@ describe('tasks that need a label', () => {
     expect(order).toEqual(['s/2', 's/1', 's/2', 's/1'])
   })
 
-  test('are retried on the only peer that has it', () => {
+  test('are retried on the same peer if no other peer has the resource', () => {
     const scene = mesh()
     scene.submit(needing(jobOf({ stages: [1] }), GPU))
     expect(begun(scene.ended('g', taskId(0, 0), userError('once')))).toEqual(['g: 0.0'])
   })
 
-  test('get a speculative attempt only where it is free', () => {
+  test('get a speculative attempt only on a peer where the resource is free', () => {
     const scene = mesh()
     scene.submit(needing(jobOf({ stages: [4] }), GPU))
     for (const partition of [0, 1, 2]) scene.ended('g', taskId(0, partition), resultOf())
@@ -107,7 +107,7 @@ describe('tasks that need a label', () => {
     expect(begun(tickAt(scene, 3 * SCHEDULER.speculationMinMs))).toEqual(['h: 0.3'])
   })
 
-  test('are stolen only for a peer that has it', () => {
+  test('are stolen only for a peer that has the resource', () => {
     const scene = new Scene(1, { a: 1 })
     join(scene, 'g', 1, { gpu: 4 })
     const job = needing(jobOf({ stages: [100] }), GPU)
@@ -118,8 +118,8 @@ describe('tasks that need a label', () => {
   })
 })
 
-describe('a job whose label no peer has', () => {
-  test('fails before its first stage runs, and names what the peers have', () => {
+describe('a job that needs a resource that no peer has', () => {
+  test('fails before its first stage runs, with an error that lists the resources of the peers', () => {
     const effects = mesh().submit(needing(jobOf({ stages: [2, 2] }), undefined, { gpu: 2 }))
     expect(starts(effects)).toEqual([])
     expect(failureOf(effects)).toEqual({
@@ -129,7 +129,7 @@ describe('a job whose label no peer has', () => {
     })
   })
 
-  test('fails when no single peer has all its labels, whatever they are called', () => {
+  test('fails when no single peer has all its resources, even for a resource named `constructor`', () => {
     const scene = mesh()
     join(scene, 'h', 1, { ssd: 1 })
     const needs: Resources[] = [{ gpu: 1, ssd: 1 }, { constructor: 1 }]
@@ -139,7 +139,7 @@ describe('a job whose label no peer has', () => {
     }
   })
 
-  test('runs nothing while a member has not been heard, and then runs or fails', () => {
+  test('waits until every member has reported its resources, and then runs or fails', () => {
     for (const resources of [GPU, {}]) {
       const scene = new Scene(1, { a: 2 })
       scene.step({ type: 'executors-awaited', names: ['g'] })
@@ -152,14 +152,14 @@ describe('a job whose label no peer has', () => {
     }
   })
 
-  test('runs when the stage that needs it is skipped', () => {
+  test('runs if the stage that needs the resource is skipped', () => {
     const scene = new Scene(1, { a: 2 })
     const job = needing(jobOf({ stages: [1, 1] }), GPU)
     scene.ended('a', taskId(0, 0), mapOutputOf(job, taskId(0, 0)))
     expect(begun(scene.submit(job))).toEqual(['a: 1.0'])
   })
 
-  test('waits for the last such peer to return, in full each time, and then fails', () => {
+  test('waits resourceWaitMs each time the last peer with the resource is lost, and then fails', () => {
     const scene = mesh()
     const { resourceWaitMs } = SCHEDULER
     scene.submit(needing(jobOf({ stages: [2] }), GPU))
@@ -174,7 +174,7 @@ describe('a job whose label no peer has', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('waits as long under a new leader', () => {
+  test('also waits resourceWaitMs when a new leader resumes it', () => {
     const scene = new Scene(2, { a: 2 })
     scene.step({ type: 'job-submitted', job: needing(jobOf({ stages: [2] }), GPU), isResumed: true })
     tickAt(scene, SCHEDULER.resourceWaitMs - 1)
@@ -185,7 +185,7 @@ describe('a job whose label no peer has', () => {
 
 const PEERS: Record<string, Resources> = { a: {}, g: { gpu: 1 }, h: { gpu: 3, ssd: 1 } }
 
-/** Executors as lists of the attempts that they have, under leaders that come and go. */
+/** Models each executor as the list of its attempts, across leader changes. */
 class World {
   scene = new Scene(1, {}, 'a')
   running: Start[] = []
@@ -281,7 +281,7 @@ class World {
   }
 }
 
-test('whatever happens, no peer has more tasks than its labels allow, and every job ends', () => {
+test('under random failures and elections, no peer exceeds its resources and every job finishes', () => {
   const needs = fc.constantFrom<Resources | undefined>(
     undefined,
     GPU,

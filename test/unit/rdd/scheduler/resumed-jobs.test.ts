@@ -35,7 +35,7 @@ function after(...commands: JobsCommand[]): Jobs {
   return jobs
 }
 
-test('a resumption counts once, and the late end of an earlier run not at all', () => {
+test('a repeated resume is applied once, and a late job-end from an earlier run is ignored', () => {
   const jobs = after(save('a/1'), end('failed'), resume(), resume(), end('failed'))
   expect(jobs.get('a/1')).toMatchObject({ status: 'running', run: 1 })
   jobs.apply(end('failed', 1), at(50))
@@ -43,13 +43,13 @@ test('a resumption counts once, and the late end of an earlier run not at all', 
   expect(jobs.get('a/1')).toMatchObject({ status: 'failed', run: 1, keptUntilMs: 50 + TTL_MS })
 })
 
-test('a cancellation wins against a resumption, in either order', () => {
+test('a cancellation takes precedence over a resume, in either order', () => {
   expect(after(save('a/1'), end('failed'), resume(), end('cancelled')).get('a/1')?.status).toBe('cancelled')
   const refused = after(save('a/1'), end('failed'), end('cancelled')).apply(resume(), at(1))
   expect(refused).toMatchObject({ error: { code: 'RESUME_REFUSED' } })
 })
 
-test('a save of 0.2.0 keeps nothing, as on peers of 0.2.0', () => {
+test('a failed save submitted by 0.2.0 retains nothing and cannot be resumed', () => {
   const jobs = after(save('a/1', {}), end('failed'))
   expect(jobs.get('a/1')).not.toHaveProperty('keptUntilMs')
   expect(jobs.apply(resume(), at(1))).toMatchObject({
@@ -57,7 +57,7 @@ test('a save of 0.2.0 keeps nothing, as on peers of 0.2.0', () => {
   })
 })
 
-test('parts that may be of two versions of a shuffle are never committed', () => {
+test('a save whose parts may mix two versions of a shuffle can only be resumed from scratch', () => {
   const failure = { type: 'job-end', jobId: 'a/1', status: 'failed', hasMixedParts: true } as const
   const jobs = after(save('a/1'), read(1), { type: 'jobs', changes: [failure] })
   expect(jobs.apply(resume(), at(1))).toMatchObject({ error: { code: 'RESUME_REFUSED' } })
@@ -65,7 +65,7 @@ test('parts that may be of two versions of a shuffle are never committed', () =>
   expect(jobs.get('a/1')).not.toHaveProperty('hasMixedParts')
 })
 
-test('time in which the mesh was down does not count', () => {
+test('mesh downtime does not count towards the TTL of a failed save', () => {
   const jobs = after(save('a/1'), end('failed'))
   for (const timeMs of [0, 30]) jobs.apply({ type: 'age-results' }, at(timeMs))
   jobs.apply({ type: 'age-results' }, at(10_000, 2))
@@ -75,7 +75,7 @@ test('time in which the mesh was down does not count', () => {
   expect(jobs.apply(resume(), at(10_071, 2))).toMatchObject({ error: { code: 'RESUME_REFUSED' } })
 })
 
-test('the refusal of one job too many names the failed saves', () => {
+test('the BUSY error at jobsMax reports how many of the jobs are failed saves', () => {
   const jobs = after(
     ...Array.from({ length: DETACHED.jobsMax }, (_, n) => save(`${n}/1`)),
     end('failed', 0, '7/1'),
@@ -87,7 +87,7 @@ test('the refusal of one job too many names the failed saves', () => {
   expect(jobs.apply(save('a/1'), at(3))).toEqual({ ok: true })
 })
 
-test('a save that ends after a full history of later jobs is still listed', () => {
+test('a save that finishes after historyMax later jobs is still listed', () => {
   const later = Array.from({ length: JOBS.historyMax }, (_, n) => [save(`${n}/1`), end('done', 0, `${n}/1`)])
   const jobs = after(save('a/1'), end('failed'), ...later.flat(), resume())
   jobs.apply(end('done', 1), at(9))
@@ -104,7 +104,7 @@ test('a shuffle that changes before any part is written costs a new run only aft
   expect(jobs.get('a/1')).toMatchObject({ status: 'running', run: 1 })
 })
 
-test('whatever is logged, all tasks that write into one directory read one version, also across snapshots', () => {
+test('for any log, all tasks that write to one directory read one shuffle version, also across snapshots', () => {
   const small = fc.nat(2)
   const step = fc.record({ kind: fc.nat(9), run: fc.nat(4), version: small, flag: fc.boolean() })
   fc.assert(
@@ -137,7 +137,7 @@ test('whatever is logged, all tasks that write into one directory read one versi
   )
 })
 
-test('the gate asks the log once for each version, keeps the order of commands, and drops those for a lost executor', () => {
+test('ShuffleGate logs each version once, preserves command order, and drops commands for a lost executor', () => {
   const launch = (peer: string, version: number): TaskCommand => ({
     type: 'run-tasks',
     peer,

@@ -23,9 +23,9 @@ class ModelPeer {
   readonly workers: number
   queue: ModelTask[] = []
   busy = 0
-  /** Ends of tasks that the leader has yet to be told of. */
+  /** Task completions not yet reported to the leader. */
   reports: Report[] = []
-  /** Since when it could run something that waits elsewhere. */
+  /** When it became idle while tasks were waiting elsewhere. */
   idleMs: number | undefined
 
   constructor(name: string, workers: number) {
@@ -34,12 +34,12 @@ class ModelPeer {
   }
 }
 
-/** Longest way of a message, in ms. */
+/** Maximum message latency, in ms. */
 const WAY_MS = 2
 
 /**
- * The scheduler with its executors, as far as time matters: messages take theirs, an executor reports as `task-reports.ts`
- * does, and returns what it has not begun. It measures how long workers have nothing to do while tasks wait elsewhere.
+ * A timing model of the scheduler and its executors. Messages have latency. An executor reports as `task-reports.ts`
+ * does, and returns unstarted tasks on recall. It measures how long workers are idle while tasks wait elsewhere.
  */
 export class ModelMesh {
   readonly time = new VirtualTime()
@@ -106,7 +106,7 @@ export class ModelMesh {
     }
   }
 
-  /** The earliest wake will do, as in `node/jobs/leader/job-leader.ts`. */
+  /** Only the earliest timer is needed, as in `node/jobs/leader/job-leader.ts`. */
   #wakeAfter(waitMs: number): void {
     const dueMs = this.time.nowMs + waitMs
     if (this.#wakeMs <= dueMs) return

@@ -10,20 +10,20 @@ import type {
 import { Scheduler } from '../../../../src/rdd/scheduler/scheduler.machine.ts'
 import { attemptKey, noMetrics, type Stage, type TaskId } from '../../../../src/rdd/plan/task.ts'
 
-/** A scheduler with a clock and a memory of what it wanted done. Its invariants hold after every event. */
+/** A scheduler with a fake clock and a record of its effects. Checks the invariants after every event. */
 export class Scene {
   readonly scheduler: Scheduler
   nowMs = 0
-  /** Everything it wanted so far. */
+  /** All effects so far. */
   readonly effects: SchedulerEffect[] = []
 
-  /** @param self which of them leads */
+  /** @param self the peer that is the leader */
   constructor(term = 1, peers: Record<string, number> = {}, self?: string) {
     this.scheduler = new Scheduler({ term, ...(self === undefined ? {} : { self }) })
     for (const [peer, workers] of Object.entries(peers)) this.step({ type: 'executor-joined', peer, workers })
   }
 
-  /** What the event led to. */
+  /** Returns the effects of the event. */
   step(event: SchedulerEvent): SchedulerEffect[] {
     const effects = this.scheduler.step(event, this.nowMs)
     this.scheduler.assertInvariants()

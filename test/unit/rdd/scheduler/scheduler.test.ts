@@ -29,7 +29,7 @@ function took(durationMs: number): EndedOutcome {
 }
 
 describe('placement', () => {
-  test('a task runs at its input while there is capacity, and elsewhere rather than wait', () => {
+  test('a task runs on a peer with its input if one has capacity, and otherwise on another peer', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const preferred = { 0: { 0: ['c'], 1: ['c', 'b'], 2: ['c'] } }
     const effects = scene.submit(jobOf({ stages: [3], preferred }))
@@ -42,18 +42,18 @@ describe('placement', () => {
     expect(begun(scene.submit(jobOf({ stages: [4], preferred })))).toEqual(['a: 0.0', 'b: 0.3'])
   })
 
-  test('a task waits for the busy peer that keeps its input, for localityWaitMs and no longer', () => {
+  test('a task waits up to localityWaitMs for the busy peer that caches its input', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     const cachedAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'] } }
     expect(begun(scene.submit(jobOf({ stages: [3], cachedAt })))).toEqual(['a: 0.0'])
     expect(begun(scene.tickAt(SCHEDULER.localityWaitMs - 1))).toEqual([])
-    // Its peer gets on with the work, so the others wait on.
+    // The caching peer is making progress, so the other tasks keep waiting.
     expect(begun(scene.ended('a', taskId(0, 0), resultOf()))).toEqual(['a: 0.1'])
     expect(begun(scene.tickAt(SCHEDULER.localityWaitMs))).toEqual([])
     expect(begun(scene.tickAt(2 * SCHEDULER.localityWaitMs))).toEqual(['b: 0.2'])
   })
 
-  test('nobody waits for a peer that keeps the input and is gone, or on which the task failed', () => {
+  test('a task does not wait for the peer that caches its input if that peer is lost or the task failed there', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     const job = jobOf({ stages: [2], cachedAt: { 0: { 0: ['a'], 1: ['gone'] } } })
     expect(begun(scene.submit(job))).toEqual(['a: 0.0', 'b: 0.1'])
@@ -61,19 +61,19 @@ describe('placement', () => {
     expect(begun(scene.ended('a', taskId(0, 0), userError('once')))).toEqual(['b: 0.0'])
   })
 
-  test('a peer that is not an executor is no preference', () => {
+  test('a preferred location that is not an executor is ignored', () => {
     const scene = new Scene(1, { a: 1 })
     expect(begun(scene.submit(jobOf({ stages: [1], preferred: { 0: { 0: ['gone'] } } })))).toEqual(['a: 0.0'])
   })
 
-  test('few tasks leave no queue at executors, many leave one of at most unknownDepthMax for each worker', () => {
+  test('a small stage is not queued at executors, and a large one only up to unknownDepthMax per worker', () => {
     const few = new Scene(1, PEERS)
     expect(starts(few.submit(jobOf({ stages: [4] })))).toHaveLength(2)
     const many = new Scene(1, PEERS)
     expect(starts(many.submit(jobOf({ stages: [1_000] })))).toHaveLength(2 * SCHEDULER.unknownDepthMax)
   })
 
-  test('tasks as tiny as the last ones of their session are queued at once, until one takes longer', () => {
+  test('tasks are queued at once if the previous tasks of their session were very short', () => {
     const scene = new Scene(1, PEERS)
     const run = (jobId: string, durationMs: number): number => {
       const first = starts(scene.submit({ ...jobOf({ stages: [6] }), jobId }))
@@ -90,7 +90,7 @@ describe('placement', () => {
     expect(others, 'another session').toHaveLength(2)
   })
 
-  test('tasks whose input an executor keeps are queued there, as many as it does in cachedQueueMs', () => {
+  test('tasks are queued at the executor that caches their input, up to cachedQueueMs of work', () => {
     const scene = new Scene(1, PEERS)
     const cachedAt = { 0: { 0: ['a'], 1: ['a'], 2: ['a'], 3: ['a'], 4: ['b'] } }
     const iterate = (jobId: string, durationMs: number): string[] => {
@@ -110,7 +110,7 @@ describe('placement', () => {
     expect(effects.filter(({ type }) => type === 'run-tasks')).toHaveLength(1)
   })
 
-  test('without executors nothing begins, and the first to join gets the tasks', () => {
+  test('no task starts without executors, and the first executor to join gets the tasks', () => {
     const scene = new Scene()
     expect(begun(scene.submit(jobOf({ stages: [1] })))).toEqual([])
     expect(begun(scene.step({ type: 'executor-joined', peer: 'a', workers: 1 }))).toEqual(['a: 0.0'])
@@ -125,14 +125,14 @@ describe('placement', () => {
     expect(given.length).toBeGreaterThan(2)
   })
 
-  test('within a program, the job with fewer running tasks gets the next free worker', () => {
+  test('within a session, the job with fewer running tasks gets the next free worker', () => {
     const scene = new Scene(1, { a: 2 })
     const [first] = starts(scene.submit(jobOf({ jobId: 's/1', stages: [3] })))
     expect(starts(scene.submit(jobOf({ jobId: 's/2', stages: [1] })))).toEqual([])
     expect(starts(scene.ended('a', first!.id, resultOf()))).toMatchObject([{ jobId: 's/2' }])
   })
 
-  test('a task that has no place to go does not hold up the others', () => {
+  test('a task that cannot be placed yet does not block the others', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     const job = jobOf({ stages: [3], preferred: { 0: { 0: ['a'], 1: ['b'] } } })
     scene.submit(job)
@@ -154,7 +154,7 @@ describe('stages', () => {
     expect(run).toMatchObject({ shuffles: [{ node: 1, shuffle: 's/shuffle1', peers: ['a', 'b'] }] })
   })
 
-  test('a second job on the same lineage skips the stages whose outputs are there', () => {
+  test('a second job on the same lineage skips the stages whose map outputs exist', () => {
     const scene = new Scene(1, PEERS)
     const first = jobOf({ jobId: 's/1', stages: [2, 2, 1] })
     scene.finishAll(scene.submit(first), first)
@@ -171,7 +171,7 @@ describe('stages', () => {
     expect(starts(other).map(({ id }) => id.stage)).toEqual([0])
   })
 
-  test('a job is done once every result is accepted, and a job of no partitions at once', () => {
+  test('a job is done once every result is accepted, or immediately if it has no partitions', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [2] }))
     expect(typesOf(scene.ended('a', taskId(0, 0), resultOf()))).toEqual([])
@@ -183,8 +183,8 @@ describe('stages', () => {
   })
 })
 
-describe('an executor that is gone', () => {
-  test('takes only its own attempts, sealed results and map outputs with it', () => {
+describe('the loss of an executor', () => {
+  test('causes only the tasks of that executor to be rerun', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     const job = jobOf({ stages: [4, 2], preferred: { 0: { 0: ['a'], 1: ['a'], 2: ['b'], 3: ['b'] } } })
     scene.submit(job)
@@ -199,7 +199,7 @@ describe('an executor that is gone', () => {
     expect(begun(scene.ended('b', taskId(0, 3), mapOutputOf(job, taskId(0, 3))))).toEqual(['b: 0.1'])
   })
 
-  test('loses the results that the requester has not accepted, and not those it has', () => {
+  test('reruns only the results that the requester has not accepted yet', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     const job = jobOf({ stages: [2], preferred: { 0: { 0: ['a'], 1: ['a'] } } })
     scene.submit(job)
@@ -210,14 +210,14 @@ describe('an executor that is gone', () => {
     expect(startOf(lost, 0, 1).id.attempt).toBe(1)
   })
 
-  test('needs no map output again that no stage to come reads', () => {
+  test('does not recompute map outputs that no pending stage reads', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [2, 1] })
     scene.finishAll(scene.submit(job), job)
     expect(begun(scene.step({ type: 'executor-gone', peer: 'a' }))).toEqual([])
   })
 
-  test('may go as often as it likes: the loss of peers is nobody’s failure', () => {
+  test('never counts as a task failure, however often it happens', () => {
     const scene = new Scene(1, { a: 1 })
     scene.submit(jobOf({ stages: [1] }))
     for (let round = 0; round < 3 * SCHEDULER.userFailuresMax; round++) {
@@ -226,7 +226,7 @@ describe('an executor that is gone', () => {
     }
   })
 
-  test('and says later that a task ended: neither believed nor does it end the attempt that replaced it', () => {
+  test('makes the scheduler ignore its late task reports, and use the replacement attempt', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [1, 1], preferred: { 0: { 0: ['a'] } } })
     scene.submit(job)
@@ -243,7 +243,7 @@ describe('an executor that is gone', () => {
 })
 
 describe('failures', () => {
-  test('a lost map output is computed again, alone, and then its reader', () => {
+  test('a fetch failure reruns only the lost map task, and then the task that reads it', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     const job = jobOf({ stages: [4, 1] })
     const reader = startOf(runMaps(scene, job), 1, 0)
@@ -254,7 +254,7 @@ describe('failures', () => {
     expect(starts(next).map(({ id }) => [id.stage, id.partition, id.attempt])).toEqual([[1, 0, 1]])
   })
 
-  test('a fetch failure that names a holder of old is not believed of the new one', () => {
+  test('a fetch failure that names a previous holder does not invalidate the current map output', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     const job = jobOf({ stages: [1, 1] })
     const reader = startOf(runMaps(scene, job), 1, 0)
@@ -262,7 +262,7 @@ describe('failures', () => {
     expect(starts(effects).map(({ id }) => id.stage)).toEqual([1])
   })
 
-  test('inputs that are lost for ever end the job after fetchFailuresMax tries', () => {
+  test('repeated fetch failures fail the job after fetchFailuresMax retries', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [1, 1] })
     let effects = runMaps(scene, job)
@@ -276,7 +276,7 @@ describe('failures', () => {
     expect(failureOf(effects)?.code).toBe('FETCH_FAILED')
   })
 
-  test('the user’s error is tried on another peer, and the same there ends the job', () => {
+  test('a task with a user error is retried on another peer, and the same error there fails the job', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     const first = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     const second = startOf(scene.ended(first.peer, first.id, userError('bad line')), 0, 0)
@@ -286,11 +286,11 @@ describe('failures', () => {
     expect(typesOf(effects)).toEqual(['job-failed', 'forget-job'])
   })
 
-  test('trouble of the mesh, as while a part is stored, is nobody’s fault: the task is tried on, on the only executor too', () => {
+  test('an infrastructure error is retried fetchFailuresMax times, even with a single executor', () => {
     const cases = [
       [{ a: 1 }, 'UNKNOWN_OUTCOME'],
       [{ a: 1, b: 1 }, 'UNKNOWN_OUTCOME'],
-      // A damaged copy of a kept partition is gone with the attempt that found it.
+      // The attempt that finds a corrupt cached partition also deletes it.
       [{ a: 1, b: 1 }, 'KEPT_DAMAGED'],
     ] as const
     for (const [peers, code] of cases) {
@@ -306,7 +306,7 @@ describe('failures', () => {
     }
   })
 
-  test('errors that differ are tried userFailuresMax times', () => {
+  test('a task that fails with a different user error each time is tried userFailuresMax times', () => {
     const scene = new Scene(1, { a: 2, b: 2 })
     let effects = scene.submit(jobOf({ stages: [1] }))
     for (let round = 1; round <= SCHEDULER.userFailuresMax; round++) {
@@ -317,7 +317,7 @@ describe('failures', () => {
     expect(failureOf(effects)?.message).toBe(`error ${SCHEDULER.userFailuresMax}`)
   })
 
-  test('errors without a user message are compared by their own', () => {
+  test('internal errors with different messages do not count as the same error', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const broken = (message: string) =>
       ({ type: 'failed', error: { code: 'INTERNAL', message, details: { reason: message } } }) as const
@@ -326,7 +326,7 @@ describe('failures', () => {
     expect(failureOf(scene.ended(second.peer, second.id, broken('net')))).toBeUndefined()
   })
 
-  test('a task that killed workers on two occasions is poison', () => {
+  test('a task that kills a worker on two peers fails the job with TASK_POISON', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const first = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     const second = startOf(scene.ended(first.peer, first.id, workerDied()), 0, 0)
@@ -338,14 +338,14 @@ describe('failures', () => {
     })
   })
 
-  test('a task that its peer has found to be poison is not tried elsewhere', () => {
+  test('a task that its executor reports as TASK_POISON is not retried elsewhere', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const error = { code: 'TASK_POISON', message: 'ended two workers', details: {} } as const
     const first = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     expect(failureOf(scene.ended(first.peer, first.id, { type: 'worker-died', error }))).toEqual(error)
   })
 
-  test('a task that is out of memory ends its job and says so: it had all that a peer has', () => {
+  test('TASK_OOM fails the job without a retry, and the error names the partition and stage', () => {
     const scene = new Scene(1, { a: 1, b: 1, c: 1 })
     const error = { code: 'TASK_OOM', message: 'more than 64 MB', details: { limitBytes: 64 } } as const
     const first = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
@@ -356,7 +356,7 @@ describe('failures', () => {
     })
   })
 
-  test('too little memory, and a plan that cannot run, end the job at once', () => {
+  test('TASK_MEMORY, PLAN_INVALID and PACKAGE_MISSING fail the job without a retry', () => {
     for (const code of ['TASK_MEMORY', 'PLAN_INVALID', 'PACKAGE_MISSING'] as const) {
       const scene = new Scene(1, PEERS)
       const { peer, id } = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
@@ -365,7 +365,7 @@ describe('failures', () => {
     }
   })
 
-  test('the only executor’s user error ends the job: there is nowhere else to try', () => {
+  test('a user error fails the job without a retry when there is only one executor', () => {
     const scene = new Scene(1, { a: 1 })
     const { id } = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     expect(failureOf(scene.ended('a', id, userError('bad')))?.message).toBe('bad')
@@ -402,7 +402,7 @@ describe('reports', () => {
     expect(typesOf(scene.ended('b', taskId(0, 0), userError('?'), 'nobody/9'))).toEqual([])
   })
 
-  test('a result that was sealed elsewhere all the same ends the attempt that still runs', () => {
+  test('a result from another attempt cancels the attempt that is still running', () => {
     const scene = new Scene(1, PEERS)
     const { peer, id } = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     const other = peer === 'a' ? 'b' : 'a'
@@ -410,13 +410,13 @@ describe('reports', () => {
     expect(cancelled(effects)).toEqual([`${peer}: 0.0.1.${id.attempt}`])
   })
 
-  test('a sealed result that its requester could not fetch is made again', () => {
+  test('a stored result that the requester could not fetch is recomputed once', () => {
     const scene = new Scene(1, PEERS)
     const { peer, id } = startOf(scene.submit(jobOf({ stages: [1] })), 0, 0)
     scene.ended(peer, id, resultOf(false))
     const lost = scene.step({ type: 'result-lost', jobId: 's/1', partition: 0, peer })
     const again = startOf(lost, 0, 0)
-    // Said once more, by a requester that does not know that it was heard.
+    // The requester repeats the report because it got no acknowledgement.
     expect(begun(scene.step({ type: 'result-lost', jobId: 's/1', partition: 0, peer }))).toEqual([])
     expect(typesOf(scene.ended(again.peer, again.id, resultOf(true)))).toEqual(['job-done'])
     expect(begun(scene.step({ type: 'result-lost', jobId: 's/1', partition: 0, peer: again.peer }))).toEqual(
@@ -437,7 +437,7 @@ describe('the end of a job', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('a plan that comes after the job was cancelled does not begin it, not even when the cancellation came first', () => {
+  test('submitting a cancelled job starts no tasks, even if the cancellation preceded the first submission', () => {
     for (const submittedBefore of [true, false]) {
       const scene = new Scene(1, PEERS)
       const job = jobOf({ stages: [2] })
@@ -450,7 +450,7 @@ describe('the end of a job', () => {
     }
   })
 
-  test('a plan that comes after the requester closed the job begins nothing and says nothing', () => {
+  test('resubmitting a job that the requester has closed starts no tasks and reports no outcome', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [2] })
     scene.finishAll(scene.submit(job), job)
@@ -495,7 +495,7 @@ describe('the end of a job', () => {
 })
 
 describe('leases', () => {
-  test('a requester that is not heard of for leaseMs has its jobs cancelled and its outputs dropped', () => {
+  test('a requester that does not renew within leaseMs has its jobs cancelled and its outputs dropped', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [2] }))
     expect(typesOf(scene.tickAt(SCHEDULER.leaseMs - 1))).toEqual([])
@@ -505,7 +505,7 @@ describe('leases', () => {
     scene.scheduler.assertEmpty()
   })
 
-  test('renewing keeps the job, and only the session that renews', () => {
+  test('a lease renewal keeps only the jobs of its own session alive', () => {
     const scene = new Scene(1, PEERS)
     scene.submit(jobOf({ stages: [2] }))
     scene.submit(jobOf({ jobId: 't/1', session: 't', stages: [2] }))
@@ -516,19 +516,19 @@ describe('leases', () => {
     expect(scene.scheduler.hasJob('s/1')).toBe(true)
   })
 
-  test('a job that its requester had begun and does not list is stopped; one it may not have begun yet is not', () => {
+  test('a job missing from a lease renewal is cancelled, unless the renewal predates the job', () => {
     const scene = new Scene(1, PEERS)
     const renew = (begun: number, ...jobs: string[]): SchedulerEffect[] =>
       scene.step({ type: 'lease-renewed', session: 's', jobs, begun })
     scene.submit(jobOf({ stages: [2] }))
     scene.submit(jobOf({ jobId: 't/1', session: 't', stages: [2] }))
-    // Said before the job began, and late by however much.
+    // A renewal sent before the job started may arrive arbitrarily late.
     expect([renew(0), renew(0), renew(1, 's/1'), renew(0)].map(typesOf)).toEqual([[], [], [], []])
     expect(failureOf(renew(1))?.code).toBe('JOB_CANCELLED')
     expect(scene.scheduler.jobs().map(({ jobId }) => jobId)).toEqual(['t/1'])
   })
 
-  test('a requester that was only cut off may go on where it was', () => {
+  test('a requester can resubmit a job after its lease expired, and accepted partitions are not rerun', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [2] })
     scene.submit(job)
@@ -538,11 +538,11 @@ describe('leases', () => {
     expect(starts(back).map(({ id }) => id.partition)).toEqual([1])
   })
 
-  test('a session of which only outputs were found ends too when nobody renews it', () => {
+  test('a session known only from its outputs on executors expires unless it is renewed', () => {
     const scene = new Scene(1, PEERS)
     scene.step({ type: 'session-found', session: 'old', peer: 'a' })
     expect(typesOf(scene.tickAt(SCHEDULER.leaseMs - 1))).toEqual([])
-    // Found again at another executor: that is no sign of life.
+    // Finding it on another executor does not renew the lease.
     scene.step({ type: 'session-found', session: 'old', peer: 'b' })
     expect(scene.tickAt(SCHEDULER.leaseMs)).toEqual([
       { type: 'forget-session', session: 'old', peers: ['a', 'b'] },
@@ -550,8 +550,8 @@ describe('leases', () => {
   })
 })
 
-describe('a map output of a session that is over', () => {
-  test('is forgotten too: the task went on after its session was', () => {
+describe('a map output that is reported after its session expired', () => {
+  test('is dropped after another lease period', () => {
     const scene = new Scene(1, PEERS)
     const job = jobOf({ stages: [1, 1] })
     const { peer, id } = startOf(scene.submit(job), 0, 0)
@@ -569,7 +569,7 @@ describe('a new leader', () => {
   const before = { running: [], outputs: [] }
 
   test.each(['before', 'after'])(
-    'goes on with what is sealed and running, found %s the plan comes',
+    'adopts finished and running tasks that executors report %s the job is resubmitted',
     order => {
       const scene = new Scene(2, { a: 1, b: 1 })
       const inventories = (): SchedulerEffect[] => [
@@ -588,7 +588,7 @@ describe('a new leader', () => {
         scene.submit(job)
         expect(begun(inventories())).toEqual([])
       }
-      // The plan that came first had begun both maps; what is found to be there ends those attempts.
+      // If the job was submitted first, it started both maps, and the inventories cancel those attempts.
       const reads = scene.ended('a', taskId(0, 1), mapOutputOf(job, taskId(0, 1)))
       expect(starts(reads).map(({ id }) => [id.stage, id.partition, id.term])).toEqual([
         [1, 0, 2],
@@ -597,7 +597,7 @@ describe('a new leader', () => {
     },
   )
 
-  test('counts sealed results as done, and makes them again when their executor goes', () => {
+  test('counts stored results as done, and recomputes them when their executor is lost', () => {
     const scene = new Scene(2, PEERS)
     const found = { ...before, outputs: [sealed(job, taskId(1, 0))] }
     scene.step({ type: 'inventory-received', peer: 'a', ...found })
@@ -606,12 +606,12 @@ describe('a new leader', () => {
     expect(begun(scene.step({ type: 'executor-gone', peer: 'a' }))).toEqual(['b: 0.0'])
   })
 
-  test('does nothing again that the requester has accepted', () => {
+  test('does not rerun partitions that the requester has accepted', () => {
     const scene = new Scene(2, PEERS)
     expect(typesOf(scene.submit({ ...jobOf({ stages: [2] }), accepted: [0, 1] }))).toEqual(['job-done'])
   })
 
-  test('believes a report that came before the plan', () => {
+  test('accepts a task report that arrives before the job is resubmitted', () => {
     const scene = new Scene(2, PEERS)
     const narrow = jobOf({ stages: [1] })
     scene.step({
@@ -627,7 +627,7 @@ describe('a new leader', () => {
     ])
   })
 
-  test('does not wait for an attempt whose end overtook the inventory that calls it running', () => {
+  test('does not wait for an attempt that ended before a stale inventory listed it as running', () => {
     const narrow = jobOf({ stages: [1] })
     for (const outcome of [resultOf(false), userError('once')]) {
       const scene = new Scene(2)
@@ -649,7 +649,7 @@ describe('a new leader', () => {
     }
   })
 
-  test('stops what runs of a task that is done', () => {
+  test('cancels running attempts of a task that is already done', () => {
     const scene = new Scene(2, PEERS)
     scene.submit({ ...jobOf({ stages: [2] }), accepted: [0] })
     const effects = scene.step({
@@ -661,7 +661,7 @@ describe('a new leader', () => {
     expect(cancelled(effects)).toEqual(['a: 0.0.1.0'])
   })
 
-  test('makes executors forget a job of which no requester speaks', () => {
+  test('makes executors forget a job that no requester resubmits within orphanMs', () => {
     const scene = new Scene(2, PEERS)
     const found = {
       running: [{ jobId: 's/1', id: taskId(0, 1) }],
@@ -675,7 +675,7 @@ describe('a new leader', () => {
   })
 })
 
-/** Runs the maps of a job of two stages; what follows them. */
+/** Runs the map stage of a two-stage job, and returns the effects that follow. */
 function runMaps(scene: Scene, job: ReturnType<typeof jobOf>): SchedulerEffect[] {
   const queue = starts(scene.submit(job))
   let effects: SchedulerEffect[] = []

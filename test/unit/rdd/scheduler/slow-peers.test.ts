@@ -50,32 +50,32 @@ function tasksAt(
 const SHUFFLE = { stages: [36, 18] }
 
 describe('a peer with a slow link', () => {
-  test('gets the share of a shuffle that its rate has of all rates', () => {
+  test('gets a share of shuffle tasks in proportion to its throughput', () => {
     expect(tasksAt('c', sceneWith({ c: FAST / 20 }), jobOf(SHUFFLE))).toEqual([0, 0])
     expect(tasksAt('c', sceneWith({ c: FAST / 10 }), jobOf({ stages: [200, 100] }))).toEqual([5, 2])
   })
 
-  test('is not one whose rate differs a little, nor one whose only slow pairs are those with a slow peer', () => {
+  test('is not confused with a slightly slower peer, or with a fast peer measured against slow ones', () => {
     expect(tasksAt('c', sceneWith({ c: FAST / 3 }), jobOf(SHUFFLE))[0]).toBeGreaterThanOrEqual(7)
     expect(tasksAt('a', sceneWith({ c: FAST / 20, d: FAST / 20 }), jobOf(SHUFFLE))[0]).toBeGreaterThanOrEqual(
       11,
     )
   })
 
-  test('works like any other where tasks move little or nothing', () => {
+  test('gets a normal share of tasks that transfer little or no data', () => {
     const [maps, reduces] = tasksAt('c', sceneWith({ c: FAST / 20 }), jobOf(SHUFFLE), { sizeBytes: 100 })
     expect(maps).toBeGreaterThanOrEqual(6)
     expect(reduces).toBeGreaterThanOrEqual(3)
     expect(tasksAt('c', sceneWith({ c: FAST / 20 }), jobOf({ stages: [35] }))).toEqual([7])
   })
 
-  test('is not left idle for long while nobody knows how much the tasks write', () => {
+  test('is left idle for at most firstOutputWaitMs while the map output size is unknown', () => {
     const scene = sceneWith({ c: FAST / 20 })
     expect(starts(scene.submit(jobOf(SHUFFLE))).map(({ peer }) => peer)).not.toContain('c')
     expect(starts(scene.tickAt(SCHEDULER.firstOutputWaitMs)).map(({ peer }) => peer)).toEqual(['c'])
   })
 
-  test('is no reason to call tasks back from others', () => {
+  test('does not cause tasks to be recalled from other peers while it is idle', () => {
     const scene = sceneWith({ c: FAST / 20 })
     scene.submit(jobOf(SHUFFLE))
     expect(typesOf(scene.wokenAt(SCHEDULER.firstOutputWaitMs / 2))).not.toContain('recall-tasks')
@@ -91,7 +91,7 @@ describe('a peer with a slow link', () => {
     ])
   })
 
-  test('does not get the readers of a large shuffle that the SQL planner has placed there', () => {
+  test('does not get tasks that read a large shuffle, even if the SQL planner placed them there', () => {
     const planned = (): JobSpec => ({
       ...jobOf({ stages: [4, 2] }),
       plannedAt: { 1: { 0: ['c'], 1: ['a'] } },
@@ -100,7 +100,7 @@ describe('a peer with a slow link', () => {
     expect(tasksAt('c', sceneWith({ c: FAST / 20 }), planned(), { sizeBytes: 100 })).toEqual([0, 1])
   })
 
-  test('runs tasks that need what only it has', () => {
+  test('runs tasks that need a resource that no other peer has', () => {
     const scene = sceneWith({ c: FAST / 20 })
     scene.step({ type: 'executor-joined', peer: 'c', workers: 1, resources: { gpu: 1 } })
     const job = jobOf({ stages: [4, 2] })
@@ -112,20 +112,20 @@ describe('a peer with a slow link', () => {
 describe('a peer that was slow gets its full share again', () => {
   const sharesOf = (scene: Scene): number => tasksAt('c', scene, jobOf(SHUFFLE))[0]!
 
-  test('as soon as it is seen to be fast', () => {
+  test('as soon as its link is measured as fast', () => {
     const scene = sceneWith({ c: FAST / 20 })
     observe(scene, {})
     expect(sharesOf(scene)).toBeGreaterThanOrEqual(7)
   })
 
-  test('when it has been away', () => {
+  test('when it leaves and rejoins', () => {
     const scene = sceneWith({ c: FAST / 20 })
     scene.step({ type: 'executor-gone', peer: 'c' })
     scene.step({ type: 'executor-joined', peer: 'c', workers: 1 })
     expect(sharesOf(scene)).toBeGreaterThanOrEqual(7)
   })
 
-  test('little by little when nothing is observed, and later if it has been slow for long', () => {
+  test('gradually without new measurements, and more slowly if it was slow for a long time', () => {
     const after = (doublings: number, slowForMs = 0): number => {
       const scene = sceneWith({ c: FAST / 20 })
       scene.nowMs = slowForMs

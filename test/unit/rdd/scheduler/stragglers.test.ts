@@ -33,7 +33,7 @@ function changed(outcome: EndedOutcome): EndedOutcome {
 const FOUR = { a: 1, b: 1, c: 1, d: 1 }
 
 describe('a slow task', () => {
-  test('gets a second attempt elsewhere once its stage is nearly done and it takes far longer, and no third one', () => {
+  test('gets exactly one speculative attempt on another peer once its stage is nearly done', () => {
     const scene = new Scene(1, FOUR)
     const { slow } = nearlyDone(scene)
     expect(begun(scene.tickAt(SCHEDULER.speculationMinMs))).toEqual([])
@@ -44,7 +44,7 @@ describe('a slow task', () => {
     expect(begun(scene.tickAt(14_000))).toEqual([])
   })
 
-  test('the first of the two that ends well counts, and the other one is stopped', () => {
+  test('is completed by the first successful attempt, and the other attempt is cancelled', () => {
     for (const first of ['old', 'new']) {
       const scene = new Scene(1, FOUR)
       const { slow } = nearlyDone(scene)
@@ -57,7 +57,7 @@ describe('a slow task', () => {
     }
   })
 
-  test('the failure of one attempt leaves the other alone', () => {
+  test('keeps its original attempt when the executor of the speculative one is lost', () => {
     const scene = new Scene(1, FOUR)
     const { slow } = nearlyDone(scene)
     const [again] = starts(scene.tickAt(2_000))
@@ -65,7 +65,7 @@ describe('a slow task', () => {
     expect(typesOf(scene.ended('d', slow.id, resultOf()))).toContain('job-done')
   })
 
-  test('is let alone while a quarter of its stage has yet to end, and when its effects are not to be had twice', () => {
+  test('gets no speculative attempt while half of its stage is unfinished, or if it must run only once', () => {
     const half = new Scene(1, FOUR)
     const all = starts(half.submit(jobOf({ stages: [4] })))
     half.nowMs = 100
@@ -79,23 +79,26 @@ describe('a slow task', () => {
   test.each([
     { runsOnce: [0], attempts: 0 },
     { runsOnce: [1], attempts: 1 },
-  ])('before a shuffle gets $attempts more where stages $runsOnce run once', ({ runsOnce, attempts }) => {
-    const scene = new Scene(1, FOUR)
-    const job = jobOf({ stages: [4, 1], runsOnce })
-    const quick = starts(scene.submit(job)).filter(({ peer }) => peer !== 'd')
-    scene.nowMs = 100
-    for (const { peer, id } of quick) scene.ended(peer, id, mapOutputOf(job, id))
-    expect(starts(scene.tickAt(14_000))).toHaveLength(attempts)
-  })
+  ])(
+    'in a map stage gets $attempts speculative attempts when stages $runsOnce must run only once',
+    ({ runsOnce, attempts }) => {
+      const scene = new Scene(1, FOUR)
+      const job = jobOf({ stages: [4, 1], runsOnce })
+      const quick = starts(scene.submit(job)).filter(({ peer }) => peer !== 'd')
+      scene.nowMs = 100
+      for (const { peer, id } of quick) scene.ended(peer, id, mapOutputOf(job, id))
+      expect(starts(scene.tickAt(14_000))).toHaveLength(attempts)
+    },
+  )
 
-  test('waits for a worker that has nothing else to do', () => {
+  test('gets no speculative attempt while all workers are busy', () => {
     const scene = new Scene(1, FOUR)
     nearlyDone(scene)
     scene.submit(jobOf({ jobId: 't/1', session: 't', stages: [60] }))
     expect(starts(scene.tickAt(14_000)).filter(({ jobId }) => jobId === 's/1')).toEqual([])
   })
 
-  test('a long stage is slow as a whole: twice the median is what counts', () => {
+  test('gets a speculative attempt only after twice the median task duration of its stage', () => {
     const scene = new Scene(1, FOUR)
     const all = starts(scene.submit(jobOf({ stages: [4] })))
     scene.nowMs = 5_000
@@ -105,7 +108,7 @@ describe('a slow task', () => {
   })
 })
 
-describe('a map output that comes out different the second time', () => {
+describe('a map output that differs when it is recomputed', () => {
   const job = jobOf({ stages: [2, 2, 2] })
 
   /** Both maps of the first stage, and one of the second. */
@@ -116,7 +119,7 @@ describe('a map output that comes out different the second time', () => {
     scene.ended(second!.peer, second!.id, mapOutputOf(job, second!.id))
   }
 
-  test('has the stages that read the old one computed again, whole', () => {
+  test('causes all tasks of the stages that read the old output to be rerun', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     half(scene)
     scene.step({ type: 'executor-joined', peer: 'c', workers: 1 })
@@ -131,7 +134,7 @@ describe('a map output that comes out different the second time', () => {
     expect(failureOf(scene.effects)).toBeUndefined()
   })
 
-  test('makes what was computed from the old one worthless, whenever its report comes and wherever it is found', () => {
+  test('invalidates outputs derived from the old one, even in late reports and inventories', () => {
     const scene = new Scene(1, { a: 1, b: 1 })
     const all = starts(scene.submit(job))
     for (const { peer, id } of all) scene.ended(peer, id, mapOutputOf(job, id))
@@ -142,7 +145,7 @@ describe('a map output that comes out different the second time', () => {
     const [lost] = starts(scene.step({ type: 'executor-gone', peer: old.peer === 'a' ? 'b' : 'a' }))
     expect(lost!.id).toMatchObject({ stage: 0, partition: gone.id.partition })
     scene.ended('c', lost!.id, changed(mapOutputOf(job, lost!.id)))
-    // The answer to its report was lost, so that it comes again; and a peer comes back that has one, too.
+    // The report is repeated because its acknowledgement was lost, and a returning peer has the stale output too.
     scene.ended(old.peer, old.id, mapOutputOf(job, old.id))
     scene.step({ type: 'executor-joined', peer: 'd', workers: 1 })
     const output = sealed(job, old.id)
@@ -157,7 +160,7 @@ describe('a map output that comes out different the second time', () => {
     expect(failureOf(scene.effects)).toBeUndefined()
   })
 
-  test('ends the job when results of the old one may be out', () => {
+  test('fails the job with TASK_NONDETERMINISTIC if results of the old output may have been delivered', () => {
     const two = jobOf({ stages: [2, 2] })
     const scene = new Scene(1, { a: 1, b: 1 })
     for (const { peer, id } of starts(scene.submit(two))) scene.ended(peer, id, mapOutputOf(two, id))
@@ -167,7 +170,7 @@ describe('a map output that comes out different the second time', () => {
     expect(failureOf(scene.ended('c', remade!.id, outcome))?.code).toBe('TASK_NONDETERMINISTIC')
   })
 
-  test('the same again is no news', () => {
+  test('is detected by its checksum, so an identical recomputed output does not fail the job', () => {
     const two = jobOf({ stages: [2, 2] })
     const scene = new Scene(1, { a: 1, b: 1 })
     for (const { peer, id } of starts(scene.submit(two))) scene.ended(peer, id, mapOutputOf(two, id))
@@ -178,7 +181,7 @@ describe('a map output that comes out different the second time', () => {
 })
 
 describe('many events', () => {
-  test('that come together lead to one round of handing out: what is free goes in one batch', () => {
+  test('that arrive together cause one scheduling pass and one batch of tasks', () => {
     const scene = new Scene(1, { a: 4 })
     const first = starts(scene.submit(jobOf({ stages: [8] })))
     const events = first.map(
@@ -189,7 +192,7 @@ describe('many events', () => {
     expect(starts(effects)).toHaveLength(8 - first.length)
   })
 
-  test('progress is said every progressEveryMs at most, and not of a job that is over sooner', () => {
+  test('produce at most one progress report per progressEveryMs, and none before the first interval', () => {
     const scene = new Scene(1, { a: 1 })
     const job = jobOf({ stages: [3] })
     const progress = (): number => scene.effects.filter(({ type }) => type === 'progress').length
@@ -203,7 +206,7 @@ describe('many events', () => {
     expect(progress()).toBe(2)
   })
 
-  test('what a task costs the scheduler does not grow with their number', () => {
+  test("do not increase the scheduler's CPU time per task", () => {
     const msPerTask = (tasks: number): number => {
       const { scheduler } = new Scene(1, {})
       for (const peer of ['a', 'b', 'c', 'd'])
@@ -217,13 +220,13 @@ describe('many events', () => {
         queue.push(...starts(scheduler.step({ type: 'task-ended', peer, jobId, id, outcome: resultOf() }, 0)))
       }
       expect(ended).toBe(tasks)
-      // Of this thread, so that others on the machine do not count; the collector's own threads do not either.
+      // CPU time of this thread only, which excludes other processes and the garbage collector's threads.
       const { user, system } = process.threadCpuUsage(start)
       return (user + system) / 1_000 / tasks
     }
     const least = (tasks: number): number => Math.min(...[1, 2, 3].map(() => msPerTask(tasks)))
     msPerTask(500)
-    // Twenty times as many; when each event looked at all tasks, each cost twenty times as much: several tenths of a
+    // If each event scanned all tasks, 20 times the tasks would cost 20 times as much each: several tenths of a
     // millisecond. The floor is for clocks that count in coarse steps.
     expect(least(20_000)).toBeLessThan(Math.max(6 * least(1_000), 0.1))
   })

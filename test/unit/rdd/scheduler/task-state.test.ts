@@ -15,7 +15,7 @@ function attempt(number: number, partition = 3): Attempt {
 
 type Act = 'begin' | 'end' | 'seal' | 'accept' | 'lose'
 
-/** The arrows of docs/internals/protocols.md: what a task becomes, by what it is; others are refused. */
+/** The transitions of docs/internals/protocols.md, by state and action. All others must throw. */
 const ARROWS: Record<string, Partial<Record<Act, string>>> = {
   idle: { begin: 'running', end: 'idle', seal: 'sealed', accept: 'accepted' },
   running: { begin: 'running', end: 'running or idle', seal: 'sealed', accept: 'accepted' },
@@ -23,7 +23,7 @@ const ARROWS: Record<string, Partial<Record<Act, string>>> = {
   accepted: { end: 'accepted' },
 }
 
-test('a task goes the ways that are drawn, and no other', () => {
+test('a task allows only the documented state transitions', () => {
   const acts = fc.array(fc.constantFrom<Act>('begin', 'begin', 'end', 'seal', 'accept', 'lose'), {
     maxLength: 20,
   })

@@ -20,7 +20,7 @@ const durationsMs = fc.oneof(
 )
 const atMs = fc.integer({ min: 0, max: BEGINS_MS })
 
-/** Its leader is there first. */
+/** The first peer joins at time 0, and is the leader. */
 const peers = fc.array(
   fc.record({ workers: fc.constantFrom(1, 1, 2, 8, 32, 128), atMs: fc.oneof(fc.constant(0), atMs) }),
   { minLength: 1, maxLength: 10, size: 'max' },
@@ -31,9 +31,9 @@ const jobs = fc.array(fc.record({ atMs, session: fc.constantFrom('s', 't'), dura
   size: 'max',
 })
 
-describe('a worker is idle for no longer than a moment while tasks wait elsewhere', () => {
+describe('a worker is idle only briefly while tasks are queued elsewhere', () => {
   for (const self of ['p0', undefined])
-    test(`whatever they take, on 1 to 10 peers with 1 to 128 workers, ${self === undefined ? 'spread from the first' : 'beginning where they are led'}`, () => {
+    test(`for any task durations, on 1 to 10 peers with 1 to 128 workers, ${self === undefined ? 'with jobs distributed from the start' : 'with jobs starting on the leader'}`, () => {
       fc.assert(
         fc.property(peers, jobs, fc.nat(), (machines, all, seed) => {
           const mesh = new ModelMesh({ self, seed })
@@ -41,7 +41,7 @@ describe('a worker is idle for no longer than a moment while tasks wait elsewher
             mesh.time.after(index === 0 ? 0 : joinsMs, () => mesh.join(`p${index}`, workers))
           for (const [index, job] of all.entries()) {
             const { session, durationsMs: each } = job
-            // A second attempt at a slow task is another matter.
+            // Disables speculation, which is tested elsewhere.
             const shape = { stages: [each.length], runsOnce: [0] }
             const spec = jobOf({ jobId: `${session}/${index + 1}`, session, ...shape })
             mesh.time.after(job.atMs, () => mesh.submit(spec, each))
@@ -55,7 +55,7 @@ describe('a worker is idle for no longer than a moment while tasks wait elsewher
       )
     })
 
-  test('tasks whose input another peer keeps wait for it as long as it gets on with them', () => {
+  test('or for up to twice localityWaitMs if another peer caches their input', () => {
     const mesh = new ModelMesh({ self: 'p0' })
     for (const peer of ['p0', 'p1', 'p2']) mesh.join(peer, 1)
     const cachedAt = {
