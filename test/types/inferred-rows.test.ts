@@ -105,7 +105,7 @@ claim('a reader can be chosen at run time', () => {
   for (const format of ['textFile', 'csv', 'parquet'] as const) void mesh[format]('/a').count()
 })
 
-claim('columns alone type the rows of a query or a table', () => {
+claim('the columns option alone determines the row type of a query or a table', () => {
   const rows = mesh.sql('from t', { columns: { n: 'number', day: 'date', tags: 'array', geo: 'object' } })
   expectTypeOf(rows.map(row => [row.n + 1, row.day])).toEqualTypeOf<RDD<[number, Date]>>()
   const ids = mesh.table('t', { version: 1, columns: { id: 'bigint' } }).map(row => row.id)
@@ -125,7 +125,7 @@ claim('columns alone type the rows of a query or a table', () => {
   mesh.sql('from t', { columns: { shop: 'string', units: 'number' } }).map(row => row as Sale)
 })
 
-claim('saves take SQL type names in either case', () => {
+claim('save options accept SQL type names in upper or lower case', () => {
   type Columns = NonNullable<NonNullable<Parameters<RDD<object>['saveAsTable']>[1]>['columns']>
   void ({ a: 'BIGINT', b: 'varchar[]', c: 'decimal(9, 2)', d: 'struct(userId int)' } satisfies Columns)
   // @ts-expect-error there is no such type

@@ -3,7 +3,7 @@ import type { Pair } from '../../src/rdd/dataset/dataset.ts'
 import type { RDD } from '../../src/rdd/dataset/rdd.ts'
 import type { SqlContext } from '../../src/sql/index.ts'
 
-/** Nothing here runs a job: the compiler checks the claims, the tests only hold them. */
+/** The compiler checks these claims. Their bodies never run. */
 declare const mesh: SqlContext
 
 function claim(name: string, _types: () => void): void {
@@ -20,7 +20,7 @@ describe('types of RDDs', () => {
     expectTypeOf(words.mapPartitions(all => [[...all].length])).toEqualTypeOf<RDD<number>>()
   })
 
-  claim('an array of two in a map is a pair, with and without "as const"', () => {
+  claim('a two-element array returned by map is a pair, with and without "as const"', () => {
     const words = mesh.parallelize(['a', 'b'])
     const pairs = words.map(word => [word, 1])
     expectTypeOf(pairs).toEqualTypeOf<RDD<[string, number]>>()
@@ -34,17 +34,17 @@ describe('types of RDDs', () => {
 
   claim('pair operators exist on pairs only', () => {
     const numbers = mesh.range(3)
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     numbers.reduceByKey(a => a)
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     numbers.groupByKey()
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     numbers.mapValues(value => value)
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     numbers.sortByKey()
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     void numbers.countByKey()
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     void numbers.collectAsMap()
     // @ts-expect-error the other side has no pairs
     numbers.keyBy(n => n).join(numbers)
@@ -62,7 +62,7 @@ describe('types of RDDs', () => {
     void mesh.parallelize(['a']).mean()
   })
 
-  claim('joins know which side may miss', () => {
+  claim('outer joins make the optional side nullable', () => {
     const left = mesh.parallelize([['a', 1]])
     const right = mesh.parallelize([['a', true]])
     expectTypeOf(left.join(right)).toEqualTypeOf<RDD<Pair<string, Pair<number, boolean>>>>()
@@ -82,13 +82,13 @@ describe('types of RDDs', () => {
     expectTypeOf(mixed.filter(value => value?.length)).toEqualTypeOf<RDD<string | null>>()
   })
 
-  claim('union of two types is of either', () => {
+  claim('the union of two RDDs has the union of their element types', () => {
     expectTypeOf(mesh.range(3).union(mesh.parallelize(['a']))).toEqualTypeOf<RDD<number | string>>()
     expectTypeOf(mesh.union([mesh.range(3), mesh.range(4)])).toEqualTypeOf<RDD<number>>()
     expectTypeOf(mesh.emptyRDD<string>().union(mesh.parallelize(['a']))).toEqualTypeOf<RDD<string>>()
   })
 
-  claim('aggregations carry the type of their zero', () => {
+  claim('aggregations infer their result type from the zero value', () => {
     const sums = mesh.range(3).aggregate(
       { sum: 0, count: 0 },
       (acc, n) => ({ sum: acc.sum + n, count: acc.count + 1 }),
@@ -127,7 +127,7 @@ describe('types of RDDs', () => {
     expectTypeOf(combined.collectAsMap()).resolves.toEqualTypeOf<Map<string, number[]>>()
   })
 
-  claim('folding literals gives what they are literals of', () => {
+  claim('reduce and fold widen literal types', () => {
     const ones = mesh.parallelize([1, 2] as const)
     expectTypeOf(ones).toEqualTypeOf<RDD<1 | 2>>()
     expectTypeOf(ones.reduce((a, b) => a + b)).resolves.toEqualTypeOf<number>()
@@ -161,7 +161,7 @@ describe('types of RDDs', () => {
     ).resolves.toEqualTypeOf<Map<string, number>>()
   })
 
-  claim('types go through a whole chain', () => {
+  claim('types are inferred through a long chain of operators', () => {
     const found = mesh
       .csv('/people.csv', { header: true })
       .map(row => ({ city: row['city'] ?? '', age: Number(row['age']) }))
@@ -177,24 +177,24 @@ describe('types of RDDs', () => {
     expectTypeOf(found.context).toExtend<SqlContext>()
   })
 
-  claim('what needs its result at once refuses promises', () => {
+  claim('operators that need a synchronous result reject async functions', () => {
     const numbers = mesh.range(3)
     const isOdd = (n: number): Promise<boolean> => Promise.resolve(n % 2 === 1)
     // @ts-expect-error a promise is always true
     numbers.filter(async n => n > 1)
-    // @ts-expect-error sometimes one
+    // @ts-expect-error may return a promise
     numbers.filter(n => n > 1 && isOdd(n))
     // @ts-expect-error a promise is always true
     void numbers.any(isOdd)
     // @ts-expect-error a promise is always true
     void numbers.all(async n => n > 1)
-    // @ts-expect-error no number
+    // @ts-expect-error a promise is not a number
     void numbers.reduce(async (a, b) => a + b)
     // @ts-expect-error promises have no order
     void numbers.sortBy(isOdd).collect()
-    // @ts-expect-error promises are no keys
+    // @ts-expect-error promises cannot be keys
     void numbers.keyBy(async n => n).collect()
-    // @ts-expect-error promises are no keys
+    // @ts-expect-error promises cannot be keys
     void numbers.groupBy(isOdd, 2).collect()
     // @ts-expect-error promises have no order
     void numbers.min(async n => -n).then(least => least.toFixed())
@@ -204,7 +204,7 @@ describe('types of RDDs', () => {
     expectTypeOf(numbers.mapPartitions(async all => [all.toArray().length])).toEqualTypeOf<RDD<number>>()
   })
 
-  claim('what may be anything is no promise', () => {
+  claim('callbacks that return any, never or a generic type are not rejected as async', () => {
     const rows = mesh.parallelize([{ name: 'a', maybe: [1][2], any: JSON.parse('1') }])
     type Row = typeof rows extends RDD<infer R> ? R : never
     expectTypeOf<Row['any']>().toBeAny()
@@ -225,13 +225,13 @@ describe('types of RDDs', () => {
     expectTypeOf(rows.sortBy(fails)).toEqualTypeOf<typeof rows>()
   })
 
-  claim('streams are sources', () => {
+  claim('fromAsync accepts async iterables, and parallelize does not', () => {
     async function* rows(): AsyncGenerator<readonly [string, number]> {
       yield ['a', 1]
     }
     expectTypeOf(mesh.fromAsync(rows())).resolves.toEqualTypeOf<RDD<readonly [string, number]>>()
     expectTypeOf(mesh.fromAsync(new Set(['a']))).resolves.toEqualTypeOf<RDD<string>>()
-    // @ts-expect-error parallelize takes what is here already
+    // @ts-expect-error parallelize takes no async iterable
     mesh.parallelize(rows())
   })
 
@@ -243,7 +243,7 @@ describe('types of RDDs', () => {
     expectTypeOf(first).returns.resolves.toEqualTypeOf<string | undefined>()
   })
 
-  claim('every operator carries types through', () => {
+  claim('sampling, zip, async and batch operators infer their element types', () => {
     const words = mesh.parallelize(['a', 'b'])
     const counts = words.map(word => [word, 1] as const)
     expectTypeOf(words.sample(false, 0.5)).toEqualTypeOf<RDD<string>>()
@@ -296,11 +296,11 @@ describe('types of RDDs', () => {
     )
     expectTypeOf(lengths).resolves.toEqualTypeOf<number>()
     expectTypeOf(counts.sampleByKey(false, { a: 1 })).toEqualTypeOf<RDD<Pair<string, 1>>>()
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     words.filterByRange('a', 'b')
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     words.sampleByKey(false, { a: 1 })
-    // @ts-expect-error no pairs
+    // @ts-expect-error the elements are not pairs
     words.groupWith(counts)
     // @ts-expect-error keys of another type never match
     counts.subtractByKey(mesh.range(3).keyBy(n => n))
@@ -318,7 +318,7 @@ describe('types of RDDs', () => {
   })
 
   claim('an RDD of one type is not an RDD of another', () => {
-    // @ts-expect-error numbers are no strings
+    // @ts-expect-error numbers are not strings
     const strings: RDD<string> = mesh.range(3)
     void strings
   })
@@ -343,7 +343,7 @@ describe('types of shared variables', () => {
     shared.value = { names: new Map() }
   })
 
-  claim('accumulators take what they add and give what they come to', () => {
+  claim('accumulators type their added values and their result', () => {
     expectTypeOf(mesh.accumulator(0).value).toEqualTypeOf<number>()
     expectTypeOf(mesh.accumulator(0n).value).toEqualTypeOf<bigint>()
     // @ts-expect-error a sum of numbers adds no bigints
@@ -351,7 +351,7 @@ describe('types of shared variables', () => {
     const list = mesh.accumulator<string>([])
     expectTypeOf(list.value).toEqualTypeOf<string[]>()
     list.add('a')
-    // @ts-expect-error a list of texts
+    // @ts-expect-error a list of strings
     list.add(1)
     const lengths = mesh.accumulator({
       zero: new Set<number>(),
@@ -360,9 +360,9 @@ describe('types of shared variables', () => {
     })
     expectTypeOf(lengths.value).toEqualTypeOf<Set<number>>()
     lengths.add('a')
-    // @ts-expect-error adds texts
+    // @ts-expect-error it adds strings
     lengths.add(1)
-    // @ts-expect-error neither a start nor { zero, add, merge }
+    // @ts-expect-error neither an initial value nor { zero, add, merge }
     mesh.accumulator('')
   })
 })

@@ -11,7 +11,7 @@ test('a table is an RDD of its rows, and declared columns must fit their type', 
   expectTypeOf(sales.map(sale => sale.units)).toEqualTypeOf<RDD<bigint>>()
   mesh.registerTable('again', sales)
   mesh.sql('from t', { tables: { t: mesh.parallelize([{ a: 1 }]) }, columns: { a: 'number' } })
-  // @ts-expect-error units are no numbers
+  // @ts-expect-error units is a bigint
   mesh.sql<Sale>('from sales', { columns: { shop: 'string', units: 'number' } })
   // @ts-expect-error a column is missing
   mesh.sql<Sale>('from sales', { columns: { shop: 'string' } })

@@ -17,7 +17,7 @@ test('the engine recognises the tokenisers of two word counts, and not that of t
   expect(recognised).toEqual(['words', 'words-split'])
 })
 
-test('the report has wins and losses against each rival, over the jobs that the rival has', () => {
+test('the benchmark report compares Shoal with each rival on the jobs that the rival ran', () => {
   const result = (title: string, seconds: Record<string, [number, number]>): Result => ({
     title,
     rows: 1_000,

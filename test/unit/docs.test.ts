@@ -16,7 +16,7 @@ test('every limit and every error code is used', async () => {
       for (const [word] of code.matchAll(/\w+/g)) used.set(word, (used.get(word) ?? new Set()).add(name))
     }
   }
-  // Where it is declared is one place.
+  // The declaration counts as one use.
   const isIdle = (name: string): boolean => (used.get(name)?.size ?? 0) < 2
   const options = (await constantGroups())
     .filter(({ file }) => file.endsWith('config.ts'))
@@ -26,7 +26,7 @@ test('every limit and every error code is used', async () => {
   expect([...options, ...Object.keys(ERROR_EXPLANATIONS)].filter(isIdle)).toEqual([])
 })
 
-/** As GitHub names the place of a heading. */
+/** The anchors that GitHub generates for headings. */
 function anchorsOf(markdown: string): string[] {
   return [...markdown.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
     heading!
@@ -36,7 +36,7 @@ function anchorsOf(markdown: string): string[] {
   )
 }
 
-test('links between documents lead somewhere', () => {
+test('links between documents point to existing files and headings', () => {
   const documents = globSync(['*.md', 'docs/**/*.md', '{examples,test/fixtures}/*/*.md'], { cwd: ROOT })
   expect(documents.length).toBeGreaterThan(10)
   const broken: string[] = []
@@ -53,7 +53,7 @@ test('links between documents lead somewhere', () => {
   expect(broken).toEqual([])
 })
 
-test('the index of the manual lists every page, and that of the decisions its own', () => {
+test('the indexes of the manual and of the decisions list all their pages', () => {
   for (const [folder, pattern] of [
     ['docs', '{,guides/,concepts/,reference/,internals/}*.md'],
     ['docs/decisions', '*.md'],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { FUZZ_TARGETS, playRound } from '../fuzz/play.ts'
 import { runs } from '../support/seeds.ts'
 
-/** The same seeds each time; `npm run test:fuzz` plays new ones for as long as is wanted. */
+/** The same seeds each time; `npm run test:fuzz` tries new ones for as long as needed. */
 const ROUNDS = runs(200, 10_000)
 
 test.each(FUZZ_TARGETS.map(target => [target.name, target] as const))(

@@ -3,7 +3,7 @@ import { dirname, join, normalize } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 
-/** Who may import whom in `src`, types included. Tests, scripts and examples may import anything. */
+/** The allowed imports within `src`, type imports included. Tests, scripts and examples may import anything. */
 
 /**
  * The modules (subfolders) of each folder, in layers from the top down. A module imports only from lower layers, not from its own.
@@ -264,7 +264,7 @@ type Graph = ReadonlyMap<string, ReadonlySet<string>>
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
-/** Each file of `src` with those it imports, however it does. */
+/** Each file of `src` with the files that it imports, statically or dynamically. */
 function importsOf(folder: string): Graph {
   const names = readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
   return new Map(
@@ -313,12 +313,12 @@ function isEntryPoint(entries: string, inner: string): boolean {
     )
 }
 
-test('no file imports itself by way of others', () => {
+test('there are no import cycles between files', () => {
   expect(IMPORTS.size).toBeGreaterThan(400)
   expect(cycleIn(IMPORTS)).toBeUndefined()
 })
 
-test('the list of layers has each module once, and no other', () => {
+test('LAYERS lists every module exactly once, and nothing else', () => {
   const folders = new Map<string, Set<string>>()
   for (const path of IMPORTS.keys()) {
     for (let module = dirname(path); module !== 'src'; module = dirname(module)) {
@@ -335,7 +335,7 @@ test('the list of layers has each module once, and no other', () => {
   )
 })
 
-test('docs/internals/architecture.md lists the modules in this order', () => {
+test('docs/internals/architecture.md lists the modules in the order of LAYERS', () => {
   const page = readFileSync(join(ROOT, 'docs/internals/architecture.md'), 'utf8')
   const listed = [...page.matchAll(/^\| `((?:dht|gossip|rows|rdd|sql|node)\/[a-z-]+)` \|/gm)].map(
     ([, module]) => module,
@@ -347,7 +347,7 @@ test('docs/internals/architecture.md lists the modules in this order', () => {
 })
 
 test.each(Object.entries(LAYERS))(
-  '%s: imports go down, and enter a module by its entry points',
+  '%s: modules import only from lower layers, and only through entry points',
   (folder, layers) => {
     const modules = new Map(
       layers.flatMap((layer, depth) =>
@@ -397,7 +397,7 @@ test.each([
   )
 })
 
-test('only sql/parser builds expression nodes, and knows how they hold arguments, constants and types', () => {
+test('only sql/parser builds expression nodes or accesses their internal fields', () => {
   const outside = [...IMPORTS].filter(
     ([from, to]) => !from.startsWith('src/sql/parser/') && to.has('src/sql/parser/tree.ts'),
   )

@@ -9,7 +9,7 @@ import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
 
 const source = path => readFileSync(new URL(`../../src/${path}`, import.meta.url), 'utf8')
 
-test('V8 knows the flags that we set while it runs', () => {
+test('V8 supports the flags that Shoal sets at run time', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
   const text = source('node/garbage-collection.ts') + source('base/process/garbage.ts')
   const flags = Array.from(text.matchAll(/setFlagsFromString\(.--(?:no-)?([a-z-]+)/g), ([, flag]) => flag)
@@ -17,11 +17,11 @@ test('V8 knows the flags that we set while it runs', () => {
   expect(flags.filter(flag => !known.includes(`  --${flag} `))).toEqual([])
 })
 
-test("Node knows the kernel's flag", () => {
+test('Node supports the flag that the notebook kernel starts with', () => {
   expect(process.allowedNodeEnvironmentFlags.has(KERNEL_SPEC.argv[1])).toBe(true)
 })
 
-test('readline passes each key through _ttyWrite, where the REPL holds it back', () => {
+test('readline passes each key through _ttyWrite, where the REPL intercepts it', () => {
   const input = new PassThrough()
   const lines = createInterface({ input, output: new PassThrough(), terminal: true })
   const held = []

@@ -5,17 +5,17 @@ import { librarySurface } from '../../scripts/surface/library.ts'
 import { complaint, released, SurfaceList } from '../../scripts/surface/list.ts'
 import { program } from '../../src/cli/main.ts'
 
-/** docs/reference/compatibility.md: what programs and scripts use stays. What commands print is in test/e2e/releases/compatibility.test.ts. */
+/** docs/reference/compatibility.md: the public API stays stable. Command output is checked in test/e2e/releases/compatibility.test.ts. */
 
-test('the library has all that a release had, and its list names what is new', () => {
+test('the library keeps every released API, and its surface list includes all additions', () => {
   expect(complaint('library', librarySurface(fileURLToPath(new URL('../..', import.meta.url))))).toBe('')
 })
 
-test('the commands have all words and options that a release had, and their list names what is new', () => {
+test('the CLI keeps every released command and option, and its surface list includes all additions', () => {
   expect(complaint('commands', commandSurface(program()))).toBe('')
 })
 
-test('what a release had stays on the list until somebody drops it by name; what is newer comes and goes', () => {
+test('released entries stay on a surface list until dropped explicitly; unreleased ones follow the code', () => {
   const list = new SurfaceList('RDD.map(_)\nRDD.old(_)\nRDD.draft(_) (unreleased)\n')
   const present = ['RDD.new(_)', 'RDD.map(_)']
   expect(list.lost(present)).toEqual(['RDD.old(_)'])

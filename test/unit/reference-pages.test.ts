@@ -43,7 +43,7 @@ test.each(['commands.md', 'errors.md', 'routes.md', 'metrics.md', 'constants.md'
   },
 )
 
-test('the page of commands has all released commands, with options, variables and examples', () => {
+test('the commands page has all released commands, with options, variables and examples', () => {
   const commands = matchesIn('scripts/surface/commands.txt', /(shoal(?: [a-z]+)+)/g)
   expect(
     missingFrom(
@@ -59,7 +59,7 @@ test('the page of commands has all released commands, with options, variables an
   expect(section('commands.md', 'shoal peer')).toMatch(/^\| `--log <file>` .* `SHOAL_LOG_FILE` \|$/m)
 })
 
-test('the page of errors explains every code', () => {
+test('the errors page explains every code', () => {
   expect(
     missingFrom(
       'errors.md',
@@ -69,7 +69,7 @@ test('the page of errors explains every code', () => {
   expect(section('errors.md', 'NO_QUORUM')).toMatch(/majority.*`shoal status`.*Retry:\*\* Yes.*503/s)
 })
 
-test('the page of routes says who may call them, and names every WebHDFS parameter', () => {
+test('the routes page gives the access that routes require, and names every WebHDFS parameter', () => {
   expect(section('routes.md', 'GET /healthz')).toContain('no token needed')
   expect(section('routes.md', 'GET /metrics')).toContain('scope `metrics`')
   expect(section('routes.md', 'POST /api/v1/sql')).toMatch(/scope `read`.*`timeZone`.*`text\/csv`/s)
@@ -84,7 +84,7 @@ test('the page of routes says who may call them, and names every WebHDFS paramet
   ).toEqual(['`op`'])
 })
 
-test('the page of metrics has every series, with its type and labels', () => {
+test('the metrics page has every series, with its type and labels', () => {
   const names = matchesIn('src/web/metrics/*.ts', /\b(shoal_\w+)/g)
   expect(
     missingFrom(
@@ -96,7 +96,7 @@ test('the page of metrics has every series, with its type and labels', () => {
   expect(pages.get('metrics.md')).toContain('| `shoal_job_duration_seconds` | histogram |  |')
 })
 
-test('the page of constants has every one, with its unit and its own comment', () => {
+test('the constants page has every constant, with its unit and its own comment', () => {
   const names = matchesIn('src/**/*config.ts', /^export const (\w+)/gm)
   expect(
     missingFrom(

@@ -19,7 +19,7 @@ test('every stop of the tour names what to read', () => {
   expect(stops).toHaveLength(readFileSync(TOUR, 'utf8').split('\n### ').length - 1)
 })
 
-test.each(stops)('$path has what the tour names', ({ path, toRead, text }) => {
+test.each(stops)('$path contains the identifiers that the tour mentions', ({ path, toRead, text }) => {
   const source = readFileSync(new URL(path, TOUR), 'utf8')
   const declares = (name: string): boolean =>
     new RegExp(String.raw`(?:function\*?|class|interface) ${name}\b|^  (?:async )?\*?${name}[<(]`, 'm').test(

@@ -3,7 +3,7 @@ import { limitOf, modeOf, ownerOf } from '../../../src/cli/files/admin.ts'
 import { byteLine } from '../../../src/cli/terminal/byte-progress.ts'
 
 describe('arguments of quota, chmod and chown', () => {
-  it('limits have the units of HDFS', () => {
+  it('quota limits accept the unit suffixes of HDFS', () => {
     expect(['0', '1000', '1k', '10G', '2t'].map(text => limitOf('--bytes', text))).toEqual([
       0,
       1000,
@@ -16,7 +16,7 @@ describe('arguments of quota, chmod and chown', () => {
       expect(() => limitOf('--bytes', text), text).toThrow(/^--bytes: it is a number such as/)
   })
 
-  it('a space quota takes the sizes of other options, and a name quota does not', () => {
+  it('a space quota accepts sizes such as 1.5GiB, and a name quota does not', () => {
     const sizes = ['1.5GiB', '10gb', '512 MB', '7b', '1p']
     expect(sizes.map(text => limitOf('--bytes', text))).toEqual([
       1.5 * 2 ** 30,
@@ -42,7 +42,7 @@ describe('arguments of quota, chmod and chown', () => {
   })
 })
 
-it('bytes that were there before say nothing about the speed', () => {
+it('the speed of a resumed transfer excludes bytes that were transferred earlier', () => {
   expect(byteLine('f', 6_000, 10_000, 1_000, 4_000)).toMatch(/ 60% .* 2\.0 KiB\/s, 2\.0 s left$/)
   expect(byteLine('f', 4_000, 10_000, 1_000, 4_000)).toMatch(/ 40% .* 0 B\/s$/)
 })

@@ -36,11 +36,11 @@ test.each<[line: string, matches: string[], part: string]>([
   ['wor', ['words'], 'wor'],
   ["mesh.textFile('/b", ['/books/', '/bread.txt'], '/b'],
   ["mesh.textFile('/bo", ['/books/'], '/bo'],
-])('%s', async (line, matches, part) => {
+])('Tab offers the expected completions for %s', async (line, matches, part) => {
   expect(await complete(line, mesh)).toEqual([matches, part])
 })
 
-test('Tab offers what users call, and nothing else', async () => {
+test('Tab offers only members of the public API', async () => {
   const library = readFileSync(new URL('../../../scripts/surface/library.txt', import.meta.url), 'utf8')
   const all = {
     Mesh: new Mesh(new Proxy({} as MeshAccess, { get: () => () => ({}) }), silentLogger),
@@ -59,7 +59,7 @@ test('Tab offers what users call, and nothing else', async () => {
   }
 })
 
-test('a mesh that does not answer completes nothing, and fails nothing', async () => {
+test('path completion offers nothing and does not throw when the mesh is unreachable', async () => {
   const silent = { fs: { ls: () => Promise.reject(new Error('gone')) } } as unknown as Mesh
   expect(await complete('mesh.textFile("/b', silent)).toEqual([[], '/b'])
 })

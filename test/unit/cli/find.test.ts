@@ -37,7 +37,9 @@ describe('find', () => {
     [['-size', '3k'], ['c.txt']],
     [['-size', '10'], ['a.csv']],
     [['-name', '*', '-type', 'd', '-print'], ['data']],
-  ])('%j', (words, expected) => expect(fitting(words, entries)).toEqual(expected))
+  ])('the arguments %j select the matching entries', (words, expected) =>
+    expect(fitting(words, entries)).toEqual(expected),
+  )
 
   it('starts at the root by default', () => {
     expect(parseFind(['-type', 'f']).paths).toEqual(['/'])
@@ -49,12 +51,12 @@ describe('find', () => {
     [['-type', 'x'], /^-type: it is f \(file\) or d/],
     [['-size', 'big'], /^-size: it is a number such as/],
     [['-mtime', '3'], /^-mtime: find knows -name/],
-  ])('%j is refused with what would do', (words, message) => {
+  ])('%j is rejected with a hint about valid arguments', (words, message) => {
     expect(() => parseFind(words)).toThrow(message)
   })
 })
 
-it('stat --format has the letters of HDFS; others stay as they are', () => {
+it('stat --format expands the HDFS format specifiers, and leaves unknown ones unchanged', () => {
   expect(formatted(file('a.csv', 10), '%b %n %N %F %o %r %y %Y %% %q')).toBe(
     '10 a.csv /data/a.csv regular file 1024 2 2026-11-22 19:04:05 1795374245000 % %q',
   )

@@ -27,7 +27,7 @@ async function follow(run: ListedRun, pieces: RunOutput[] = [], json = false) {
   }
 }
 
-test('each stream is copied, with a restart noted between the output of its attempts', async () => {
+test('stdout and stderr of a run are forwarded, with a restart notice between attempts', async () => {
   const lost = attemptOn('a', { outcome: 'lost', reason: 'its peer went down' })
   const followed = await follow(listedRun('done', [lost, attemptOn('b', { outcome: 'done', exitCode: 0 })]), [
     { attempt: 1, stream: 'stdout', text: 'one\n' },
@@ -56,7 +56,7 @@ test.each([
   })
 })
 
-test('with --json, stdout has a line for each piece, and then the run', async () => {
+test('with --json, stdout has a line for each output chunk, then one for the run', async () => {
   const run = listedRun('done', [attemptOn('a', { outcome: 'done' })])
   const piece = { attempt: 1, stream: 'stderr', text: 'one\n' } as const
   expect((await follow(run, [piece], true)).lines).toEqual(
@@ -87,15 +87,15 @@ function outputAcross(rounds: (ShoalError | undefined)[], limits = {}): Promise<
 const UNKNOWN = new ShoalError('JOB_UNKNOWN', { job: RUN_ID })
 const BUSY = new ShoalError('BUSY', { what: 'requests', limit: 1 })
 
-test('the reader continues after an outage, and repeats nothing', async () => {
+test('the output reader resumes after an outage without repeating output', async () => {
   const pieces = await outputAcross([BUSY, undefined, BUSY, UNKNOWN, undefined, undefined])
   expect(pieces.map(({ text }) => text)).toEqual(['0', '1', '2'])
 })
 
-test('the reader gives up on an unknown run', async () => {
+test('the output reader fails for an unknown run', async () => {
   await expect(outputAcross([UNKNOWN, undefined])).rejects.toBe(UNKNOWN)
 })
 
-test('the reader gives up after a long outage', async () => {
+test('the output reader fails after a long outage', async () => {
   await expect(outputAcross([undefined, BUSY, BUSY, undefined], { outageMs: 0 })).rejects.toBe(BUSY)
 })

@@ -39,7 +39,7 @@ test.each([
   )
 })
 
-test("a command's own help has the rest of its description", () => {
+test("a command's full description appears only in its own help", () => {
   expect(root.helpInformation()).not.toContain('replica placement')
   expect(child(root, 'up').helpInformation()).toMatch(/replica\s+placement/)
 })

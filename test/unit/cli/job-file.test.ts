@@ -60,7 +60,7 @@ describe('a job that needs a compiler', () => {
     ])
   })
 
-  test('is refused with the remedy in a project without tsx', async () => {
+  test('fails with a hint to install tsx in a project without it', async () => {
     using project = new OwnProject()
     expect(await imported(project, [...NEED_TSX, 'broken.ts'])).toEqual([
       ...NEED_TSX.map(() => expect.stringContaining('npm install --save-dev tsx')),

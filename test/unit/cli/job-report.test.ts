@@ -167,7 +167,7 @@ test('a job is described with its stages, peers, slowest tasks, failures, skew a
   expect(lines.some(line => line.startsWith('0.0 | p1 | 480 ms'))).toBe(true)
 })
 
-test('a report names no internal kind of action, and no count of attempts that a new leader cannot know', () => {
+test('a report omits internal action names, and attempt counts that a new leader cannot know', () => {
   const events = EVENTS.map(event => {
     if (event.type === 'job-started') return { ...event, action: 'partition' }
     return event.type === 'executor-lost' ? { ...event, attempts: 0 } : event
@@ -177,7 +177,7 @@ test('a report names no internal kind of action, and no count of attempts that a
   expect(text).toContain('p2 is gone\n')
 })
 
-test('what is not known is said: events that are missing, and those that were dropped', () => {
+test('a report mentions missing and dropped events', () => {
   const some = [...EVENTS.slice(0, 2), ...EVENTS.slice(5)]
   const dropped = numbered([{ type: 'events-dropped', timeMs: 9, events: 1_200 }], 2)
   const text = plain(describeJob(viewJob('abc/7', [...some, ...dropped]), { ...OPTIONS, silent: [] }))
@@ -186,7 +186,7 @@ test('what is not known is said: events that are missing, and those that were dr
   expect(plain(describeJob(viewJob('abc/7', EVENTS), { ...OPTIONS, silent: [] }))).not.toContain('not known')
 })
 
-test('the timeline shows who ran how many tasks when, and where one ended badly', () => {
+test('the timeline shows the running tasks of each peer over time, and marks failed or lost attempts', () => {
   const drawn = timeline(viewJob('abc/7', EVENTS), nameOf, 29, 1_000)
   expect(drawn.split('\n')).toEqual([
     'stage 0  ====================',
@@ -207,7 +207,7 @@ test('the timeline shows who ran how many tasks when, and where one ended badly'
   expect(p2).toBe('p2       ··················++')
 })
 
-test('skew is one line', () => {
+test('a skewed partition is described in one line', () => {
   const skew = { partition: 7, value: 30_000, median: 100, times: 300, largestGroup: 0 }
   expect(skewLine(2, { ...skew, of: 'time' })).toBe(
     'stage 2: partition 7 took 300 times the median time (30.0 s)',
@@ -215,7 +215,7 @@ test('skew is one line', () => {
   expect(skewLine(2, { ...skew, of: 'bytes', value: 3 * 1024 ** 2 })).toContain('(3.0 MiB)')
 })
 
-test('a skewed job gets one line when it is over, and a loop of them does not fill the screen', () => {
+test('a skewed job gets one warning when it succeeds, and repeated warnings are rate-limited', () => {
   const lines: string[] = []
   let nowMs = 0
   const notes = new SkewWarnings(
@@ -247,7 +247,7 @@ test('a skewed job gets one line when it is over, and a loop of them does not fi
   expect(lines[1]).toContain('20 jobs before it were skewed as well. More: shoal job c/1')
 })
 
-test('the main thread is named only where it was saturated while tasks waited', () => {
+test('the main thread is reported as a bottleneck only where it was saturated while tasks waited', () => {
   const events = numbered([
     ends(0, 0, 'A', 4_000, { durationMs: 4_000, cpuMs: 1_000, mainThreadLoad: 0.95 }),
     ends(0, 1, 'B', 4_000, { durationMs: 4_000, cpuMs: 3_900, mainThreadLoad: 0.95 }),
@@ -259,7 +259,7 @@ test('the main thread is named only where it was saturated while tasks waited', 
   expect(text(events.slice(1))).not.toContain('main thread')
 })
 
-test('a task that waits for the replication of its part file waits for the main thread', () => {
+test('time spent replicating a part file counts as waiting for the main thread', () => {
   const figures = { startedMs: 2_000, durationMs: 1_000, cpuMs: 950, mainThreadLoad: 0.95 }
   const { peers } = viewJob(
     'abc/7',

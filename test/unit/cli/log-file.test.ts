@@ -28,7 +28,7 @@ test('a log on a full disk drops lines, and reports their count once it can writ
   expect(others).toEqual(['d', 'e'])
 })
 
-test('a log goes on in a new file when it was moved away, and puts itself aside when it is large', async () => {
+test('a log reopens a new file after it was moved, and rotates at its size limit', async () => {
   await using folder = await tempFolder('log-turn')
   const path = join(folder.path, 'logs', 'peer.log')
   const log = new LogFile({ path, bytesMax: 4 })
@@ -48,7 +48,7 @@ test('a log goes on in a new file when it was moved away, and puts itself aside 
   ])
 })
 
-test('lines are readable for people, and what is no line of the log stays as it is', () => {
+test('JSON log lines are formatted for reading, and other lines are left unchanged', () => {
   const colors = createColors(false)
   const time = new Date(2026, 5, 1, 17, 4, 5).getTime()
   const line = JSON.stringify({

@@ -5,7 +5,7 @@ const GIB = 2 ** 30
 const MACHINE = { cores: 30, memoryBytes: 128 * GIB }
 const FOUR = [undefined, undefined, undefined, undefined]
 
-test('cores and memory are divided, ports count up, and labels are not multiplied', () => {
+test('peers on one machine split cores and memory, get consecutive ports, and do not duplicate resources', () => {
   const announce = ['[2001:db8::1]:5001', '/ip6/::1/tcp/6001']
   const given = {
     memory: 64 * GIB,
@@ -29,7 +29,7 @@ test('cores and memory are divided, ports count up, and labels are not multiplie
   expect(machineShares(MACHINE, {}, shares)).toEqual(shares)
 })
 
-test('a new peer gets a part of what the first one had', () => {
+test('a new peer gets a share of the workers and memory of the first peer', () => {
   const first = { workers: 6, memory: 2 * GIB, listen: '10.0.0.1:7000' }
   expect(machineShares(MACHINE, {}, [first, undefined])).toEqual([
     { workers: 3, memory: GIB, listen: '10.0.0.1:7000' },
@@ -41,10 +41,10 @@ test.each([
   [{ workers: 3 }, '4 peers need a worker each'],
   [{ workers: 4, memory: GIB / 16 }, '--memory is divided among 4 peers'],
   [{ listen: '0.0.0.0:65534' }, 'beyond 65535'],
-])('%o cannot be divided', (given, message) => {
+])('the settings %o cannot be divided among four peers', (given, message) => {
   expect(() => machineShares(MACHINE, given, FOUR)).toThrow(message)
 })
 
-test('more peers are advised from 16 workers on', () => {
+test('several peers are recommended for 16 or more workers', () => {
   expect([0, 15, 16, 64].map(advisedPeers)).toEqual([1, 1, 2, 8])
 })

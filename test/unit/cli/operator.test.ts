@@ -134,7 +134,7 @@ function withPeer(mine: PeerVitals | undefined): MeshReport {
 const shown = (report: MeshReport): string => plain(describeReport(report))
 
 describe('shoal status', () => {
-  test('of a healthy mesh: who leads, how many voters may be lost, peers in the order of their numbers with load and disk', () => {
+  test('shows the leader, the tolerated voter failures, and peers in numeric order with load and disk', () => {
     const text = shown(REPORT)
     expect(text).toMatch(/^p2 leads in term 4\n3 voters \(p1, p2, p10\): ready; 1 may be lost\n/)
     expect(text.match(/^p\d+(?= )/gm)).toEqual(['p2', 'p1', 'p2', 'p10'])
@@ -144,7 +144,7 @@ describe('shoal status', () => {
     expect(text).not.toContain('slots:')
   })
 
-  test('a peer that was stopped is said to be so; processes are named where they are on one machine', () => {
+  test('marks a stopped peer, and lists process ids only for peers on one machine', () => {
     const local = { addresses: ['/ip4/127.0.0.1/tcp/4001/p2p/id-1'] }
     const text = shown(withMembers(member(1, local), member(2, { liveness: 'stopped' }), member(10, local)))
     expect(text).toMatch(/^p2 +voter +stopped /m)
@@ -152,7 +152,7 @@ describe('shoal status', () => {
     expect(shown(REPORT)).not.toContain('processes:')
   })
 
-  test('without a leader says what that means, and how many voters have to come back', () => {
+  test('explains the effect of having no leader, and how many voters must come back', () => {
     const { leader: _, ...leaderless } = STATUS
     const members = [member(1), member(2, { liveness: 'dead' }), member(10, { liveness: 'suspect' })]
     const text = shown({ ...REPORT, status: { ...leaderless, members } })
@@ -161,7 +161,7 @@ describe('shoal status', () => {
     expect(text).toMatch(/^p10 +voter +suspect /m)
   })
 
-  test('a mesh that still adds voters is not called ready, and one that may lose none says so', () => {
+  test('reports when voters are still being added, and when no more voters may fail', () => {
     const growing = { ...STATUS, voters: ['id-1'], votersTarget: 3 }
     expect(shown({ ...REPORT, status: growing })).toContain(
       '1 voter (p1): 1 of 3 voters, more are being added; it may not be lost',
@@ -170,7 +170,7 @@ describe('shoal status', () => {
     expect(text).toContain('p10 is not reachable; no more may be lost')
   })
 
-  test('counts what is missing, too few, in want of peers and corrupt each by itself', () => {
+  test('counts missing, under-replicated, unplaceable and corrupt data separately', () => {
     const report = withFiles({ underReplicated: 3, missing: 1, short: 4, slotsMoving: 7 })
     const text = shown({ ...report, peers: withPeer(vitals({}, { corrupt: 1, missing: 2 })).peers })
     expect(text).toContain('1 partition missing (shoal fs fsck / lists them)')
@@ -183,14 +183,14 @@ describe('shoal status', () => {
     expect(text).not.toContain('all there')
   })
 
-  test('with unresponsive peers, it does not claim full replication', () => {
+  test('does not claim full replication while peers are unresponsive', () => {
     expect(shown(withMembers(member(1), member(2), member(10, { liveness: 'suspect' })))).toContain(
       'none is known to be lost, but not all peers answer',
     )
     expect(shown(withPeer(undefined))).toContain('none is known to be lost, but not all peers answer')
   })
 
-  test('states distinguish draining, quarantined, returned and departed peers', () => {
+  test('distinguishes draining, quarantined, returned and departed peers', () => {
     const rows = plain(
       memberTable({
         peerId: 'id-9',
@@ -230,14 +230,14 @@ describe('shoal status', () => {
       vitals({}, { failure: 'EIO' }),
       'p1: its data disk failed and is no longer used: EIO',
     ],
-    ['is silent', undefined, 'p1 did not report its state'],
-  ])('a peer that %s is named', (_, mine, text) => {
+    ['does not respond', undefined, 'p1 did not report its state'],
+  ])('warns about a peer that %s', (_, mine, text) => {
     expect(shown(withPeer(mine))).toContain(text)
   })
 })
 
 describe('a peer that lags', () => {
-  /** p2 leads. At each look it has applied 100 entries more, and p1 as many as `follows` says. */
+  /** p2 leads. It applies 100 more entries between polls; `follows` gives the index of p1. */
   async function checked(
     follows: (leaderAt: number) => number,
     catchUpMs: number,
@@ -254,13 +254,13 @@ describe('a peer that lags', () => {
     return checkOf({ status: STATUS, peers })
   }
 
-  test('is named when it stays behind', async () => {
+  test('is reported when it stays behind', async () => {
     const { state, reasons } = await checked(() => 99, 100)
     expect(state).toBe('degraded')
     expect(plain(reasons.join('\n'))).toMatch(/^p1: it is behind the log by \d01 entries$/)
   })
 
-  test('is well when it follows a log that grows, although it never has the last entry', async () => {
+  test('is healthy if it keeps pace with a growing log, even without the latest entry', async () => {
     expect(await checked(leaderAt => Math.max(0, leaderAt - 250), 60_000)).toEqual({
       state: 'well',
       reasons: [],
@@ -335,7 +335,7 @@ describe('shoal fs fsck', () => {
   const render = (checked: CheckedFile, options: FsckOptions = {}): string =>
     plain(describeChecked(checked, options).join('\n'))
 
-  test('names the peers that a missing partition waits for, and nothing of partitions that are well', () => {
+  test('names the dead peers that hold a missing partition, and omits healthy partitions', () => {
     const blocks = [block(0, ['good', 'good', 'good']), block(1, ['dead', 'dead'])]
     expect(render(file({ missing: 1, blocks }))).toBe(
       '/f: 1 partition MISSING, 2.0 KiB in 2 partitions, ×3\n' +
@@ -343,7 +343,7 @@ describe('shoal fs fsck', () => {
     )
   })
 
-  test('names who has a corrupt replica, who lost one, and who has the good ones when asked', () => {
+  test('names the peers with corrupt or missing replicas, and those with good ones on request', () => {
     const blocks = [block(0, ['corrupt', 'good', 'missing'])]
     const bad = file({ partitions: 1, underReplicated: 1, corrupt: 1, blocks })
     expect(render(bad)).toContain(
@@ -366,7 +366,7 @@ describe('shoal fs fsck', () => {
     expect(plain(describeSums('/', sums, ['p3']))).toContain('\n  1 replica in doubt\n  p3 did not report')
   })
 
-  test('shows partitions that are well when blocks are asked for', () => {
+  test('lists healthy partitions when blocks are requested', () => {
     const blocks = [block(0, ['good', 'good', 'good'])]
     expect(render(file({ partitions: 1, blocks }), { blocks: true, locations: true })).toBe(
       '/f: healthy, 2.0 KiB in 1 partition, ×3\n' +
@@ -380,7 +380,7 @@ describe('shoal fs fsck', () => {
     ['degraded', { short: 1 }],
     ['degraded', { corrupt: 1 }],
     ['damaged', { underReplicated: 5, missing: 1 }],
-  ] as const)('the verdict is %s of %o', (verdict, found) => {
+  ] as const)('the verdict is %s for %o', (verdict, found) => {
     const sums = noSums()
     add(sums, file({}))
     add(sums, file(found))
@@ -389,7 +389,7 @@ describe('shoal fs fsck', () => {
     expect(plain(describeSums('/', sums, []))).toMatch(new RegExp(`^/: ${verdict.toUpperCase()}: `))
   })
 
-  test('says who was not heard', () => {
+  test('names the peers that did not respond', () => {
     expect(plain(describeSums('/', noSums(), ['p4']))).toContain('p4 did not report on their replicas')
   })
 })
@@ -409,7 +409,7 @@ describe('shoal fs verify', () => {
     ...(reason !== undefined && { reason }),
   })
 
-  test('names the corrupt replica, its peer, and what became of it', () => {
+  test('names each bad replica, its peer and the outcome of its repair', () => {
     const sums = { ...none }
     const replicas = [
       replica(1, 'good', 'good'),
@@ -430,7 +430,7 @@ describe('shoal fs verify', () => {
     )
   })
 
-  test('all good is said in one line', () => {
+  test('prints a single line when all replicas are good', () => {
     const sums = { ...none }
     const replicas = [replica(1, 'good', 'good'), replica(2, 'good', 'good')]
     expect(count(sums, '/f', { index: 0, blockId: asBlockId('b'), bytes: 10, replicas })).toEqual([])
@@ -453,7 +453,7 @@ describe('shoal fs verify', () => {
 })
 
 describe('shoal status --check', () => {
-  test('is well when nothing is wrong', () => {
+  test('reports the state "well" when nothing is wrong', () => {
     expect(checkOf(REPORT)).toEqual({ state: 'well', reasons: [] })
   })
 
@@ -482,13 +482,13 @@ describe('shoal status --check', () => {
       'critical',
       /partitions? missing/,
     ],
-  ])('%s: %#', (_claim, report, state, reason) => {
+  ])('reports the state and reason for %s (case %#)', (_claim, report, state, reason) => {
     const check = checkOf(report)
     expect(check.state).toBe(state)
     expect(plain(check.reasons.join('\n'))).toMatch(reason)
   })
 
-  test('without a leader it is critical', () => {
+  test('reports the state "critical" without a leader', () => {
     const { leader: _gone, ...status } = STATUS
     expect(checkOf({ ...REPORT, status })).toMatchObject({ state: 'critical' })
   })
@@ -506,13 +506,13 @@ test('a disk that peers share counts once, in every report', () => {
   expect(plain(describePeers(report))).toMatch(/capacity +390 MiB/)
 })
 
-test('an upgrade that is not finished names the peers of each version', () => {
+test('the status of an unfinished upgrade lists the peers on each version', () => {
   expect(shown(withPeer(vitals({ version: '1.3.0' })))).toContain(
     'an upgrade is not finished: p1 with 1.3.0; p2, p10 with 1.2.3',
   )
 })
 
-describe('a mesh in which not everybody reaches everybody', () => {
+describe('a partially connected mesh', () => {
   type Gap = [from: number, to: number, link?: Partial<DegradedLink>]
   const relayed = { state: 'relayed', relay: 'id-1' } as const
 
@@ -535,7 +535,7 @@ describe('a mesh in which not everybody reaches everybody', () => {
   }
   const reasonsOf = (report: MeshReport): string[] => checkOf(report).reasons.map(line => plain(line))
 
-  test('a pair is named once, by the worse of its two reports', () => {
+  test('a link is listed once, with the worse state that its two ends report', () => {
     const report = meshOf(5, [
       [1, 3, { state: 'relayed', relay: 'id-2' }],
       [3, 1],
@@ -573,7 +573,7 @@ describe('a mesh in which not everybody reaches everybody', () => {
     ).toContain('ready; p4 may not be lost')
   })
 
-  test('the worst choice of losses counts', () => {
+  test('the number of tolerated voter failures assumes the worst case', () => {
     expect(
       shown(
         meshOf(5, [
@@ -585,18 +585,18 @@ describe('a mesh in which not everybody reaches everybody', () => {
     ).toContain('ready; 1 may be lost')
   })
 
-  test('links to a peer that is not alive are not news', () => {
+  test('broken links to a dead peer are not reported', () => {
     const report = meshOf(3, [[1, 3]])
     report.status.members[2]!.liveness = 'dead'
     expect(statusJson(report).connectivity.pairs).toEqual([])
   })
 
-  test('it is not well while a peer cannot hear the leader, although gossip names one', () => {
+  test('a peer that cannot hear the leader is a problem, even if gossip names a leader', () => {
     expect(reasonsOf(withPeer(vitals({ leaderSilentMs: 2_500 })))).toEqual(['p1 cannot hear the leader'])
     expect(checkOf(withPeer(vitals({ leaderSilentMs: 900 }))).state).toBe('well')
   })
 
-  test('a slow peer is named, and is no fault', () => {
+  test('a peer with slow links gets a note, but does not degrade the state', () => {
     const slow = { state: 'slow', bytesPerSecond: 200 * 1024 } as const
     const report = meshOf(3, [
       [1, 3, slow],
@@ -607,7 +607,7 @@ describe('a mesh in which not everybody reaches everybody', () => {
     expect(shown(report)).toContain(line)
   })
 
-  test('with 50 peers, hundreds of pairs take a few short lines', () => {
+  test('with 50 peers, hundreds of relayed links are summarized in a few lines', () => {
     const behindRouters = Array.from({ length: 30 }, (_, i) => 21 + i)
     const gaps = behindRouters.flatMap(a =>
       behindRouters.flatMap((b): Gap[] => (a < b ? [[a, b, relayed]] : [])),
@@ -649,7 +649,7 @@ describe('a mesh of 100 peers', () => {
     expect(statusJson(report).members).toHaveLength(100)
   })
 
-  test('is not asked again as a whole when one peer lags', async () => {
+  test('polls only the leader and the lagging peer again when one peer lags', async () => {
     const asked: string[][] = []
     const { peers } = large(usual, usual)
     const lagging = large(usual, number => ({ appliedIndex: number === 70 ? 1 : 9 }))

@@ -45,7 +45,7 @@ test('options come from the command line, else from the environment, else from t
   expect(await given(['--workers', '3', '--join', 'c:3'], lines)).toMatchObject({ workers: 3, join: ['c:3'] })
 })
 
-test('a wrong value and an unknown name are refused by name', async () => {
+test('an invalid value or unknown setting is rejected with its name', async () => {
   await expect(given([], ['SHOAL_WORKERS=many'])).rejects.toThrow(
     /^SHOAL_WORKERS in .*peer\.conf: .*whole number/,
   )
@@ -55,7 +55,7 @@ test('a wrong value and an unknown name are refused by name', async () => {
   await expect(given([], ['SHOAL_ALLOW_CHAOS=maybe'])).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
 })
 
-/** Of `shoal peer` alone: all commands have the others. */
+/** The options specific to `shoal peer`, without those that all commands have. */
 const ownOptions = (() => {
   const { options } = program().commands.find(command => command.name() === 'peer')!
   return options.slice(
@@ -65,7 +65,7 @@ const ownOptions = (() => {
 })()
 
 test.each(['examples/service/peer.conf', 'docs/reference/configuration.md'])(
-  'a peer knows every setting in %s, also those that are commented out',
+  'shoal peer accepts every setting in %s, including those that are commented out',
   path => {
     const text = readFileSync(join(ROOT, path), 'utf8')
     const names = [...text.matchAll(/^#?(SHOAL_\w+)=/gm)].map(([, name]) => name)
@@ -82,7 +82,7 @@ test.runIf(hasSystemd).each(['shoal.service', 'shoal@.service'])(
     await using folder = await tempFolder('unit')
     const unit = join(folder.path, name)
     const text = readFileSync(join(ROOT, 'examples/service', name), 'utf8')
-    // It wants the program to be there.
+    // systemd-analyze requires the executable to exist.
     await writeFile(unit, text.replace('/usr/local/bin/shoal', process.execPath))
     const { stderr, status } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' })
     expect({ stderr, status }).toEqual({ stderr: '', status: 0 })

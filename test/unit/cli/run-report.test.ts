@@ -24,7 +24,7 @@ function linesOf(text: string): string[] {
   return plain.split('\n').map(line => line.trim().replaceAll(/ +/g, ' '))
 }
 
-test('a run waits until a peer has an attempt of it, and its jobs name it', () => {
+test('a run is listed as waiting until it has a live attempt, and its jobs refer to it', () => {
   const rowOf = (job: JobListing): string | undefined => linesOf(jobTable([job], 3_000))[1]
   expect(rowOf(listedRun('running', []))).toMatch(/ waiting .* nightly \(run\)$/)
   expect(rowOf(listedRun('running', [LOST]))).toMatch(/ waiting /)

@@ -11,7 +11,7 @@ function isInstalled(shell: string): boolean {
 const offers: Record<'bash' | 'zsh' | 'fish', (words: string[]) => string> = {
   bash: words => `COMP_WORDS=(${words.map(word => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}
 _shoal; printf '%s\\n' "\${COMPREPLY[@]}"`,
-  // zsh's own machinery needs a keyboard: what would be shown is printed, and chosen by what is typed.
+  // zsh completion needs a terminal, so stubs print the candidates that match the typed prefix.
   zsh: words => `_describe() { print -rl -- \${\${(P)@[-1]}%%:*} | grep "^$PREFIX" }; _files() { : }
 words=(${words.map(word => `'${word}'`).join(' ')}); CURRENT=${words.length}; PREFIX=$words[-1]; _shoal`,
   fish: words => `complete -C '${words.join(' ')}' | string replace -r '\\t.*' ''`,
@@ -19,7 +19,7 @@ words=(${words.map(word => `'${word}'`).join(' ')}); CURRENT=${words.length}; PR
 
 const shells = (['bash', 'zsh', 'fish'] as const).filter(isInstalled)
 
-test.each(shells)('%s completes commands, their commands and options', shell => {
+test.each(shells)('%s completes commands, subcommands and options', shell => {
   const script = completionFor(shell, program())
   const before = shell === 'zsh' ? 'compdef() { : }\n' : ''
   const offered = (...words: string[]): string[] => {

@@ -29,7 +29,7 @@ test.each([
   'if (a) {',
   'mesh.',
   'const f = async () => {\n  await g()',
-])('%j goes on in the next line', source => {
+])('%j is incomplete and continues on the next line', source => {
   expect(() => snippetOf(`${source}\n`, 'REPL1', shadows)).toThrow(IncompleteSnippet)
 })
 
@@ -39,7 +39,7 @@ test.each([
   ['"text', 1, 'Unterminated string constant\n  "text\n  ^^^^^'],
   [')', 1, 'Expression expected\n  )\n  ^'],
   ['enum A { B }', 1, 'TypeScript enum is not supported in strip-only mode\n  enum A { B }\n  ^^^^^^^^^^^^'],
-])('%j is wrong in line %d', (source, line, message) => {
+])('%j is a syntax error in line %d', (source, line, message) => {
   expect(() => snippetOf(`${source}\n`, 'REPL1', shadows)).toThrow(
     expect.objectContaining({ code: 'SYNTAX_ERROR', details: expect.objectContaining({ line }), message: `line ${line}: ${message}` }), // prettier-ignore
   )
@@ -58,13 +58,13 @@ test.each([
   'const fetch = await 1; fetch.no.boom',
   'function f() { return null.boom }; await f()',
   '{ a: await 1, b: null.boom }',
-])('the stack of %j has the column that was typed', async source => {
+])('the stack trace of %j has the line and column of the original input', async source => {
   const lines = source.split('\n')
   const { stack } = await session(source).catch(error => error)
   expect(/REPL1:(\d+:\d+)/.exec(stack)?.[1]).toBe(`${lines.length}:${lines.at(-1).indexOf('boom') + 1}`)
 })
 
-test('lines keep their numbers, so that errors point to them', () => {
+test('transformed code keeps its line numbers', () => {
   const { code } = snippetOf(
     'import {\n sep } from "node:path"\nconst a: number = 1\nconst b = await a\nb.c.d\n',
     'REPL1',
@@ -78,11 +78,11 @@ test.each([
   ['1\nimport { EventEmiter as E } from "events"', "line 2: 'events' has no export named 'EventEmiter'"],
   ['import acorn from "acorn"', "'acorn' has no export named 'default'"],
   ['export { sepp } from "node:path"', "'node:path' has no export named 'sepp'"],
-])('%j names the missing export', async (line, message) => {
+])('%j fails with the name of the missing export', async (line, message) => {
   await expect(session(line)).rejects.toThrow(message)
 })
 
-test('loops that use no shadow keep the speed of global variables', () => {
+test('a loop that uses no shadowed global is not wrapped in a slow `with` block', () => {
   const loop = 'const from = performance.now(); for (;;) new Map().set(Math.random(), Number(from))'
   expect(snippetOf(`const URL = 1; ${loop}`, 'REPL1', shadows).code.match(/with \(/g)).toHaveLength(1)
 })

@@ -10,7 +10,7 @@ import { queryText } from '../../../src/cli/sql/query-text.ts'
 import { inChunks } from '../../fuzz/fuzz-input.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 
-test('JSON lines become one strict array, wherever their chunks end', async () => {
+test('JSON lines become one valid JSON array, wherever chunks are split', async () => {
   const lines = Buffer.from('{"NaN":NaN,"s":"é🐟 \\" NaN \\\\"}\n{"x":[-Infinity,Infinity,1]}\n')
   for (let seed = 0; seed < 20; seed++) {
     const array = await text(jsonArray(strictJsonLines(Readable.from(inChunks(seededRandom(seed), lines)))))
@@ -21,7 +21,7 @@ test('JSON lines become one strict array, wherever their chunks end', async () =
   }
 })
 
-test('a file with a query is read as editors save it, or refused', async () => {
+test('a query file may be UTF-8 or UTF-16 with a BOM; Latin-1, huge files and folders are rejected', async () => {
   await using folder = await tempFolder('query')
   const read = async (content: string, encoding: BufferEncoding) => {
     await writeFile(join(folder.path, 'q.sql'), content, encoding)

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/base/index.ts'
 import { KnownAddresses } from '../../../src/node/disk/known-addresses.ts'
 import { MeshDirectory } from '../../../src/node/disk/mesh-directory.ts'
 
-test('the voters of a stopped mesh are told from the saved addresses, also if a file is missing', async () => {
+test('the voters of a stopped mesh are inferred from saved addresses, even if one file is missing', async () => {
   const directory = new MeshDirectory(await mkdtemp(join(tmpdir(), 'shoal-voters-')))
   onTestFinished(() => rm(directory.path, { recursive: true }))
   const names = Array.from({ length: 16 }, (_, at) => `p${at}`)

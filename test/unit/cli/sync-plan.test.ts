@@ -6,7 +6,7 @@ const commit = (version: number): string => `t/_delta_log/${String(version).padS
 const checkpoint = (version: number): string => commit(version).replace('json', 'checkpoint.parquet')
 const listing = (...names: string[]): Listing => new Map(names.map(name => [name, 1]))
 
-test('the log follows the data: in version order from its latest checkpoint, and then the history', () => {
+test('a Delta log is synced after the data: from its latest checkpoint onward, then older commits', () => {
   const sidecar = 't/_delta_log/_sidecars/a.parquet'
   const source = listing(LAST, commit(10), commit(9), commit(11), checkpoint(10), commit(8), 't/b', sidecar)
   expect(planSync(source, listing(commit(8)), new Set([commit(8)]))).toMatchObject({
@@ -15,7 +15,7 @@ test('the log follows the data: in version order from its latest checkpoint, and
   })
 })
 
-test('a log is deleted from its end, and apart from its data', () => {
+test('a Delta log is deleted newest first, separately from its data', () => {
   const target = listing(commit(0), commit(1), checkpoint(1), LAST, 't/a').set('t', 'directory')
   expect(planSync(listing(), target, new Set()).extra).toEqual({
     logs: [LAST, commit(1), checkpoint(1), commit(0)],
@@ -24,7 +24,7 @@ test('a log is deleted from its end, and apart from its data', () => {
   })
 })
 
-test('the versions of the target are taken back from the first that differs', () => {
+test('versions in the target are rolled back from the first one that differs from the source', () => {
   const source = listing(commit(0), commit(1), LAST)
   const target = listing(commit(0), commit(1), checkpoint(1), commit(2), LAST)
   expect(planSync(source, target, new Set([commit(0), LAST]))).toMatchObject({
@@ -33,7 +33,7 @@ test('the versions of the target are taken back from the first that differs', ()
   })
 })
 
-test('a target with only later versions has diverged too', () => {
+test('a target that has only later versions counts as diverged', () => {
   const { logs } = planSync(listing(commit(0)), listing(checkpoint(20), commit(20)), new Set())
   expect(logs).toEqual([{ table: 't/', diverged: [commit(20), checkpoint(20)], copies: [commit(0)] }])
 })

@@ -18,7 +18,7 @@ test.each([
   [300 * 1024 ** 2, '300 MiB'],
   [5 * 1024 ** 5, '5.0 PiB'],
   [5000 * 1024 ** 5, '5000 PiB'],
-])('%d bytes are %s', (bytes, text) => {
+])('%d bytes are formatted as %s', (bytes, text) => {
   expect(humanBytes(bytes)).toBe(text)
 })
 
@@ -30,11 +30,11 @@ test.each([
   [59_951, '1 min 00 s'],
   [3_599_600, '1 h 00 min'],
   [90_000_000, '1 d 1 h'],
-])('%d ms are %s', (ms, text) => {
+])('%d ms are formatted as %s', (ms, text) => {
   expect(humanMs(ms)).toBe(text)
 })
 
-test('a table stands in columns, numbers right, without trailing blanks', () => {
+test('a table has aligned columns, right-aligned numbers and no trailing spaces', () => {
   const text = table(
     [{ title: 'N', align: 'right' }, { title: 'NAME' }, { title: '' }],
     [
@@ -45,7 +45,7 @@ test('a table stands in columns, numbers right, without trailing blanks', () => 
   expect(plain(text)).toBe('  N  NAME\n  1  one\n100  hundred  x')
 })
 
-test('a transfer shows its share, its speed and what is left', () => {
+test('the progress line of a transfer shows percentage, speed and remaining time', () => {
   expect(byteLine('a.txt', 0, 2048, 0)).toBe('a.txt ╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌ 0% 0 B of 2.0 KiB, 0 B/s')
   expect(byteLine('a.txt', 1024, 2048, 500)).toBe(
     'a.txt ━━━━━━━━━━━━╌╌╌╌╌╌╌╌╌╌╌╌ 50% 1.0 KiB of 2.0 KiB, 2.0 KiB/s, 500 ms left',
@@ -53,7 +53,7 @@ test('a transfer shows its share, its speed and what is left', () => {
   expect(byteLine('-', 1024, undefined, 1000)).toBe('- 1.0 KiB, 1.0 KiB/s')
 })
 
-test('a job shows tasks, stage, peers and what runs again', () => {
+test('the progress line of a job shows tasks, stage, peers and retries', () => {
   expect(plain(jobLine('sum', undefined, 400))).toContain('waiting for the leader, 400 ms')
   const progress = {
     stages: [
@@ -86,7 +86,7 @@ const UNDER_WAY: JobEvent[] = [
   },
 ]
 
-test('a job that still runs is timed until now, a cancelled one shows its reason', () => {
+test('the job table shows the elapsed time of a running job and the reason for a cancelled one', () => {
   const job = { jobId: 'a/1', name: 'count', requester: 'r', relay: 'p', startedMs: 1_000 }
   const rows = jobTable(
     [
@@ -107,7 +107,7 @@ test('a job that still runs is timed until now, a cancelled one shows its reason
   expect(text).toMatch(/^a\/2 +cancelled .* 250 ms +count: not needed$/m)
 })
 
-test('a failed task names the peer, the partition and the attempt, then the user’s lines', () => {
+test('the error of a failed task shows the peer, partition and attempt, then the user’s stack frames', () => {
   const stack = 'TypeError: no\n    at job.ts:3:5\n    at job.ts:1:1'
   const where = { peer: '12D3abc', peerName: 'p2', stage: 1, partition: 7, attempt: 0, stack }
   const error = new ShoalError(
@@ -120,7 +120,7 @@ test('a failed task names the peer, the partition and the attempt, then the user
   )
 })
 
-test('stacks are shown for what is ours only, and when asked for', () => {
+test('stack traces are shown only for internal errors or in debug mode', () => {
   const refused = new ShoalError('NOT_FOUND', { path: '/x' }, '/x does not exist', {
     cause: new Error('deep'),
   })
@@ -131,7 +131,7 @@ test('stacks are shown for what is ours only, and when asked for', () => {
   )
 })
 
-test('columns that do not fit on a terminal follow below, behind the first one', () => {
+test('columns that do not fit the terminal wrap into a second table that repeats the first column', () => {
   const columns = ['PEER', 'READ', 'WROTE', 'PATH'].map(title => ({ title }))
   const rows = [['p1', '1.0 MiB', '2.0 MiB', '/a/long/path/that/is/left/to/the/terminal']]
   const lines = (width: number): string[] => plain(table(columns, rows, { width })).split('\n')

@@ -25,7 +25,7 @@ test.each([
   ['2024-02-29', '2024-02-29T03:30:00.000Z'],
   ['@0', '1970-01-01T00:00:00.000Z'],
   ['@1795374245.5', '2026-11-22T19:04:05.500Z'],
-])('%s is %s', (text, iso) => {
+])('the time %s is parsed as %s', (text, iso) => {
   expect(new Date(touchTime(text)).toISOString()).toBe(iso)
 })
 
@@ -38,6 +38,6 @@ test.each([
   '',
   'soon',
   '-1',
-])('%j is no time', text => {
+])('%j is rejected as an invalid time', text => {
   expect(() => touchTime(text)).toThrow(/^--time: it is a time such as/)
 })

@@ -26,7 +26,7 @@ test("a file's syntax decides its format, whatever package.json says, and Node d
       await writeFile(path, text)
     }
   }
-  // In reverse, so that require() meets the helper before an import does.
+  // In reverse, so that require() loads the helper before an import does.
   const jobs = Object.keys(MANIFESTS)
     .flatMap(project => Object.keys(JOBS).map(job => `./${project}/${job}`))
     .toReversed()

@@ -97,7 +97,7 @@ beforeAll(async () => {
 })
 afterAll(() => judge[Symbol.dispose]())
 
-test.for(SELECTS)('%s', async sql => {
+test.for(SELECTS)('the result matches single-node DuckDB: %s', async sql => {
   const wanted = await judge.answer(sql)
   for (const way of ['in place', 'by key'] as const) {
     const table = local.sql(sql, { tables: { t: '/t', u: '/u', v: '/v' }, tuning: WAYS[way], asText: true })

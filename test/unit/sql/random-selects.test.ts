@@ -8,7 +8,7 @@ import { WAYS } from '../../support/sql/ways.ts'
 import { runs } from '../../support/seeds.ts'
 import type { LocalDatasets } from '../../../src/sql/api/local-datasets.ts'
 
-/** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */
+/** `SHOAL_SQL_SEEDS=100-999` runs other seeds, `SHOAL_SQL_SEEDS=7` one. A seed is one query; ten seeds share their tables. */
 const [FIRST = 0, LAST = FIRST] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${runs(19, 59)}`)
   .split('-')
   .map(Number)
@@ -21,7 +21,7 @@ const TUNINGS = {
   'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
 }
 describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
-  'nasty tables %i',
+  'tables of edge-case values, seed %i',
   ([tablesSeed, seeds]) => {
     let judge: Judge
     let local: LocalDatasets
@@ -32,7 +32,7 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
     afterAll(() => judge[Symbol.dispose]())
 
     test.for(seeds)(
-      'random SELECT %i has the answer of one DuckDB, however it is partitioned',
+      'random SELECT %i matches single-node DuckDB, however it is partitioned',
       async (seed, { skip }) => {
         const query = randomSelect(seed)
         const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
@@ -52,7 +52,7 @@ test.for([
   ['DOUBLE', ['nan'], ['inf']],
   ['DOUBLE', ['1.0'], ['1.000000001']],
   ['VARCHAR', ['a', 'a', 'b'], ['a', 'b', 'b']],
-] as const)('the judge tells %s %j from %j', ([type, given, wanted]) => {
+] as const)('the result comparison distinguishes %s %j from %j', ([type, given, wanted]) => {
   const answer = (cells: readonly (string | null)[]) => ({
     columns: [{ name: 'c', type }],
     rows: cells.map(cell => [cell]),

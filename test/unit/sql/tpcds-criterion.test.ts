@@ -35,6 +35,6 @@ test.for([
     step(8, input('/returns', 800, 700), input('/days', 8000, 1000)),
     'uneven',
   ],
-] as const)('the TPC-DS benchmark judges %s', ([, given, kind]) => {
+] as const)('the TPC-DS plan criterion classifies %s', ([, given, kind]) => {
   expect(missOf([given], FACTS)?.kind).toBe(kind)
 })

@@ -26,7 +26,7 @@ afterAll(() => stack.disposeAsync())
 describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
   const ways = Object.entries({ ...WAYS, 'over a network': OVER_NETWORK })
 
-  test.for(ways)('has the answer of one DuckDB: %s', async ([way, tuning]) => {
+  test.for(ways)('matches single-node DuckDB: %s', async ([way, tuning]) => {
     const wanted = await judge.answer(sql)
     expect(wanted.rows[0]?.[0]).toBeTypeOf('string')
     const table = local.sql(sql, {
@@ -36,7 +36,7 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
     })
     expect(difference(await answerOf(table), wanted)).toBeUndefined()
 
-    // In place, question 22 is partitioned by its customers, which are one row group here.
+    // In place, query 22 is partitioned by its customers, which are one row group here.
     if (number === 22 && way !== 'by key' && way !== 'by range') return
     expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
   })

@@ -44,25 +44,25 @@ afterEach(() => vi.unstubAllEnvs())
 describe('values', () => {
   test.each<[string, TestCell[], string, (string | null)[]]>([
     ['text that looks like something else', ['007', 'NO', ' 1.50 '], 'VARCHAR', ['007', 'NO', ' 1.50 ']],
-    ['whole numbers', [-3, null, number('1E3'), number('2.0')], 'BIGINT', ['-3', null, '1000', '2']],
+    ['integers', [-3, null, number('1E3'), number('2.0')], 'BIGINT', ['-3', null, '1000', '2']],
     ['ids of 19 digits', [number('9007199254740993001'), 1], 'BIGINT', ['9007199254740993001', '1']],
     ['fractions', [1, number('0.10000000000000001'), 1e300], 'DOUBLE', ['1.0', '0.1', '1e+300']],
     ['whole hours', [formatted(5, '[h]')], 'INTERVAL', ['5 days']],
     [
-      'a format with microseconds',
+      'timestamps formatted with microseconds',
       [formatted(45_351.5, 'yyyy-mm-dd hh:mm:ss.000000')],
       'TIMESTAMP',
       ['2024-02-29 12:00:00'],
     ],
     ['numbers shown as fractions', [formatted(5, '00/00')], 'BIGINT', ['5']],
     [
-      'a zero that its format hides',
+      'zeros that their format hides',
       [formatted(7, '00000;;'), formatted(0, '00000;;')],
       'VARCHAR',
       ['00007', '0'],
     ],
     ['booleans', [true, false], 'BOOLEAN', ['true', 'false']],
-    ['nothing', [null], 'VARCHAR', [null]],
+    ['empty cells', [null], 'VARCHAR', [null]],
     [
       'dates, also around 29 February 1900',
       [formatted(45_351, 14), formatted(59, 14), formatted(61, 'dd\\.mm\\.yyyy')],
@@ -95,7 +95,7 @@ describe('values', () => {
       ['00501', '10115'],
     ],
     [
-      'units in formats',
+      'numbers with units in their format',
       [formatted(2, '0.00 &quot;days&quot;'), formatted(3, '0.00 USD')],
       'BIGINT',
       ['2', '3'],
@@ -116,8 +116,8 @@ describe('values', () => {
       'VARCHAR',
       ['a b', '<😀&"\\', 'a\r\n_x0041_'],
     ],
-  ])('%s', async (_, cells, type, values) => {
-    // It has no 02:30 on 31 March 2024.
+  ])('a column of %s gets the right type and values', async (_, cells, type, values) => {
+    // In Berlin, 02:30 on 31 March 2024 does not exist.
     vi.stubEnv('TZ', 'Europe/Berlin')
     expect(await read(column(...cells))).toEqual({
       columns: `v ${type}, n BIGINT`,
@@ -165,9 +165,9 @@ describe('values', () => {
       /last digits/,
       'ignore_errors',
     ],
-    ['a date that never was', [formatted(60, 14)], ['60'], /no date/, 'ignore_errors'],
+    ['the nonexistent 29 February 1900', [formatted(60, 14)], ['60'], /no date/, 'ignore_errors'],
   ])(
-    '%s: a warning names the file, the column and the option that ends it',
+    '%s: a warning names the file, the column and the option that silences it',
     async (_, cells, values, cause, option) => {
       const found = await read(column(...cells))
       expect(found.rows.map(([value]) => value)).toEqual(values)
@@ -192,28 +192,31 @@ describe('values', () => {
     })
   })
 
-  test('a result of 0 is in doubt when the writer has left computing to the reader', async () => {
+  test('a formula result of 0 gets a warning if the workbook asks for recalculation on load', async () => {
     const rows = [['v'], [raw('n', '<f>1+1</f><v>0</v>')]]
     const file = workbook([{ rows }], { settings: '<calcPr fullCalcOnLoad="1"/>' })
     expect((await read(file)).warnings).toEqual(warning(/column "v".*placeholder.*recalculate/))
   })
 
-  test.each(['openpyxl', 'xlsxwriter', 'libreoffice'])('a workbook that %s wrote', async writer => {
-    const file = readFileSync(new URL(`../../fixtures/workbooks/${writer}.xlsx`, import.meta.url))
-    expect(await read(file)).toEqual({
-      columns:
-        'code VARCHAR, zip VARCHAR, n BIGINT, price DOUBLE, paid BOOLEAN, day DATE, at TIMESTAMP, opens TIME',
-      rows: [
-        ['007', '00501', '1', '0.1', 'true', '2024-02-29', '2024-03-31 02:30:00', '08:15:00'],
-        ['NO 😀', '10115', '-123456789012', '2.0', 'false', '1999-12-31', '1999-12-31 23:59:59', null],
-      ],
-      warnings: [],
-    })
-  })
+  test.each(['openpyxl', 'xlsxwriter', 'libreoffice'])(
+    'a workbook written by %s is read correctly',
+    async writer => {
+      const file = readFileSync(new URL(`../../fixtures/workbooks/${writer}.xlsx`, import.meta.url))
+      expect(await read(file)).toEqual({
+        columns:
+          'code VARCHAR, zip VARCHAR, n BIGINT, price DOUBLE, paid BOOLEAN, day DATE, at TIMESTAMP, opens TIME',
+        rows: [
+          ['007', '00501', '1', '0.1', 'true', '2024-02-29', '2024-03-31 02:30:00', '08:15:00'],
+          ['NO 😀', '10115', '-123456789012', '2.0', 'false', '1999-12-31', '1999-12-31 23:59:59', null],
+        ],
+        warnings: [],
+      })
+    },
+  )
 })
 
 describe('the table in a sheet', () => {
-  test('shared strings, prefixes and references, away from the corner', async () => {
+  test('a table that starts away from A1 is read, with shared strings and XML namespace prefixes', async () => {
     const xml =
       '<x:row r="3"><x:c r="C3" t="s"><x:v>1</x:v></x:c><x:c r="F3" t="s"><x:v>0</x:v></x:c></x:row>' +
       '<x:row r="4"><x:c r="F4"><x:v>5</x:v></x:c></x:row><x:row r="1048576"><x:c r="XFD1048576" s="1"/></x:row>'
@@ -225,19 +228,19 @@ describe('the table in a sheet', () => {
     ['years', ['town', 2023, 2024], ['Oslo', 1, 2], 'town,2023,2024', false],
     ['only years', [2024, 2023], [1, 2], '2024,2023', false],
     ['dates', ['town', formatted(45_351, 14)], ['Oslo', 1], 'town,2024-02-29', false],
-    ['names twice or not at all', ['a', null, 'A', ' b '], [1, 2, 3, 4], 'a,B,A_1,b_1', false],
+    ['duplicate or missing names', ['a', null, 'A', ' b '], [1, 2, 3, 4], 'a,B,A_1,b_1', false],
     ['no name for an index', [null, 'town'], ['x', 'Oslo'], 'A,town', false],
     ['no header', [1, 'Köln'], [2, 'Oslo'], 'A,B', false],
     ['one year', ['town', 2024], ['Oslo', 1], 'town,2024', true],
     ['years above years', ['Ann', 1990], ['Bob', 1985], 'A,B', true],
     ['text and numbers', ['size', 10, 20], ['S', 1, 2], 'A,B,C', true],
-  ])('a first row with %s', async (_, first, second, names, warns) => {
+  ])('header detection handles a first row with %s', async (_, first, second, names, warns) => {
     const { columns, warnings } = await read(sheet(first, second))
     expect(columns.replaceAll(/ \w+(,|$) ?/g, '$1')).toBe(names)
     expect(warnings).toEqual(warns ? warning(/row 1 may be a header.*header = true/) : [])
   })
 
-  test('header decides', async () => {
+  test('the header option overrides detection, and a single row of text is a header', async () => {
     const file = sheet(['size', 10], ['S', 1])
     expect(await read(file, 'header = true')).toMatchObject({
       columns: 'size VARCHAR, 10 BIGINT',
@@ -254,7 +257,7 @@ describe('the table in a sheet', () => {
     expect((await read(file, `range = 'b4:c5'`)).rows).toEqual([['1', null]])
   })
 
-  test('empty rows are skipped with a warning, end the table, or are NULL', async () => {
+  test('empty rows are skipped with a warning, unless stop_at_empty ends the table or makes them NULL', async () => {
     const file = sheet([], ...TOWNS, [null, ''], ['Total', 3], [null])
     const total = ['Total', '3']
     expect(await read(file)).toMatchObject({
@@ -268,7 +271,7 @@ describe('the table in a sheet', () => {
     })
   })
 
-  test('a last row that is a total by its label or its formula gives a warning', async () => {
+  test('a last row whose label or formula suggests a total gets a warning', async () => {
     const sum = (range: string) => raw('n', `<f>SUM(${range})</f><v>3</v>`)
     for (const total of [
       ['Total', 3],
@@ -282,12 +285,12 @@ describe('the table in a sheet', () => {
     expect((await read(sheet(...TOWNS, ['Rome', sum('C4:D4')]))).warnings).toEqual([])
   })
 
-  test('a cover sheet gives a warning that lists the others', async () => {
+  test('a first sheet without data gets a warning that lists all sheets', async () => {
     const file = workbook([{ rows: [['Exported today']] }, { rows: TOWNS }])
     expect((await read(file)).warnings).toEqual(warning(/no rows of data.*'Sheet1', 'Sheet2'/))
   })
 
-  test('merged cells have their value once, unless fill_merged repeats it', async () => {
+  test('a merged range has its value only in the first cell, unless fill_merged repeats it', async () => {
     const file = workbook([{ rows: [...TOWNS, [null, 3]], merges: ['A3:A4'] }])
     expect((await read(file)).warnings).toEqual(
       warning(/column "town" has merged cells \(A3:A4\).*fill_merged/),
@@ -296,7 +299,7 @@ describe('the table in a sheet', () => {
     expect(await read(file, 'fill_merged = true')).toEqual({ ...CLEAN, rows: [...CLEAN.rows, ['Oslo', '3']] })
   })
 
-  test('the sheet is the named one, or the first that is not hidden', async () => {
+  test('the named sheet is read, or by default the first visible one', async () => {
     const file = workbook([
       { name: 'Lists', state: 'hidden', rows: [['x'], [1]] },
       { name: 'R&amp;D', rows: TOWNS },
@@ -311,7 +314,7 @@ describe('the table in a sheet', () => {
 })
 
 describe('several workbooks', () => {
-  test('a column has one type, in which empty columns and sheets have no say', async () => {
+  test('a column gets one type across files, ignoring empty columns and sheets', async () => {
     const files = {
       '/t/year=2023/a.xlsx': sheet(['id', 'amount'], [null, 9]),
       '/t/year=2023/empty.xlsx': sheet(),
@@ -328,14 +331,14 @@ describe('several workbooks', () => {
     })
   })
 
-  test('kinds that differ between files are text, with a warning that names both', async () => {
+  test('a column whose type differs between files becomes text, with a warning that names both files', async () => {
     expect(await read({ '/t/a.xlsx': column(7), '/t/b.xlsx': column('007') }, `'/t/*.xlsx'`)).toMatchObject({
       columns: 'v VARCHAR, n BIGINT',
       warnings: warning(/^\/t\/a.xlsx: column "v" has a number in A2 and text in A2 of \/t\/b.xlsx/),
     })
   })
 
-  test('columns that some lack need union_by_name', async () => {
+  test('columns that are missing from some files require union_by_name', async () => {
     const files = { '/t/a.xlsx': sheet(['a'], [1]), '/t/b.xlsx': sheet(['b'], [2]) }
     await expect(read(files)).rejects.toThrow(/\/t\/b.xlsx.*no column "a".*union_by_name/)
     expect((await read(files, 'union_by_name = true, filename = true')).rows).toEqual([
@@ -344,7 +347,7 @@ describe('several workbooks', () => {
     ])
   })
 
-  test('registered names and parameters find the sheet, and each query repeats the warnings', async () => {
+  test('a workbook can be read by registered name or sheet parameter, and each query warns again', async () => {
     const warnings: string[] = []
     const files = { '/book': workbook([{ rows: [['v'], [1], ['x']] }, { rows: TOWNS }]) }
     const local = createLocal({ files, onWarning: text => warnings.push(text) })
@@ -357,7 +360,7 @@ describe('several workbooks', () => {
   })
 })
 
-describe('refusals', () => {
+describe('invalid input', () => {
   const parts = workbookParts([{ rows: TOWNS }])
   const SHEET = 'xl/sheet0.xml'
   const XLS = Buffer.concat([Buffer.from('d0cf11e0a1b11ae1', 'hex'), Buffer.alloc(504)])
@@ -376,12 +379,12 @@ describe('refusals', () => {
     ['.xls and encrypted files', { '/t/a.xls': XLS }, /save it as .xlsx without a password/],
     ['.ods', { '/t/a.ods': zip({ mimetype: '', 'content.xml': '' }) }, /OpenDocument.*save it as .xlsx/],
     ['HTML named .xls', { '/t/a.xls': '<html><table>' }, /not an .xlsx workbook/],
-    ['another archive', zip({ 'a.csv': '' }), /ZIP archive, not a workbook/],
+    ['a ZIP archive that is not a workbook', zip({ 'a.csv': '' }), /ZIP archive, not a workbook/],
     ['an empty sheet', workbook([{}, { rows: TOWNS }]), /'Sheet1' has no values.*'Sheet2'/],
     ['a CSV file among workbooks', { '/t/a.xlsx': zip(parts), '/t/b.csv': 'a' }, /b.csv.*'\*.xlsx'/],
     ['a large sheet', zip(parts, { [SHEET]: { bytes: 2 ** 30 } }), /limit is 256 MiB.*CSV/],
     ['a sheet larger than it declares', zip(parts, { [SHEET]: { bytes: 10 } }), /too many bytes/],
-    ['a cell far away', far, /A1:XFD1048576.*5,000,000 cells.*range = /],
+    ['a stray cell far from the table', far, /A1:XFD1048576.*5,000,000 cells.*range = /],
     ['a huge cell', sheet(['x'.repeat(5 * 2 ** 20)]), /more than 4 MiB/],
     [
       'a long string that many cells share',
@@ -390,16 +393,16 @@ describe('refusals', () => {
       }),
       /more than 256 MiB of text/,
     ],
-  ])('%s', async (_, files, message) => {
+  ])('%s: the read fails with the file and the cause', async (_, files, message) => {
     await expect(read(files)).rejects.toThrow(new RegExp(`^/t/.*${message.source}`))
   })
 
-  test('too many values are refused before the sheet is parsed', async () => {
+  test('a sheet with too many values is rejected before it is parsed', async () => {
     const file = workbook([{ xml: `<row>${'<c><v>1</v></c>'.repeat(10)}</row>`.repeat(510_000) }])
     await expect(read(file)).rejects.toThrow(/has at least 5,\d+,\d+ values.*range = /)
   })
 
-  test('a range leaves out a cell far away', async () => {
+  test('the range option excludes a stray cell far from the table', async () => {
     expect((await read(far, `range = 'A:A'`)).rows).toEqual([['1']])
   })
 
@@ -407,15 +410,15 @@ describe('refusals', () => {
     [`sheets = 'a'`, /no option sheets; it has sheet, range, header/],
     [`range = 'B2:A1'`, /range names cells/],
     [`header = 'maybe'`, /header is true or false/],
-  ])('%s', async (option, message) => {
+  ])('the invalid option %s is rejected', async (option, message) => {
     await expect(read(zip(parts), option)).rejects.toThrow(message)
   })
 
-  test('CSV with the ending of a workbook is still CSV', async () => {
+  test('a CSV file with the extension .xlsx is read as CSV', async () => {
     expect(await read({ '/t/a.xlsx': 'town,n\nKöln,1\nOslo,2\n' })).toEqual(CLEAN)
   })
 
-  test('readers of text point to SQL, or to saving in another format', async () => {
+  test('csv() and textFile() reject a workbook, and suggest read_xlsx or another format', async () => {
     const local = createLocal({ files: { '/a.xlsx': zip(parts), '/a.xls': XLS } })
     await expect(local.csv('/a.xlsx').collect()).rejects.toThrow(/read_xlsx.*save the sheet as CSV/)
     await expect(local.textFile('/a.xlsx').count()).rejects.toThrow(/read_xlsx/)

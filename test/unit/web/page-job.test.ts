@@ -34,7 +34,7 @@ const TAKEN_OVER = new JobScript([4, 1])
   .ends(6_000)
   .events()
 
-test('a take-over shows what was lost, when nobody led, and what ran again', () => {
+test('the replay of a leader failover shows lost tasks, the time without a leader, and reruns', () => {
   const replay = replayOf(TAKEN_OVER)
   expect(jobSummary(replay)).toBe(
     '5 tasks in two stages on two peers. p1, the leader, was lost at 1.5 s; p2 took over 500 ms later. Two tasks ran again, and the result is complete.',
@@ -59,13 +59,13 @@ test('a take-over shows what was lost, when nobody led, and what ran again', () 
   ).toBe('plan tasks death election inventory again shuffle end')
 })
 
-test('without the events of the first leader it says so, and counts what the next one found', () => {
+test('a replay reports missing events of the first leader, and counts the tasks its successor found', () => {
   const replay = replayOf(TAKEN_OVER.filter(({ term }) => term === 2))
   expect(replay.missing).toEqual([expect.stringContaining('its events are with p1')])
   expect(tasksAt(replay, replay.stages[0]!, 550)).toEqual(['waiting', 'done', 'waiting', 'waiting'])
 })
 
-test('the time without a leader counts for the stage, and moves no attempt that ended in it', () => {
+test('time without a leader counts toward the stage, and does not shift attempts that ended during it', () => {
   const attempt = { stage: 0, partition: 0, attempt: 0, attemptTerm: 1, peer: 'p2' }
   const figures = { ...noSums(), durationMs: 1_000, largestGroup: 0, startedMs: 2_000, worker: 0 }
   const script = new JobScript([1])
@@ -86,7 +86,7 @@ test.each([1, 4, 8])('a peer with %i workers runs that many of its assigned task
   expect(runningAt(replayOf(script.events(), workers, 500), 500)).toHaveLength(workers)
 })
 
-test('no two bars of a worker overlap, and no finished or failed attempt is left out', () => {
+test('timeline bars of one worker never overlap, and no finished or failed attempt is omitted', () => {
   const attempt = fc.tuple(
     fc.nat(300),
     fc.nat(60),

@@ -50,7 +50,7 @@ test.each([
     'There is no leader.',
     'until one of p1, p2 and p3 is back. One partition is only',
   ],
-])('the verdict on %j is "%s"', (state, head, text) => {
+])('the health summary for %j is "%s"', (state, head, text) => {
   expect(
     healthSummary(snapshotAt(eventsAt(0, state), 0), false, { pairs: [], mayBeLost: 2, indispensable: [] }),
   ).toMatchObject({
@@ -73,13 +73,13 @@ test.each<[Connectivity | undefined, string]>([
     ' Not all voters are connected directly, so writes and jobs may stop if one dies.',
   ],
   [undefined, ''],
-])('the margin of five live voters with the links %j is "%s"', (connectivity, margin) => {
+])('the failure tolerance of five live voters with the links %j is shown as "%s"', (connectivity, margin) => {
   expect(healthSummary(snapshotAt(eventsAt(0), 0), false, connectivity).text).toBe(
     `Every partition has all its replicas. p1 leads.${margin}`,
   )
 })
 
-test('a pair is direct if one end reports and none names it, and poor pairs come worst first', () => {
+test('a link counts as direct if one end reports and neither flags it; poor links are listed worst first', () => {
   const { names, poor, between } = linksOf({
     members: [...PEERS, 'p10', 'p1'].map(name => ({ name, liveness: name === 'p10' ? 'dead' : 'alive' })),
     // p4 and p5 run 0.2.0.
@@ -107,7 +107,7 @@ test('a pair is direct if one end reports and none names it, and poor pairs come
   expect([between('p2', 'p1'), between('p4', 'p5')]).toEqual(['slow', 'unknown'])
 })
 
-test('the diary keeps what changed, and gives back each moment', () => {
+test('the event history records only changes, and reconstructs the state at any time', () => {
   const diary = new MeshEventHistory()
   const lacking = { gone: 'p1', underReplicated: 4 }
   const states = [
@@ -132,7 +132,7 @@ test('the diary keeps what changed, and gives back each moment', () => {
     expect(snapshotAt(diary.since(0), timeMs).peers).toEqual(snapshotAt(eventsAt(0, state), 0).peers)
 })
 
-test('a peer that comes and goes for ever does not push out what is known of the others', () => {
+test('a flapping peer does not evict the state of other peers from the event history', () => {
   const diary = new MeshEventHistory()
   for (let timeMs = 0; timeMs < HISTORY.eventsMax + 100; timeMs++)
     diary.record(eventsAt(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
@@ -146,7 +146,7 @@ test('a peer that comes and goes for ever does not push out what is known of the
   ])
 })
 
-test('looks that overlap give each sample and event once, in either order', () => {
+test('overlapping histories merge without duplicate samples or events, in either order', () => {
   const history = (...times: number[]) => {
     const samples = times.map(timeMs => ({ timeMs, cpuCores: 0, runningTasks: 0, rssBytes: 0, usedBytes: 0 }))
     return { nowMs: times.at(-1)!, events: eventsAt(0), peers: [{ peerId: 'p1', name: 'p1', samples }] }

@@ -19,7 +19,7 @@ test.each([
 test.each([
   ['],"warnings":["w"]}', { warnings: ['w'] }],
   ['],"error":{"message":"m"}', { error: { message: 'm' } }],
-])('a result that ends in %s is read however it is cut', (last, end) => {
+])('a result that ends in %s is parsed wherever the stream is split', (last, end) => {
   const text = `{"command":"SELECT","columns":[{"name":"i","type":"BIGINT"}],"rows":[\n{"i":1},\n{"i":2}\n${last}\n`
   for (let cut = 0; cut < text.length; cut++) {
     const reader = new ResultReader()
@@ -36,15 +36,15 @@ test.each([
     String.raw`drop table t; select ';', e'\';', $$;$$ /* ; */ as "a;"`,
     String.raw`select ';', e'\';', $$;$$ /* ; */ as "a;"`,
   ],
-])('the last statement of %s', (script, last) => expect(lastStatement(script)).toBe(last))
+])('lastStatement finds the last statement of %s', (script, last) => expect(lastStatement(script)).toBe(last))
 
-test('only the first word of a statement makes it a write', () => {
+test('mayWrite detects write statements, and ignores keywords in strings, comments and column names', () => {
   expect(mayWrite("select 'a; drop', copy from t -- ; insert")).toBe(false)
   expect(mayWrite('from t; /* then */ INSERT into t values (1)')).toBe(true)
   expect(mayWrite('with old as (from u) delete from t using old where t.id = old.id')).toBe(true)
 })
 
-test('an error marks its token, or the last one', () => {
+test('an error highlights the token at its position, or the last token at the end of the text', () => {
   expect(faultRange("select '😀', nope", 13)).toEqual({ from: 13, to: 17 })
   expect(faultRange('select 1 + ', 11)).toEqual({ from: 9, to: 10 })
 })
@@ -53,7 +53,7 @@ test.each([
   ['select | from sales', ['amount', '"order"', 'sales', '"my shops"']],
   ['select s.| from sales join "My Shops" as s', ['city']],
   ['from sales; select 1 from |', ['sales', '"my shops"']],
-])('completes %s', (text, expected) => {
+])('the editor suggests names at the cursor in %s', (text, expected) => {
   const tables = Object.entries({ sales: ['amount', 'order'], 'my shops': ['city'] }).map(
     ([name, columns]) => ({
       name,

@@ -18,7 +18,7 @@ function recorded() {
   return { sent, text, output: new CellOutput((type, content) => sent.push({ type, ...content })) }
 }
 
-test('the first lines are sent at once, and a flood in few messages', () => {
+test('the first output is sent immediately, and a flood of output is batched into few messages', () => {
   const { output, sent, text } = recorded()
   output.write('stdout', 'a')
   expect(text('stdout')).toBe('a')
@@ -28,7 +28,7 @@ test('the first lines are sent at once, and a flood in few messages', () => {
   expect(sent.length).toBeLessThan(30)
 })
 
-test('text beyond a mebibyte is cut between characters, and counted', () => {
+test('output over 1 MiB is truncated at a character boundary, and the omitted size is reported', () => {
   const { output, text } = recorded()
   output.write('stdout', '€'.repeat(2 ** 20))
   output.write('stdout', 'more')
@@ -37,7 +37,7 @@ test('text beyond a mebibyte is cut between characters, and counted', () => {
   expect(text('stderr')).toContain('2.0 MiB of text left out')
 })
 
-test('values beyond the limit are counted, until the cell is cleared', () => {
+test('displayed values over the limit are dropped and counted, until the cell is cleared', () => {
   const { output, sent, text } = recorded()
   for (let i = 0; i < 503; i++) output.display({ 'text/plain': 'a' })
   output.end()
@@ -53,7 +53,7 @@ test.each([
   ['.5 + 1', { type: 'code' }],
   ['!(1 > 2)', { type: 'code' }],
   ['function process(row) {}', { type: 'code' }],
-])('the cell %j is %j', (text, source) => {
+])('the cell %j is parsed as %j', (text, source) => {
   expect(sourceOf(text, 'In[1]')).toMatchObject(source)
 })
 
@@ -61,11 +61,11 @@ test.each([
   ['!ls\nconst a = 1', 'move `const a = 1` to another cell'],
   ['%time 1', '.help'],
   ['f(1,', 'still open'],
-])('the cell %j is refused', (text, message) => {
+])('the cell %j is rejected', (text, message) => {
   expect(() => sourceOf(text, 'In[1]')).toThrow(message)
 })
 
-test('a console learns whether a cell goes on', () => {
+test('completenessOf classifies a cell as complete, incomplete or invalid', () => {
   expect(['1', '!ls (', 'f(', 'a b'].map(text => completenessOf(text).status)).toEqual([
     'complete',
     'complete',
@@ -74,7 +74,7 @@ test('a console learns whether a cell goes on', () => {
   ])
 })
 
-test("a traceback has the user's lines once, and no others", () => {
+test('a traceback shows each line of user code once, and no internal frames', () => {
   const error = new TypeError('no', { cause: 'why' })
   const frames = ['g (file:///work.mjs:3:1)', 'f (In[1]:2:5)', 'f (In[1]:2:9)', 'run (node:vm:1:1)']
   error.stack = ['TypeError: no', ...frames].join('\n    at ')
@@ -90,14 +90,14 @@ test.each([
   [{ hist_access_type: 'tail', n: 2 }, [2, 3]],
   [{ hist_access_type: 'range', start: 1, stop: 3 }, [1, 2]],
   [{ hist_access_type: 'search', pattern: 'a[?*', unique: true }, [3]],
-])('the history answers %j', (request, counts) => {
+])('the history request %j returns the matching cells', (request, counts) => {
   const history = new History()
   for (const code of ['a[0]', 'b', 'a[0]']) history.add(code)
   expect(history.find(request).map(([, count]) => count)).toEqual(counts)
 })
 
 test.each(Object.keys(CLAIMS))(
-  'the saved outputs of %s are what it claims, and reveal nothing about the machine',
+  'the saved outputs of %s match its claims, and reveal nothing about the machine',
   async name => {
     const notebook = await readNotebook(notebookPath(name))
     expect(brokenClaims(name, notebook)).toEqual([])

@@ -23,7 +23,7 @@ test('a dataset that branches and joins is drawn once, in the stages that explai
   expect(arrows.filter(({ from }) => from === shared[0].key)).toHaveLength(2)
 })
 
-test('a cached dataset is marked, and not said to be computed again', async () => {
+test('a cached dataset is marked as cached, not as recomputed', async () => {
   const { boxes } = await dag(branched(pairs().cache()))
   expect(boxes.filter(box => box.isCached).map(box => box.details.at(-1))).toEqual(['cached'])
   expect(JSON.stringify(boxes)).not.toContain('also computed')
@@ -61,19 +61,19 @@ test.each([
   }
 })
 
-test('a chain of equal operators is one box', async () => {
+test('a chain of identical operators is collapsed into one box', async () => {
   let chain = mesh.range(3)
   for (let i = 0; i < 60; i++) chain = chain.map(n => n + 1)
   expect((await dag(chain)).boxes.map(box => box.title)).toEqual(['range', 'map ×60'])
 })
 
-test('a name stays text', async () => {
+test('dataset names are escaped', async () => {
   const bundle = await shown(pairs().setName('<q>'))
   expect(imageOf(bundle)).toContain('&#60;q&#62;')
   expect(imageOf(bundle) + bundle['text/html']).not.toContain('<q')
 })
 
-test('a DAG with too many boxes gives way to the text', async () => {
+test('a DAG with too many boxes falls back to text', async () => {
   let chain = mesh.range(3)
   for (let i = 0; i < 80; i++) chain = chain.map(n => n + 1).filter(n => n > 0)
   const bundle = await shown(chain)

@@ -10,7 +10,7 @@ const svg = (...given) => shown(plot(...given))['image/svg+xml']
 const many = (length, make) => Array.from({ length }, (_, i) => make(i))
 
 describe('tables', () => {
-  test('have the columns of all rows, with numbers to the right', () => {
+  test('have the columns of all rows, with numbers right-aligned', () => {
     const bundle = shown([
       { name: 'a', count: 10n },
       { name: null, count: 2, day: new Date(0) },
@@ -19,19 +19,22 @@ describe('tables', () => {
     expect(bundle['text/html']).toContain('<td style="text-align:right">10</td>')
   })
 
-  test('say what they leave out', () => {
+  test('report how many rows and columns they omit', () => {
     const row = Object.fromEntries(many(23, i => [`c${i}`, 'x'.repeat(300)]))
     const page = shown(many(51, () => row))['text/html']
     expect(page.match(/>x{200}…</g)).toHaveLength(50 * 20)
     expect(page).toMatch(/1 more row<.*3 more columns/)
   })
 
-  test.each([[[]], [[{}]], [[{ a: 1 }, 2]], [new Array(3)], [[new Map()]]])('are not made of %j', value => {
-    expect(Object.keys(shown(value))).toEqual(['text/plain'])
-  })
+  test.each([[[]], [[{}]], [[{ a: 1 }, 2]], [new Array(3)], [[new Map()]]])(
+    'are not used to display %j',
+    value => {
+      expect(Object.keys(shown(value))).toEqual(['text/plain'])
+    },
+  )
 })
 
-test("users' text stays text in tables, charts and templates", () => {
+test('user text is escaped in tables, charts and templates', () => {
   const text = '<q a="&">'
   const rows = [{ [text]: text, y: 1 }]
   const pages = [
@@ -46,20 +49,20 @@ test("users' text stays text in tables, charts and templates", () => {
   expect(pages[2]).toMatch(/^<b>/)
 })
 
-test('pictures are known by their first bytes', () => {
+test('images are detected by their magic bytes', () => {
   expect(shown(Buffer.from('iVBORw0KGgoA', 'base64'))['image/png']).toBe('iVBORw0KGgoA')
   expect(shown(Uint8Array.of(255, 216, 255))['image/jpeg']).toBe('/9j/')
   expect(shown(Uint8Array.of(137, 80))).toEqual({ 'text/plain': 'Uint8Array(2) [ 137, 80 ]' })
 })
 
-test('an object may say how it is shown', async () => {
+test('an object can define its own display with Jupyter.display', async () => {
   const saying = bundle => ({ [Symbol.for('Jupyter.display')]: async () => bundle })
   expect(await shown(saying({ 'text/markdown': '# a' }))).toEqual({ 'text/markdown': '# a' })
   await expect(shown(saying('# a'))).rejects.toThrow('by MIME type')
 })
 
 describe('plot', () => {
-  test('draws pairs as bars whose heights are as their values', () => {
+  test('draws pairs as bars with heights proportional to their values', () => {
     const picture = svg(Object.entries({ a: 10n, b: 5n }), { height: 100 })
     expect([...picture.matchAll(/height="(\d+)"><\/rect/g)].map(([, height]) => height)).toEqual([
       '100',
@@ -84,7 +87,7 @@ describe('plot', () => {
     expect(vega(data).data.values.map(({ x }) => x)).toEqual(labels)
   })
 
-  test('makes a series of each column, and leaves out what has no value', () => {
+  test('makes a series of each column, and omits null and NaN values', () => {
     const rows = [
       { day: new Date(5), 'a.b': 1, c: null },
       { day: new Date(6), 'a.b': NaN, c: 2 },
@@ -129,7 +132,7 @@ describe('plot', () => {
     ['needs numbers above 0', [[1, 0]], { log: 'y' }],
     ['colour', [[1, 2]], { colour: 0 }],
     ['these rows need 21', many(21, i => [i, i, i]), { color: 2 }],
-  ])('refuses with "%s"', (message, rows, options) => {
+  ])('rejects invalid input with "%s"', (message, rows, options) => {
     expect(() => plot(rows, options)).toThrow(message)
   })
 })

@@ -26,13 +26,13 @@ function read(...chunks) {
   return all
 }
 
-test('what is sent has the bytes of the specification', () => {
+test('encoded greetings, commands and messages match the ZMTP specification', () => {
   expect(greeting()).toEqual(bytes(GREETING))
   expect(ready('PUB')).toEqual(bytes('\x04\x19\x05READY\x0bSocket-Type\0\0\0\x03PUB'))
   expect(encodeMessage(['hi', 'x'.repeat(256), ''].map(bytes))).toEqual(bytes(MESSAGE))
 })
 
-test('a connection reads the same wherever its bytes are cut', () => {
+test('incoming frames are parsed the same wherever the bytes are split', () => {
   const all = GREETING + READY + MESSAGE + MESSAGE
   const frames = ['hi', 'x'.repeat(256), '']
   const property = fc.property(fc.array(fc.nat(all.length)), places => {
@@ -45,13 +45,13 @@ test('a connection reads the same wherever its bytes are cut', () => {
 test.each([
   ['another protocol', 'GET / HTTP/1.1\r\n'.repeat(4), 'BAD_MESSAGE'],
   ['encryption', GREETING.replace('NULL\0', 'CURVE'), 'BAD_MESSAGE'],
-  ['a frame beyond the limit, before it has come', `${GREETING}\x02\0\0\0\0\x01\0\0\x01`, 'TOO_LARGE'],
-  ['frames without end', GREETING + '\x01\0'.repeat(2_000), 'TOO_LARGE'],
-])('a connection refuses %s', (_what, sent, code) => {
+  ['an oversized frame before its body arrives', `${GREETING}\x02\0\0\0\0\x01\0\0\x01`, 'TOO_LARGE'],
+  ['a message with too many frames', GREETING + '\x01\0'.repeat(2_000), 'TOO_LARGE'],
+])('a connection rejects %s', (_what, sent, code) => {
   expect(() => read(sent)).toThrow(expect.objectContaining({ code }))
 })
 
-test('only a whole message with the right signature is read', () => {
+test('only a complete message with a valid signature is decoded', () => {
   const wire = new Wire({ key: 'secret', hash: 'sha256' })
   const signed = (key, parts) =>
     ['proxy', '<IDS|MSG>', createHmac('sha256', key).update(parts.join('')).digest('hex'), ...parts].map(

@@ -27,7 +27,7 @@ function local() {
   return { mesh, rows, warnings, expectInstants, expectPlainInUtc }
 }
 
-test('in datasets, and in the results of queries in UTC', async () => {
+test('a Date stays the same instant in datasets and in the results of UTC queries', async () => {
   const { mesh, rows, expectInstants, expectPlainInUtc } = local()
   mesh.registerTable('r', rows)
   const tables = { q: mesh.sql('select id, max(ts) ts from r group by id') }
@@ -42,7 +42,7 @@ test('in datasets, and in the results of queries in UTC', async () => {
   expect(await pivoted.collect()).toEqual([{ id: 0, '2025-06-02': 1n }])
 })
 
-test('in files, tables and views, also after they are copied in UTC', async () => {
+test('a Date stays the same instant in files, tables and views, also after a copy in UTC', async () => {
   const { mesh, rows, warnings, expectInstants, expectPlainInUtc } = local()
   await rows.saveAsParquet('/files')
   await rows.saveAsTable('t')
@@ -62,7 +62,7 @@ test('in files, tables and views, also after they are copied in UTC', async () =
   expect(warnings).toEqual([])
 })
 
-test('in writes from another time zone', async () => {
+test('a Date stays the same instant when it is written from another time zone', async () => {
   const { mesh, rows, warnings, expectInstants, expectPlainInUtc } = local()
   const tables = { r: rows }
   await mesh.parallelize(ROWS.slice(1, 2)).saveAsTable('t')
@@ -78,7 +78,7 @@ test('in writes from another time zone', async () => {
   expect(warnings).toEqual([])
 })
 
-test('wall-clock times stay as they are in every zone', async () => {
+test('timestamps without a time zone are the same in every zone', async () => {
   const { mesh, rows } = local()
   await rows.saveAsTable('declared', { types: { ts: 'TIMESTAMP_NTZ' } })
   await mesh.execute(
@@ -92,15 +92,18 @@ test('wall-clock times stay as they are in every zone', async () => {
     ])
 })
 
-test.each([[[]], [['ts']]])('files are skipped by local times, partitioned by %j', async partitionBy => {
-  const { mesh } = local()
-  for (const row of ROWS) await mesh.parallelize([row], 1).saveAsTable('t', { mode: 'append', partitionBy })
-  using resolve = vi.spyOn(mesh.files, 'resolveFiles')
-  expect(await mesh.sql(`from t where ts = '2025-06-02 01:30:00'`, BERLIN).collect()).toEqual([ROWS[0]])
-  expect(
-    resolve.mock.calls.flatMap(([paths]) => paths).filter(path => path.endsWith('.parquet')),
-  ).toHaveLength(1)
-})
+test.each([[[]], [['ts']]])(
+  'file skipping works for a filter in local time, partitioned by %j',
+  async partitionBy => {
+    const { mesh } = local()
+    for (const row of ROWS) await mesh.parallelize([row], 1).saveAsTable('t', { mode: 'append', partitionBy })
+    using resolve = vi.spyOn(mesh.files, 'resolveFiles')
+    expect(await mesh.sql(`from t where ts = '2025-06-02 01:30:00'`, BERLIN).collect()).toEqual([ROWS[0]])
+    expect(
+      resolve.mock.calls.flatMap(([paths]) => paths).filter(path => path.endsWith('.parquet')),
+    ).toHaveLength(1)
+  },
+)
 
 test('only scans that convert instants need peers that are newer than 0.3.0', async () => {
   const { mesh, rows } = local()

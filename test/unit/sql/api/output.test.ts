@@ -28,7 +28,7 @@ test('escapeFormulas gives the same cells in datasets, saved tables and bytes()'
   expect(parse(await buffer(table.bytes('csv')))[1]).toEqual(['=1+1', '-5'])
 })
 
-test('escapeFormulas escapes text of any type, and keeps NULL and the empty text apart', async () => {
+test('escapeFormulas escapes text of any type, and distinguishes NULL from the empty string', async () => {
   const table = mesh.sql(`select '=a'::enum('=a') e, -interval 3 day i, null::text n, '' t, [-1] l, -1.5 d`)
   const text = String(await buffer(table.bytes('csv', { header: false, escapeFormulas: true })))
   expect(text).toBe(`'=a,'-3 days,,"",[-1],-1.5\n`)
@@ -69,14 +69,14 @@ describe('CSV of several partitions', () => {
     `from '/parts/*.csv' order by t desc, n`,
     `from '/parts/*.csv' where n % 200 > 170`,
     `from '/parts/*.csv' where n % 200 > 200`,
-  ])('is what one task writes: %s', async sql => {
+  ])('equals the CSV of a single partition: %s', async sql => {
     const table = mesh.sql(sql, { tuning })
     expect(await table.getNumPartitions()).toBeGreaterThan(1)
     for (const options of [{}, { header: false }, { delimiter: ';', escapeFormulas: true, columns: ['t'] }])
       expect(await csvOf(table, options)).toBe(await csvOf(mesh.sql(sql), options))
   })
 
-  test('begins before the last one is computed, but not with a header alone', async () => {
+  test('streams before the last partition is computed, but emits no header if the first fails', async () => {
     const failingAt = (n: number): AsyncGenerator<Uint8Array, void> =>
       mesh
         .sql(`select if(n = ${n}, 'bad row', n::text)::int as n from '/parts/*.csv'`, { tuning })

@@ -52,7 +52,7 @@ const quoted = `say "a\n${'b\n'.repeat(50)}c`
 test.each([
   ['many lines', `"${letter}"`, letter],
   ["Spark's escapes", `"${quoted.replace('"', String.raw`\"`)}"`, quoted],
-])('a preview has 100 whole records when values have %s', async (_, written, value) => {
+])('a preview has 100 complete records when values have %s', async (_, written, value) => {
   const text = `id,note\n${numbers(300)
     .map(at => `${at},${written}\n`)
     .join('')}`
@@ -61,7 +61,7 @@ test.each([
   expect(moreRows).toBe(true)
 })
 
-test('a preview that ends early because of long records says that there are more', async () => {
+test('a preview that ends early because of long records sets moreRows', async () => {
   const line = `{"note":"${'x'.repeat(2 ** 20)}"}\n`
   const { rows, moreRows } = await previewed('/long.jsonl', Buffer.from(line.repeat(12)))
   expect([rows.length, moreRows]).toEqual([8, true])
@@ -90,7 +90,7 @@ test.each([2_000, 100_000])(
   },
 )
 
-test('a preview is right when the first rows have much longer lists than the others', async () => {
+test('a preview is correct when the first rows have much longer lists than the others', async () => {
   const data = numbers(50_000).map(at => (at < 100 ? numbers(200).map(each => noise(200 * at + each)) : []))
   const content = parquetWriteBuffer({
     schema: [
@@ -108,7 +108,7 @@ test('a preview is right when the first rows have much longer lists than the oth
   expect(rows.map(([cell]) => cell?.slice(1, 33))).toEqual(numbers(100).map(at => noise(200 * at)))
 })
 
-test('a preview has at most 200 columns, and cuts long values', async () => {
+test('a preview has at most 200 columns, and truncates long values', async () => {
   const text = `${numbers(201)
     .map(at => `c${at}`)
     .join()}\n${'x'.repeat(600)},${numbers(200).join()}\n`

@@ -75,7 +75,7 @@ rows = table.sort_by('id').to_pylist(maps_as_pydicts='strict')
 print(json.dumps({'types': [str(f.type) for f in table.schema], 'rows': plain(rows)}))
 `
 
-/** As the judge prints a value. */
+/** Formats a value as the Python script does. */
 function plain(value: unknown, column = ''): unknown {
   if (value instanceof Date) return value.toISOString()
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')
@@ -88,7 +88,7 @@ function plain(value: unknown, column = ''): unknown {
 }
 
 test.each(['UTC', 'Europe/Berlin', 'America/Los_Angeles'])(
-  'every type goes through RDD, table, SQL, RDD and Parquet in %s',
+  'every type survives a round trip through RDD, table, SQL, RDD and Parquet in %s',
   async timeZone => {
     const entries = Object.entries(COLUMNS)
     const row = record(
@@ -134,7 +134,7 @@ test('times as strings keep their microseconds', async () => {
 })
 
 test.each(['SNAPPY', 'ZSTD', 'GZIP', 'UNCOMPRESSED'] as const)(
-  'pages, dictionaries and statistics are right with %s',
+  'Parquet pages, dictionaries and statistics are written correctly with %s',
   async codec => {
     await using mesh = createLocal()
     await using duck = await Duck.open()

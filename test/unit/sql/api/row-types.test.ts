@@ -15,7 +15,7 @@ function local() {
   return { mesh, warnings, typesOf }
 }
 
-test('types survive operators that choose or move rows, but not map', async () => {
+test('column types are preserved by operators that filter or move rows, but not by map', async () => {
   const { mesh, warnings, typesOf } = local()
   await mesh.execute(STOCK)
   const stock = mesh.table<{ n: number }>('stock')
@@ -37,7 +37,7 @@ test('types survive operators that choose or move rows, but not map', async () =
   expect(await typesOf('t', { tables: { t: stock.map(({ n }) => ({ n })) } })).toEqual(['DOUBLE'])
 })
 
-test('the types of Parquet files and Delta tables survive parquet()', async () => {
+test('parquet() preserves the column types of Parquet files and Delta tables', async () => {
   const { mesh, typesOf } = local()
   await mesh.execute(STOCK)
   await mesh.table('stock').saveAsParquet('/files')
@@ -47,7 +47,7 @@ test('the types of Parquet files and Delta tables survive parquet()', async () =
   }
 })
 
-test('a union with untyped rows infers, and names the columns that lose their type', async () => {
+test('a union with untyped rows infers types, and warns about columns that lose theirs', async () => {
   const { mesh, warnings, typesOf } = local()
   const all = mesh.sql(`select 1 n, 'a' s`).union(mesh.parallelize([{ n: 1.5, s: 'b' }]))
   await all.saveAsParquet('/out')
@@ -67,7 +67,7 @@ test('an append keeps the types that inference gave to the existing files', asyn
   expect(warnings).toEqual([])
 })
 
-test('lists that are appended to a text column of a table are JSON, as those before', async () => {
+test('lists appended to a text column of a table are stored as JSON, like the existing rows', async () => {
   const { mesh } = local()
   await mesh.parallelize([{ tags: ['a b'] }]).saveAsTable('posts', { nested: false })
   await mesh.parallelize([{ tags: ['c'] }]).saveAsTable('posts', { mode: 'append', nested: true })
@@ -77,7 +77,7 @@ test('lists that are appended to a text column of a table are JSON, as those bef
 test.each([
   ['sampled', false],
   ['cached', true],
-])('types declares some columns, and the others are inferred: %s', async (_, isMapped) => {
+])('the types option declares some columns, and the others are inferred: %s', async (_, isMapped) => {
   const { mesh, warnings, typesOf } = local()
   const given = mesh.parallelize([{ id: 7, name: 'a', day: '2025-01-02', fee: 0.1 + 0.2 }], 2)
   const rows = isMapped ? given.map(row => row) : given
@@ -106,7 +106,7 @@ test.each([
   ['TIMESTAMP', '2025-01-02 03:04:05.000001'],
   ['TIMESTAMPTZ', '2025-01-02 03:04:05.0000001'],
   ['MAP(INTEGER, VARCHAR)', { a: 'b' }],
-] as const)('a value that does not fit %s is an error with its column: %j', async (type, x) => {
+] as const)('a value that does not fit %s fails with an error that names its column: %j', async (type, x) => {
   const saved = local()
     .mesh.parallelize([{ x }])
     .saveAsTable('t', { types: { x: type } })
@@ -120,36 +120,39 @@ test.each([
   [{ types: new Map() }, 'types are given by column'],
   [{ types: {}, columns: {} }, 'pass only one'],
   [{ nested: 'yes' }, 'nested is true or false'],
-])('%j is refused before a task runs', async (options, message) => {
+])('the options %j are rejected before any task runs', async (options, message) => {
   const { mesh } = local()
   await expect(mesh.parallelize([{ x: 1 }]).saveAsParquet('/out', options as {})).rejects.toThrow(message)
   expect(mesh.runner.tasksRun.size).toBe(0)
 })
 
-test.each([false, true])('nested infers lists, structs and maps from all partitions: %s', async isMapped => {
-  const { mesh, warnings, typesOf } = local()
-  const given = mesh.parallelize<object>(
-    [
-      { tags: [], geo: { country: 'DE' }, vector: Float32Array.of(1), none: {} },
-      { tags: ['a', 'b'], geo: { seen: [new Date(0)] }, counts: new Map([['a', 1n]]) },
-    ],
-    2,
-  )
-  await (isMapped ? given.map(row => row) : given).saveAsTable('posts', { nested: true })
-  expect(await typesOf('posts')).toEqual([
-    'VARCHAR[]',
-    'STRUCT(country VARCHAR, seen TIMESTAMP WITH TIME ZONE[])',
-    'FLOAT[]',
-    'VARCHAR',
-    'MAP(VARCHAR, BIGINT)',
-  ])
-  expect(await mesh.sql(`select len(tags) n from posts where geo.country = 'DE'`).collect()).toEqual([
-    { n: 0n },
-  ])
-  expect(warnings).toEqual([])
-})
+test.each([false, true])(
+  'the nested option infers lists, structs and maps from all partitions (after map: %s)',
+  async isMapped => {
+    const { mesh, warnings, typesOf } = local()
+    const given = mesh.parallelize<object>(
+      [
+        { tags: [], geo: { country: 'DE' }, vector: Float32Array.of(1), none: {} },
+        { tags: ['a', 'b'], geo: { seen: [new Date(0)] }, counts: new Map([['a', 1n]]) },
+      ],
+      2,
+    )
+    await (isMapped ? given.map(row => row) : given).saveAsTable('posts', { nested: true })
+    expect(await typesOf('posts')).toEqual([
+      'VARCHAR[]',
+      'STRUCT(country VARCHAR, seen TIMESTAMP WITH TIME ZONE[])',
+      'FLOAT[]',
+      'VARCHAR',
+      'MAP(VARCHAR, BIGINT)',
+    ])
+    expect(await mesh.sql(`select len(tags) n from posts where geo.country = 'DE'`).collect()).toEqual([
+      { n: 0n },
+    ])
+    expect(warnings).toEqual([])
+  },
+)
 
-test('nested refuses cycles, keys that are data, and mixed values', async () => {
+test('the nested option rejects cycles, objects with too many different keys, and mixed types', async () => {
   const { mesh } = local()
   const save = (make: (n: number) => unknown) =>
     mesh
@@ -165,7 +168,7 @@ test('nested refuses cycles, keys that are data, and mixed values', async () => 
   await expect(save(cyclic)).rejects.toThrow(/"x" .* cyclic/)
 })
 
-test('JSON text gets one warning where it enters a query or a table', async () => {
+test('storing nested values as JSON text warns once per table or query, unless it was requested', async () => {
   const { mesh, warnings } = local()
   const rows = mesh.parallelize([{ tags: ['a', 'b'] }], 2)
   await rows.saveAsParquet('/out')
@@ -180,7 +183,7 @@ test('JSON text gets one warning where it enters a query or a table', async () =
   ])
 })
 
-test('the string of toJSON is text without quotes', async () => {
+test('a string returned by toJSON is stored without quotes', async () => {
   const { mesh, warnings } = local()
   const rows = mesh.range(0, 1, 1, 1).map(() => {
     const fee = { toJSON: () => '1.1' }
@@ -191,7 +194,7 @@ test('the string of toJSON is text without quotes', async () => {
   expect(warnings).toEqual([])
 })
 
-test('an empty save is read as no rows, also by a pattern and beside other saves', async () => {
+test('an empty saved dataset reads as no rows, also through a glob or next to other outputs', async () => {
   const { mesh } = local()
   const rows = mesh.parallelize([{ a: 1, b: 2 }])
   const none = rows.filter(() => false)
@@ -230,7 +233,7 @@ test('toJSON strings that are appended to JSON files stay JSON', async () => {
   expect(await mesh.sql(`select distinct fee::text as fee from '/out'`).collect()).toEqual([{ fee: '"1.1"' }])
 })
 
-test('a type does not survive where the rows no longer have it', async () => {
+test('a source column type is dropped when the values no longer have that type', async () => {
   const { mesh, typesOf } = local()
   const query = mesh.sql(`select 2 k, [1] list, map {'a'::blob: 1} as bytes`)
   await query.saveAsParquet('/in/k=abc')
@@ -252,7 +255,7 @@ test('files with maps whose keys are dates, times or bytes can be saved again', 
   ])
 })
 
-test('FLOAT does not survive where files are sampled, because others may have DOUBLE', async () => {
+test('FLOAT is not preserved when only some files are sampled, because others may have DOUBLE', async () => {
   const { mesh } = local()
   await mesh.parallelize([{ x: 0.5 }], 1).saveAsParquet('/float', { types: { x: 'FLOAT' } })
   await mesh.parallelize([{ x: 0.1 }], 1).saveAsParquet('/double')

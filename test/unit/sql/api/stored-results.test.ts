@@ -49,7 +49,7 @@ test.each([
   'pivot t on k using first(n)',
   `pivot t on k in ('a') using first(n)`,
   'summarize t',
-])('%s is stored', async sql => {
+])('the result of a non-deterministic query is stored: %s', async sql => {
   expect(await isStored(mesh => mesh.sql(sql))).toBe(true)
 })
 
@@ -60,7 +60,7 @@ test.each([
   'from t where n = (select max(n) from t) and exists (from t)',
   'select rank() over (order by k), sum(n) over (partition by k), count(*) over (order by k) from t',
   'with recursive r(x) as (select 1 union all select x + 1 from r where x < 3) from r',
-])('%s is not stored', async sql => {
+])('the result of a deterministic query is not stored: %s', async sql => {
   expect(await isStored(mesh => mesh.sql(sql))).toBe(false)
 })
 
@@ -71,7 +71,7 @@ test('a dataset is stored when a function or a query computes it', async () => {
   expect(await isStored(mesh => mesh.parallelize([{ id: 1 }]))).toBe(false)
 })
 
-test('a stored result has the types, values and order of the query, with no rows too', async () => {
+test('a stored result has the types, values and order of the query, even when empty', async () => {
   const mesh = createLocal()
   const sql = `select range::hugeint << 70 as h, to_days(range::integer) as i, -0.0::double as z, [range] as l from range(9) order by 1 desc`
   for (const limit of [5, 0]) {
@@ -101,7 +101,7 @@ test('all actions of a cached table give the same rows, until it is unpersisted'
   expect(await other.unpersist().collect()).not.toEqual(first)
 })
 
-test('a registered table and its readers agree, also when they start together', async () => {
+test('a registered table and concurrent queries over it return the same rows', async () => {
   const mesh = createLocal()
   const table = mesh.sql(RANDOM)
   mesh.registerTable('t', table)
@@ -127,7 +127,7 @@ test('a cached table keeps rows of types that Parquet lacks, and warns when it i
   expect(warnings).toEqual([expect.stringMatching(/not deterministic.*cast/)])
 })
 
-test('a result goes when its name and its last reader are gone', async () => {
+test('a stored result is deleted once it is unregistered and its last reader is garbage-collected', async () => {
   const mesh = createLocal()
   const table = mesh.sql(RANDOM)
   mesh.registerTable('t', table)
@@ -148,7 +148,7 @@ test('a result goes when its name and its last reader are gone', async () => {
   expect([await table.count(), await held.unrelated.count()]).toEqual([50, 1])
 })
 
-test('a loop that replaces a table by a query over it holds only the last result', async () => {
+test('a loop that replaces a table with a query over it retains only the last stored result', async () => {
   const mesh = createLocal()
   mesh.registerTable('t', mesh.sql(RANDOM))
   for (let round = 0; round < 4; round++) {

@@ -11,7 +11,7 @@ const mesh = createLocal({ files })
 const tuning = { wholeBytes: 0, parts: 2 }
 const failure = (code, text) => ({ code, message: expect.stringMatching(text) })
 
-test('columns and explain run nothing', async () => {
+test('columns() and explain() run no tasks', async () => {
   const local = createLocal({ files })
   const table = local.sql(`select name, sum(age) as name from '/pets' group by 1; -- twice`, { tuning })
   expect(await table.columns()).toEqual([
@@ -25,7 +25,7 @@ test('columns and explain run nothing', async () => {
   expect(await table.explain({ analyze: true })).toMatch(/→ 3 rows/)
 })
 
-test('values have the types of their columns', async () => {
+test('SQL values are converted to JavaScript values by column type', async () => {
   const sql = `select 1 as a, 9007199254740993 as b, 1.25 as c, date '1969-07-20' as d, 'x'::blob as e, [{n: 1::bigint}, null] as f,
     map {1: true} as g, interval 2 days as h, (1, 2) as i, timestamp '1969-12-31 23:59:59.9995' as j, 0.1::decimal(38, 18) as k, 5 as __proto__`
   expect(Object.entries(await mesh.sql(sql).first())).toEqual([
@@ -50,7 +50,7 @@ test('values have the types of their columns', async () => {
   )
 })
 
-test('parameters are values, whatever they look like', async () => {
+test('parameters are bound as values, even if they look like SQL', async () => {
   const text = `'); select $2 --\0`
   expect(
     await mesh
@@ -100,11 +100,11 @@ test.each([
   ['select 1234567890123456789.12 as sum', {}, 'SQL_FAILED', /column "sum".*decimals/],
   [`select date 'infinity' as day`, {}, 'SQL_FAILED', /column "day"/],
   [`select if(range < 200000, range, error('late')) from range(200001)`, {}, 'SQL_FAILED', /late/],
-])('%j with %j is %s', async (sql, options, code, text) => {
+])('the query %j with options %j fails with %s', async (sql, options, code, text) => {
   await expect(mesh.sql(sql, options).collect()).rejects.toMatchObject(failure(code, text))
 })
 
-test('DuckDB itself reaches no file outside of its directory', async () => {
+test('DuckDB cannot read files outside its own directory', async () => {
   await using duck = await Duck.open()
   const path = duck.newPath('.csv')
   await writeFile(path, 'a\n1\n')
@@ -114,7 +114,7 @@ test('DuckDB itself reaches no file outside of its directory', async () => {
   await expect(mesh.sql(`from '${path}'`).collect()).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-test('paths, datasets and queries are tables, and a table is a dataset', async () => {
+test('paths, datasets and queries can be used as tables, and a query result as a dataset', async () => {
   const local = createLocal({ files })
   local.registerTable('Pets', '/pets')
   local.registerTable('pets', local.sql('from pets where age > $1', { values: [1] }))
@@ -140,7 +140,7 @@ test('paths, datasets and queries are tables, and a table is a dataset', async (
   )
 })
 
-test('DESCRIBE and SUMMARIZE are queries', async () => {
+test('DESCRIBE and SUMMARIZE return rows like any query', async () => {
   expect(await mesh.sql(`describe '/pets'`).collect()).toMatchObject([
     { column_name: 'name' },
     { column_type: 'BIGINT' },
@@ -151,7 +151,7 @@ test('DESCRIBE and SUMMARIZE are queries', async () => {
   ])
 })
 
-test('a table is saved with all its digits', async () => {
+test('large integers are saved to Parquet, CSV and JSON Lines without losing digits', async () => {
   const local = createLocal({ files })
   const table = local.sql(`select name, age::hugeint + 9007199254740992 as n from '/pets'`, {
     tuning,
@@ -169,7 +169,7 @@ test('a table is saved with all its digits', async () => {
   )
 })
 
-test('a signal ends a query that would run for hours', async () => {
+test('an abort signal cancels a long-running query', async () => {
   const endless = mesh.sql('select sum(hash(range)) from range(10000000000000)')
   await endless.explain({ analyze: true })
   await expect(endless.collect({ signal: AbortSignal.timeout(200) })).rejects.toMatchObject({

@@ -124,7 +124,7 @@ function play(seed: number, faultRate: number): string[] {
   })
 }
 
-test('without faults, every writer commits, or finds the table created', () => {
+test('without faults, every writer commits or finds that another has created the table', () => {
   const outcomes = Array.from({ length: 20 }, (_, seed) => play(seed, 0)).flat()
   expect(new Set(outcomes)).toEqual(new Set(['committed', 'taken']))
 })

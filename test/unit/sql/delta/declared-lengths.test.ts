@@ -21,7 +21,7 @@ test('varchar(n) counts characters, and drops only excess spaces', async () => {
   })
 })
 
-test('each nested string has its own length, and char(n) is padded', async () => {
+test('the declared length of each nested string is enforced, and char(n) is padded', async () => {
   const list = { type: 'array', elementType: 'string', containsNull: true } as const
   const map = { type: 'map', keyType: 'string', valueType: list, valueContainsNull: true } as const
   await create(

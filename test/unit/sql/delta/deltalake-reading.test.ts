@@ -73,7 +73,7 @@ const VALUES = {
 const NAMES = Object.keys(VALUES)
 const NULLS = Object.fromEntries(NAMES.map(name => [name, null]))
 
-describe.runIf(hasDeltalake)('tables of deltalake', () => {
+describe.runIf(hasDeltalake)('tables written by the Python deltalake package', () => {
   const mesh = createLocal()
   let folder
   afterAll(() => folder[Symbol.asyncDispose]())
@@ -87,21 +87,24 @@ describe.runIf(hasDeltalake)('tables of deltalake', () => {
   const rows = async (path: string): Promise<unknown[]> =>
     (await mesh.parquet<{ id: number }>(path, { decimals: 'string' }).collect()).sort((a, b) => a.id - b.id)
 
-  test.for(['flat', ...NAMES.map(name => `by_${name}`)])('every type has its value in %s', async name => {
-    expect(await texts(`select * exclude (id) from '/${name}' order by id`)).toEqual([TEXTS, NULLS])
-    expect(await rows(`/${name}`)).toEqual([
-      { id: 1, ...VALUES },
-      { id: 2, ...NULLS },
-    ])
-  })
+  test.for(['flat', ...NAMES.map(name => `by_${name}`)])(
+    'values of every type are read correctly from the table %s',
+    async name => {
+      expect(await texts(`select * exclude (id) from '/${name}' order by id`)).toEqual([TEXTS, NULLS])
+      expect(await rows(`/${name}`)).toEqual([
+        { id: 1, ...VALUES },
+        { id: 2, ...NULLS },
+      ])
+    },
+  )
 
-  test('statistics skip no file with a wanted row', async () => {
+  test('file skipping never drops a file with a matching row', async () => {
     const all = Object.entries(TEXTS).map(([name, text]) => `${name} = '${text.replaceAll("'", "''")}'`)
     expect(await texts(`select id from '/by_bool' where ${all.join(' and ')}`)).toEqual([{ id: '1' }])
     expect(await texts(`from '/nan' where d > 5`)).toEqual([{ d: 'nan' }])
   })
 
-  test('every type has its value in structs, lists and maps', async () => {
+  test('values of every type are read correctly inside structs, lists and maps', async () => {
     for (const struct of ['s', 'l[1]', `m['k']`])
       expect(await texts(`select unnest(${struct}) from '/nested' order by id`)).toEqual([TEXTS, NULLS])
     expect(await rows('/nested')).toEqual([
@@ -111,7 +114,7 @@ describe.runIf(hasDeltalake)('tables of deltalake', () => {
     expect(await texts(`select count(nothing) as n from '/nested'`)).toEqual([{ n: '0' }])
   })
 
-  test('deleted and updated rows, an added column, and a checkpoint', async () => {
+  test('a table with deletes, updates, an added column and a checkpoint is read correctly', async () => {
     expect(await mesh.parquet('/orders', { version: 1 }).count()).toBe(2)
     for (const path of mesh.files.list('/orders/_delta_log'))
       if (/[012]\.json$/.test(path)) mesh.files.discard(path)

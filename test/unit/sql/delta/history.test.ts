@@ -14,7 +14,7 @@ const setClock = (time: string | number): void =>
   void vi.spyOn(Date, 'now').mockReturnValue(new Date(time).getTime())
 const inDays = (days: number): void => setClock(new Date().getTime() + days * DAY_MS)
 
-test('DESCRIBE HISTORY lists commits with increasing times, whatever their writers have recorded', async () => {
+test('DESCRIBE HISTORY lists commits with increasing times, even if commitInfo is odd or out of order', async () => {
   const operationParameters = { mode: `it's`, partitionBy: ['p'] }
   await commit(
     { commitInfo: { timestamp: 1_000, operation: 'A', operationParameters } },
@@ -37,7 +37,7 @@ test('DESCRIBE HISTORY lists commits with increasing times, whatever their write
   await expect(rows('describe history')).rejects.toThrow(/no table history/)
 })
 
-test('a timestamp chooses the version that was the latest then, also in a copy', async () => {
+test('time travel by timestamp reads the latest version at that time, also in a copy of the table', async () => {
   setClock('2025-06-01T10:00Z')
   await mesh.execute('create table t as select 1 id')
   setClock('2025-06-01T12:00Z')
@@ -69,7 +69,7 @@ describe('log cleanup', () => {
   }
   const removed = async (options = {}): Promise<number> => (await vacuum(files, T, options)).files
 
-  test('removes what precedes the newest expired checkpoint', async () => {
+  test('removes the log files before the newest expired checkpoint', async () => {
     await create()
     await toCheckpoint()
     inDays(20)
@@ -121,7 +121,7 @@ describe('log cleanup', () => {
     expect(await rows('from t order by id')).toEqual([[1], [2]])
   })
 
-  test('leaves the outcome open if the commit of an unanswered write has expired', async () => {
+  test('makes a write fail with UNKNOWN_OUTCOME if its reply was lost and its commit has expired', async () => {
     await create({ 'delta.logRetentionDuration': '0 seconds' })
     atPublish(async publish => {
       await publish()

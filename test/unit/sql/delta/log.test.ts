@@ -101,7 +101,7 @@ test.for(['{"version":2}', '{"version":1}', '{"vers', '', 'null'])(
   },
 )
 
-test('a checkpoint of several parts counts once it has all of them', async () => {
+test('a multi-part checkpoint is used only once all its parts exist', async () => {
   const { log, live } = growing(2)
   const part = (n: number): string => `${paddedVersion(1)}.checkpoint.000000000${n}.0000000002.parquet`
   log.write(part(2), await checkpointOf(duck, [add('x')]))
@@ -143,7 +143,7 @@ test.for<[string, (log: WrittenLog) => void]>([
   ['column "ID" twice', log => log.commit(metaData({ id: 'long', ID: 'long' }))],
   ['ends at version 2', log => log.write(LAST_CHECKPOINT, '{"version":5}')],
   ['no Parquet', log => log.write(checkpointName(2), 'PAR1')],
-])('a corrupt log is refused: %s', async ([message, damage]) => {
+])('a corrupt log is rejected: %s', async ([message, damage]) => {
   const { log, live } = growing(3)
   damage(log)
   await expect(live()).rejects.toMatchObject({
@@ -174,15 +174,21 @@ test.for<[string, object[]]>([
   ['outside its directory', [add('file:/etc/a.parquet')]],
   ['outside its directory', [add('/other/a.parquet')]],
   ['outside its directory', [add('a/%2E%2E/%2E%2E/a.parquet')]],
-])('a table that uses %s is refused, but not its versions before', async ([name, actions]) => {
-  const { log, live } = growing(1)
-  await live()
-  log.commit(...actions)
-  await expect(live()).rejects.toMatchObject({ code: 'BAD_CONTENT', message: expect.stringContaining(name) })
-  expect(await live(0)).toBe('0')
-})
+])(
+  'a version that cannot be read is rejected, while earlier versions stay readable: %s',
+  async ([name, actions]) => {
+    const { log, live } = growing(1)
+    await live()
+    log.commit(...actions)
+    await expect(live()).rejects.toMatchObject({
+      code: 'BAD_CONTENT',
+      message: expect.stringContaining(name),
+    })
+    expect(await live(0)).toBe('0')
+  },
+)
 
-test('a V2 checkpoint has the files of its sidecars, and fails without one', async () => {
+test('a V2 checkpoint includes the files of its sidecars, and fails if a sidecar is missing', async () => {
   const { log, live } = growing(3)
   log.delete(commitName(0))
   log.write('_sidecars/a b.parquet', await checkpointOf(duck, [add('x')]))
@@ -212,7 +218,7 @@ test('a file has a tombstone for each deletion vector that it had', async () => 
   ])
 })
 
-test('features that are listed but not in use do no harm', async () => {
+test('reader features that are listed but unused do not prevent reading', async () => {
   const { live } = tableOf(
     [...HEAD, add('a', VECTOR), add('b')],
     [features('deletionVectors', 'columnMapping', 'typeWidening', 'variantType', 'vacuumProtocolCheck')],

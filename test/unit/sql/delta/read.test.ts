@@ -51,13 +51,13 @@ const ORDERS = [
 ]
 
 test.for(['/t', `/lake/it's [a] {b} 100%`, '/t.parquet'])(
-  '%s has the rows and columns that its log says',
+  'the table at %s is read with the rows and columns that its log defines',
   async path => {
     await (await orders(path)).expectRows(ORDERS)
   },
 )
 
-test.for(Object.entries(WAYS))('a table is joined and grouped %s', async ([, tuning]) => {
+test.for(Object.entries(WAYS))('a Delta table can be joined and grouped: %s', async ([, tuning]) => {
   const { mesh } = await orders()
   const sql = `select a.day, sum(b.amount)::int as total from '/t' a join delta_scan('/t') b using (id) group by all order by 2`
   expect(await mesh.sql(sql, { tuning }).collect()).toEqual([
@@ -67,7 +67,7 @@ test.for(Object.entries(WAYS))('a table is joined and grouped %s', async ([, tun
   ])
 })
 
-test('some of the columns, the file names, or none', async () => {
+test('a read can select some columns, the file name, or no columns', async () => {
   const { mesh } = await orders()
   expect(await mesh.sql(`from '/t'`).count()).toBe(3)
   expect(await mesh.sql(`select day from '/t'`).collect()).toEqual(ORDERS.map(({ day }) => ({ day })))
@@ -80,7 +80,7 @@ test('some of the columns, the file names, or none', async () => {
   await expect(mesh.parquet('/t', { columns: ['x'] }).count()).rejects.toThrow('no column "x"')
 })
 
-test('an earlier version has its own files and columns, and a dataset keeps the version that it first read', async () => {
+test('an earlier version has its own files and columns, and a dataset stays on the version it first read', async () => {
   const { mesh, log } = await orders()
   expect(await mesh.parquet('/t', { version: 0 }).collect()).toEqual([{ id: 1, day: 'a', amount: 10 }])
   expect(await mesh.sql(`from '/t' at (version => 0)`).collect()).toEqual([{ id: 1, day: 'a', amount: 10 }])
@@ -123,7 +123,7 @@ test('timestamps are instants, whatever the zone of the query and the type in th
   expect(await mesh.sql(sql, { timeZone: 'Asia/Tokyo' }).collect()).toEqual([{ t: 5, l: 5, p: 5 }])
 })
 
-test('a table without files has its columns', async () => {
+test('a table without data files can be queried and returns no rows', async () => {
   const { log, mesh, expectRows } = start()
   log.commit(PROTOCOL, metaData({ id: 'long', day: 'date' }, { partitionColumns: ['day'] }))
   await expectRows([])
@@ -133,7 +133,7 @@ test('a table without files has its columns', async () => {
   }
 })
 
-test('files that contradict the log are named', async () => {
+test('a data file that contradicts the log fails the read with a specific error', async () => {
   const { log, mesh } = start()
   log.commit(PROTOCOL, metaData({ s: structOf({ n: 'long' }) }), await log.add('0', 'select {n: 1.5} as s'))
   await expect(mesh.sql(`from '/t'`).collect()).rejects.toThrow(
@@ -150,7 +150,7 @@ test('files that contradict the log are named', async () => {
   await expect(mesh.parquet('/t').count()).rejects.toThrow('"2025-02-30" for the partition column "day"')
 })
 
-test('a table is never read as plain files in silence', async () => {
+test('a read that confuses a Delta table with plain Parquet files, or has invalid options, fails', async () => {
   const { mesh } = await orders()
   await mesh.parallelize([{ id: 1 }], 1).saveAsParquet('/plain')
   await expect(mesh.parquet(['/plain', '/t']).count()).rejects.toThrow(
@@ -182,6 +182,6 @@ test.for([
   ['timestamp', '2024-01-01 25:02:03', undefined],
   ['binary', String.raw`\u0000\u00FF`, String.raw`\x00\xff`],
   ['binary', 'é', String.raw`\xc3\xa9`],
-] as const)('the partition value of %s %s is %s', ([type, text, expected]) => {
+] as const)('the %s partition value %s is normalized to %s', ([type, text, expected]) => {
   expect(canonicalValue(type, text)).toBe(expected)
 })

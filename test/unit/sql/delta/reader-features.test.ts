@@ -53,7 +53,7 @@ function inline(...rows: number[]): object {
 }
 
 test.for(['n', 'file_row_number', 'file_index'])(
-  'inline vectors apply to small files among others, with a column %s',
+  'inline deletion vectors apply to the right files in a table with a column named %s',
   async name => {
     const { log, expectRows } = start()
     const rows = (from: number): string =>
@@ -100,20 +100,23 @@ test.for<[string, { bitmap?: Buffer; checksum?: number; cut?: number; log?: obje
   ['outside its directory', { log: { pathOrInlineDv: `..${'0'.repeat(20)}` } }],
   ['no valid Z85', { log: { pathOrInlineDv: '~'.repeat(20) } }],
   ['negative number', { log: { offset: -1 } }],
-])('a damaged vector is refused: %s', async ([message, { bitmap = GOOD, checksum, cut, log: more }]) => {
-  const { log, mesh, expectFault } = start()
-  const file = Buffer.concat([Buffer.of(1, 0, 0, 0, bitmap.length), bitmap, Buffer.alloc(4)])
-  file.writeUInt32BE(checksum ?? crc32(bitmap), file.length - 4)
-  mesh.files.write('/t/x/deletion_vector_00000000-0000-0000-0000-000000000000.bin', file.subarray(0, cut))
-  const place = { storageType: 'u', pathOrInlineDv: `x${'0'.repeat(20)}`, offset: 1 }
-  const deletionVector = { ...place, sizeInBytes: bitmap.length, cardinality: 2, ...more }
-  log.commit(
-    PROTOCOL,
-    metaData({ id: 'long' }),
-    await log.add('0', 'from range(3) t(id)', { deletionVector }),
-  )
-  await expectFault(message)
-})
+])(
+  'a corrupt deletion vector is rejected: %s',
+  async ([message, { bitmap = GOOD, checksum, cut, log: more }]) => {
+    const { log, mesh, expectFault } = start()
+    const file = Buffer.concat([Buffer.of(1, 0, 0, 0, bitmap.length), bitmap, Buffer.alloc(4)])
+    file.writeUInt32BE(checksum ?? crc32(bitmap), file.length - 4)
+    mesh.files.write('/t/x/deletion_vector_00000000-0000-0000-0000-000000000000.bin', file.subarray(0, cut))
+    const place = { storageType: 'u', pathOrInlineDv: `x${'0'.repeat(20)}`, offset: 1 }
+    const deletionVector = { ...place, sizeInBytes: bitmap.length, cardinality: 2, ...more }
+    log.commit(
+      PROTOCOL,
+      metaData({ id: 'long' }),
+      await log.add('0', 'from range(3) t(id)', { deletionVector }),
+    )
+    await expectFault(message)
+  },
+)
 
 function mapped(name: string, physicalName: string, id: number, type: DeltaType = 'integer'): Field {
   const metadata = { 'delta.columnMapping.physicalName': physicalName, 'delta.columnMapping.id': id }
@@ -125,7 +128,7 @@ function mappedTable(mode: string, ...fields: Field[]): object {
   return metaData({}, { schemaString, configuration: { 'delta.columnMapping.mode': mode } })
 }
 
-test('names that were swapped are mapped at any depth, but only while the mode is set', async () => {
+test('column mapping resolves swapped names at any depth, but only while its mode is set', async () => {
   const { log, expectRows } = start()
   const fields = [mapped('a', 'b', 1), mapped('b', 'a', 2)]
   const valueType: DeltaType = { type: 'struct', fields }
@@ -140,7 +143,7 @@ test('names that were swapped are mapped at any depth, but only while the mode i
   await expectRows([{ a: 1, b: 2, s: [{ a: 3, b: 4 }] }])
 })
 
-test('the mode id ignores the names in files, and refuses a file without ids', async () => {
+test('column mapping by id ignores the names in files, and rejects a file without field ids', async () => {
   const { log, expectRows, expectFault } = start()
   const rows = 'select 1 as a, 2 as b, {x: 3} as c'
   const struct: DeltaType = { type: 'struct', fields: [mapped('y', 'col-4', 4)] }

@@ -28,7 +28,7 @@ test('replaceWhere replaces only the rows that satisfy it', async () => {
   expect(mesh.files.list('/.sessions')).toEqual([])
 })
 
-test('replaceWhere creates a table, and clears its range without rows', async () => {
+test('replaceWhere can create a table, and only deletes the matching rows if the dataset is empty', async () => {
   const options = { mode: 'overwrite', replaceWhere: 'id < 3', partitionBy: 'p' } as const
   await expect(save(`(3, 'a')`, options)).rejects.toThrow('does not satisfy replaceWhere')
   await save(`(1, 'a'), (2, 'b')`, options)
@@ -71,7 +71,7 @@ test('mergeSchema adds columns, also in concurrent saves', async () => {
   await expect(add({ z: 1 })).rejects.toThrow('NOT NULL')
 })
 
-test('a version of an application is saved once', async () => {
+test('a save with txnAppId and txnVersion is idempotent', async () => {
   const batch = (id: number, txnVersion: number, txnAppId = 'nightly'): Promise<SavedTable> =>
     save(`(${id}, 'a')`, { mode: 'append', txnAppId, txnVersion })
   await batch(1, 0)
@@ -87,6 +87,6 @@ test.each<TableSaveOptions>([
   { txnAppId: 'a', txnVersion: 1.5 },
   { mode: 'overwrite', replaceWhere: ' ' },
   { mode: 'overwrite', replaceWhere: 'true', partitionOverwriteMode: 'dynamic' },
-])('%j is invalid', async options => {
+])('the options %j are rejected', async options => {
   await expect(save(`(1, 'a')`, options)).rejects.toMatchObject({ code: 'PLAN_INVALID' })
 })

@@ -96,7 +96,7 @@ test.for([
   expect(await filesRead(`select n from t where ${condition} order by n`)).toBe(files)
 })
 
-test('each place that reads a table skips its own files, and only where rows would vanish', async () => {
+test('each reference to a table skips files separately, and only where the result is unaffected', async () => {
   expect(
     await filesRead('select a.n from t a left join t b on a.n = b.n and a.n = 1 and b.n = 4 order by 1'),
   ).toBe('1401234')
@@ -104,7 +104,7 @@ test('each place that reads a table skips its own files, and only where rows wou
   expect(await filesRead('select n from (from t order by n limit 2) where n > 3')).toBe('01234')
 })
 
-test('bound values skip files', async () => {
+test('files are skipped for conditions with bound parameters', async () => {
   using resolve = vi.spyOn(mesh.files, 'resolveFiles')
   const sql = `select n from '/t' where ($none is null and n in $ids) and ts < $before`
   const values = { none: null, ids: [1, 10], before: new Date('2024-01-01T05:00Z') }
@@ -112,41 +112,45 @@ test('bound values skip files', async () => {
   expect(resolve.mock.lastCall?.[0]).toEqual(['/t/0', '/t/4'])
 })
 
-test('random conditions give the rows that DuckDB gives', { timeout: runs(120_000, 900_000) }, async () => {
-  for (let seed = 0; seed < runs(20, 600); seed++) {
-    const dice = new Dice(seed)
-    const number = (text: string): string =>
-      dice.one(text, text, `'${text}'`, `${text}::double`, `${text}::float`)
-    const time = (day: number, hour: number): string =>
-      `${dice.one('', 'date', 'timestamp', 'timestamptz')} '2024-01-${day} ${hour}:00:00${dice.one('', '.000999', '.0005')}'`
-    const constants: Record<string, (k: number) => string> = {
-      n: k => number(`${k}${dice.one('', '.4', '.5')}`),
-      sparse: k => dice.one(`${k}`, 'null'),
-      part: k => `${k % 3}`,
-      big: k => number(`${9007199254740990n + BigInt(k)}`),
-      d: k => dice.one(number(`${k / 2}`), `'nan'::double`, `'inf'::double`),
-      f: k => number(`${k / 10}`),
-      m: k => number(`1000000000000000000.${String(k).padStart(2, '0')}${dice.one('', '5')}`),
-      s: () => `'${dice.one('', 'abc', 'abcy', 'abcz', 'b', 'é', '\uFFFD', '\uFFFF', '😀', '😀a', '😂')}'`,
-      day: k => time(k + 1, dice.one(0, 12, 23)),
-      ts: k => time(1, k),
-      local: k => time(1, k),
-    }
-    const condition = (): string => {
-      const [name, make] = dice.one(...Object.entries(constants))
-      const constant = (): string => make(dice.between(0, 12))
-      const operator = dice.one('=', '<', '<=', '>', '>=', '<>')
-      return dice.rule(
-        () => `${name} ${operator} ${constant()}`,
-        () => `${constant()} ${operator} ${name}`,
-        () => `${name} ${dice.one('', '', 'not')} between ${constant()} and ${constant()}`,
-        () => `${name} ${dice.one('', '', 'not')} in (${constant()}, ${constant()})`,
-        () => `${dice.one('', 'not')} (${condition()} ${dice.one('and', 'or')} ${condition()})`,
+test(
+  'file skipping with random conditions returns the same rows as DuckDB',
+  { timeout: runs(120_000, 900_000) },
+  async () => {
+    for (let seed = 0; seed < runs(20, 600); seed++) {
+      const dice = new Dice(seed)
+      const number = (text: string): string =>
+        dice.one(text, text, `'${text}'`, `${text}::double`, `${text}::float`)
+      const time = (day: number, hour: number): string =>
+        `${dice.one('', 'date', 'timestamp', 'timestamptz')} '2024-01-${day} ${hour}:00:00${dice.one('', '.000999', '.0005')}'`
+      const constants: Record<string, (k: number) => string> = {
+        n: k => number(`${k}${dice.one('', '.4', '.5')}`),
+        sparse: k => dice.one(`${k}`, 'null'),
+        part: k => `${k % 3}`,
+        big: k => number(`${9007199254740990n + BigInt(k)}`),
+        d: k => dice.one(number(`${k / 2}`), `'nan'::double`, `'inf'::double`),
+        f: k => number(`${k / 10}`),
+        m: k => number(`1000000000000000000.${String(k).padStart(2, '0')}${dice.one('', '5')}`),
+        s: () => `'${dice.one('', 'abc', 'abcy', 'abcz', 'b', 'é', '\uFFFD', '\uFFFF', '😀', '😀a', '😂')}'`,
+        day: k => time(k + 1, dice.one(0, 12, 23)),
+        ts: k => time(1, k),
+        local: k => time(1, k),
+      }
+      const condition = (): string => {
+        const [name, make] = dice.one(...Object.entries(constants))
+        const constant = (): string => make(dice.between(0, 12))
+        const operator = dice.one('=', '<', '<=', '>', '>=', '<>')
+        return dice.rule(
+          () => `${name} ${operator} ${constant()}`,
+          () => `${constant()} ${operator} ${name}`,
+          () => `${name} ${dice.one('', '', 'not')} between ${constant()} and ${constant()}`,
+          () => `${name} ${dice.one('', '', 'not')} in (${constant()}, ${constant()})`,
+          () => `${dice.one('', 'not')} (${condition()} ${dice.one('and', 'or')} ${condition()})`,
+        )
+      }
+      await filesRead(
+        `select n from t where ${condition()} order by n`,
+        dice.one('UTC', 'Asia/Tokyo', 'America/Lima'),
       )
     }
-    await filesRead(
-      `select n from t where ${condition()} order by n`,
-      dice.one('UTC', 'Asia/Tokyo', 'America/Lima'),
-    )
-  }
-})
+  },
+)

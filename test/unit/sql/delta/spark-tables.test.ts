@@ -16,9 +16,9 @@ function start() {
   return mesh
 }
 
-test('there are 13 tables', () => expect(NAMES).toHaveLength(13))
+test('the fixtures contain 13 tables written by Spark', () => expect(NAMES).toHaveLength(13))
 
-test.for(NAMES)('%s has the rows that Spark reads', async name => {
+test.for(NAMES)('the table %s returns the same rows as in Spark', async name => {
   const mesh = start()
   const path = `/tables/${name}`
   const cases: { where: string; version: number | null; rows: string }[] = JSON.parse(
@@ -38,7 +38,7 @@ test.for(NAMES)('%s has the rows that Spark reads', async name => {
   }
 })
 
-test('a vector applies to a file that is split among tasks', async () => {
+test('a deletion vector applies to a file that is split among tasks', async () => {
   const mesh = start()
   const expected = expectedRows(FILES, 'vectors-row-groups.0.jsonl')
   const split = mesh.sql(`from '${GROUPS}'`, { tuning: WAYS['in place'] })
@@ -71,7 +71,7 @@ test('a preview has no deleted rows', async () => {
   expect(rows.map(([id]) => id)).toEqual(rows.map((_, at) => String(5 + 16 * at)))
 })
 
-test('versions of a file with different vectors or names meet in one query', async () => {
+test('one query can read table versions with different deletion vectors or column mappings', async () => {
   const mesh = start()
   const gone = `select id from '/tables/vectors' at (version => 2) except select id from '/tables/vectors' order by id`
   expect(await mesh.sql(gone).collect()).toEqual([10, 11, 12, 13].map(id => ({ id })))
@@ -80,7 +80,7 @@ test('versions of a file with different vectors or names meet in one query', asy
   expect(await mesh.sql(notes).collect()).toEqual([{ before: 'dropped', after: null }])
 })
 
-test('statistics of mapped columns skip files', async () => {
+test('files are skipped by the statistics of mapped columns', async () => {
   const mesh = start()
   const resolve = vi.spyOn(mesh.files, 'resolveFiles')
   expect(await mesh.sql(`select id from '/tables/mapping-id' where price > 8`).collect()).toEqual([{ id: 3 }])
@@ -123,7 +123,7 @@ test.for([
   ['v2-checkpoint-json', 'v2Checkpoint'],
   ['widening', 'typeWidening'],
   ['vectors', 'deletionVectors'],
-])('writes to %s are refused by name', async ([name, feature]) => {
+])('writes to %s are rejected, and the error names the unsupported feature', async ([name, feature]) => {
   const mesh = start()
   const table = `'/tables/${name}'`
   const before = mesh.files.list('/tables')
@@ -145,12 +145,12 @@ test.for([
   expect(mesh.files.list('/tables')).toEqual(before)
 })
 
-test('a version with deletion vectors is not restored', async () => {
+test('RESTORE rejects a version with deletion vectors', async () => {
   const restore = start().execute(`restore table '/tables/vectors-purged' to version as of 2`)
   await expect(restore).rejects.toThrow('deletionVectors')
 })
 
-test('a checkpoint keeps the vectors of files and tombstones', async () => {
+test('a checkpoint preserves the deletion vectors of files and tombstones', async () => {
   const { files } = start()
   const path = '/tables/vectors'
   const before = (await loadSnapshot(files, path))!
@@ -165,7 +165,7 @@ test('a checkpoint keeps the vectors of files and tombstones', async () => {
   }
 })
 
-test('a query finds the vectors that VACUUM has moved to the trash since it began', async () => {
+test('a running query finds deletion vectors that VACUUM has moved to the trash', async () => {
   const mesh = start()
   const path = '/tables/vectors-purged'
   const purge = `${path}/_delta_log/00000000000000000003.json`

@@ -69,8 +69,8 @@ const PUBLISH = /_delta_log\/\d+\.json$/
 const lostConnection = (): ShoalError => new ShoalError('CONNECTION_LOST', { peer: 'a' })
 const CONFLICT = { code: 'WRITE_CONFLICT' }
 
-describe('modes', () => {
-  test('create, refuse, ignore, append and overwrite', async () => {
+describe('saveAsTable', () => {
+  test('the modes errorIfExists, ignore, append and overwrite behave as in Spark', async () => {
     await save(`(1, 'a')`, 'errorIfExists')
     await expect(save(`(2, 'a')`, 'errorIfExists')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
     await mesh.sql(`select error('never runs') id`).saveAsTable('t', { mode: 'ignore' })
@@ -96,7 +96,7 @@ describe('modes', () => {
     await expect(save(`(8, 'a')`, 'overwritePartitions')).rejects.toThrow('needs partition columns')
   })
 
-  test('names and partition values stay text', async () => {
+  test('special characters in paths, column names and partition values survive a round trip', async () => {
     const values = [
       'a/b',
       '..',
@@ -114,14 +114,14 @@ describe('modes', () => {
     expect(await mesh.sql(`from '/odd %20 ''é' order by id`).collect()).toEqual(rows)
   })
 
-  test('many tasks keep the order of a query', async () => {
+  test('a write by several tasks preserves the order of the query', async () => {
     await mesh.sql('select i id from range(3000) r(i)').saveAsParquet('/in', { rowGroupRows: 1_000 })
     await mesh.sql(`from '/in' order by id desc`, { tuning: WAYS['by key'] }).saveAsTable('t')
     const rows = await mesh.table('t', { integers: 'number' }).collect()
     expect(rows.map(({ id }) => id)).toEqual(Array.from({ length: 3_000 }, (_, at) => 2_999 - at))
   })
 
-  test('the functions of a dataset run once, and its values take the types of the table', async () => {
+  test('a dataset is computed once, and its values are converted to the column types of the table', async () => {
     await mesh.sql(`select 0 id, {'tags': ['x'], 'at': now()} s where false`).saveAsTable('t')
     const calls = mesh.accumulator(0)
     const rows = mesh
@@ -132,7 +132,7 @@ describe('modes', () => {
     expect(await mesh.sql('from t order by id').collect()).toEqual(await rows.collect())
   })
 
-  test('whole numbers of a dataset become text as in JavaScript', async () => {
+  test('numbers written to a text column are formatted as in JavaScript', async () => {
     await save(`(1, 'a')`)
     await mesh
       .parallelize(
@@ -147,7 +147,7 @@ describe('modes', () => {
     expect(warnings.splice(0)).toEqual([expect.stringContaining('values are stored as text')])
   })
 
-  test('errors about the rows of a dataset name what the program has called', async () => {
+  test('errors about the rows of a dataset name the API method that was called', async () => {
     const mixed = mesh.parallelize([{ a: 1 }, { a: 'x' }], 1)
     await expect(mixed.saveAsTable('t')).rejects.toThrow(/saveAsTable\(\): column "a".*saveAsTable\(name, /)
     await expect(mixed.saveAsTable('t', { columns: { b: 'INT32' } })).rejects.toThrow(
@@ -161,7 +161,7 @@ describe('modes', () => {
     )
   })
 
-  test('a dataset without rows adds nothing, empties a table, and needs columns to create one', async () => {
+  test('an empty dataset appends nothing, empties a table on overwrite, and needs columns to create one', async () => {
     const none = mesh.parallelize<object>([])
     await expect(none.saveAsTable('t')).rejects.toThrow('would have no columns')
     await none.saveAsTable('t', { columns: { id: 'INT32', p: 'STRING' } })
@@ -175,7 +175,7 @@ describe('modes', () => {
     expect(await ids()).toEqual([])
   })
 
-  test('columns that do not match are refused', async () => {
+  test('columns that do not match the table are rejected', async () => {
     await writeTable(mesh.sql('select 1 id, 2 p'), T, { mode: 'append', notNull: ['id'] })
     const write = (sql: string, match: 'name' | 'position' | string[]): Promise<unknown> =>
       writeTable(mesh.sql(sql), T, { mode: 'append', match })
@@ -189,7 +189,7 @@ describe('modes', () => {
     )
   })
 
-  test('tables and plain files do not mix', async () => {
+  test('plain files cannot be saved into a table, nor a table into a folder of other files', async () => {
     await save(`(1, 'a')`)
     const refusal = /belongs to a Delta table.*saveAsTable/
     await expect(mesh.sql('select 2 id').saveAsParquet(`${T}/`, { mode: 'append' })).rejects.toThrow(refusal)
@@ -204,12 +204,12 @@ describe('modes', () => {
 })
 
 describe('concurrent writes', () => {
-  test('appends all succeed, also as the first write', async () => {
+  test('concurrent appends all succeed, even if the table does not exist yet', async () => {
     await Promise.all([1, 2, 3, 4].map(id => save(`(${id}, 'a')`)))
     expect(await ids()).toEqual([1, 2, 3, 4])
   })
 
-  test('an append survives an overwrite with the same columns, and no other', async () => {
+  test('an append succeeds after a concurrent overwrite only if the schema is unchanged', async () => {
     await save(`(1, 'a')`)
     beforeCommit(() => save(`(2, 'a')`, 'overwrite'))
     await save(`(3, 'a')`)
@@ -219,7 +219,7 @@ describe('concurrent writes', () => {
     expect(files.list(T).filter(path => path.endsWith('.parquet'))).toHaveLength(4)
   })
 
-  test('an overwrite replaces no rows that it has not seen', async () => {
+  test('an overwrite conflicts with a concurrent append to the data that it reads or replaces', async () => {
     await save(`(1, 'a')`, 'append', ['p'])
     beforeCommit(() => save(`(2, 'b')`))
     await save(`(3, 'a')`, 'overwritePartitions')
@@ -234,7 +234,7 @@ describe('concurrent writes', () => {
   })
 
   test.each(['from t where id > 0', 'from t where id > 100'])(
-    '%s, bound before an append, cannot overwrite it',
+    'the query "%s" cannot overwrite the table if it was planned before an append',
     async sql => {
       await save(`(1, 'a')`)
       const query = mesh.sql(sql)
@@ -246,7 +246,7 @@ describe('concurrent writes', () => {
     },
   )
 
-  test('a query on a dropped table cannot overwrite its successor', async () => {
+  test('a query on a dropped table cannot overwrite a new table of the same name', async () => {
     await save(`(1, 'a')`)
     const query = mesh.sql('from t')
     await query.count()
@@ -266,7 +266,7 @@ describe('concurrent writes', () => {
   })
 
   test.each([/data-[^/]*$/, PUBLISH])(
-    'a write does not enter a table that has replaced its own at %s',
+    'a write fails with a conflict if its table is dropped and recreated before the rename to %s',
     async step => {
       await save(`(1, 'a')`)
       atRename(step, async rename => {
@@ -286,7 +286,7 @@ describe('transactions', () => {
     return await transaction.commit({ operation: 'TEST', ...change })
   }
 
-  test('remove files beside appends, but not twice, and add them again', async () => {
+  test('can remove files despite a concurrent append, cannot remove them twice, and can restore them', async () => {
     await save(`(1, 'a')`)
     const base = await latest()
     const removes = [...base.files.values()]
@@ -299,7 +299,7 @@ describe('transactions', () => {
     expect(await ids()).toEqual([1, 2])
   })
 
-  test('a statement that conflicts runs again', async () => {
+  test('a statement is retried after a conflict', async () => {
     await save(`(1, 'a')`)
     beforeCommit(() => save(`(2, 'a')`))
     await mesh.execute('create or replace table t as select id * 10 id, p from t')
@@ -308,7 +308,7 @@ describe('transactions', () => {
 })
 
 describe('faults', () => {
-  test('a lost reply commits once', async () => {
+  test('a write whose reply is lost commits exactly once', async () => {
     for (const [id, step] of [/tables\/t$/, /data-[^/]*$/, PUBLISH].entries()) {
       atRename(step, rename => rename().then(() => Promise.reject(lostConnection())))
       await save(`(${id}, 'a')`)
@@ -316,7 +316,7 @@ describe('faults', () => {
     expect(await ids()).toEqual([0, 1, 2])
   })
 
-  test('a cancelled write has either succeeded, or left nothing', async () => {
+  test('a cancelled write either commits or leaves no files behind', async () => {
     await save(`(1, 'a')`)
     const before = files.list('/')
     const cancelled = (hasArrived: boolean): Promise<void> => {
@@ -334,7 +334,7 @@ describe('faults', () => {
     expect(await ids()).toEqual([1, 2])
   })
 
-  test('a write that cannot be settled says so', async () => {
+  test('a write whose outcome cannot be determined fails with UNKNOWN_OUTCOME', async () => {
     await save(`(1, 'a')`)
     const noQuorum = new ShoalError('NO_QUORUM', { term: 1, voters: [] })
     atRename(PUBLISH, () => Promise.reject(noQuorum))
@@ -361,7 +361,7 @@ describe('tables of other writers', () => {
     ['identityColumns', { metadata: { 'delta.identity.start': 1 } }],
     ['allowColumnDefaults', { metadata: { CURRENT_DEFAULT: '1' } }],
   ])(
-    '%s is refused by name',
+    'an overwrite of a table that uses %s is rejected, and the error names the feature',
     async (name, given: { writerFeatures?: string[]; configuration?: object; metadata?: object }) => {
       const { writerFeatures = [], configuration = {}, metadata = {} } = given
       const schemaString = JSON.stringify({
@@ -388,7 +388,7 @@ describe('tables of other writers', () => {
   )
 })
 
-test('a checkpoint stands for all earlier commits', async () => {
+test('a checkpoint alone reproduces the table after all commit files are deleted', async () => {
   await save(`(1, 'a')`, 'append', ['p'])
   await save(`(2, null::text)`, 'overwrite')
   for (let version = 2; version < 100; version++) await commitByHand({ txn: { appId: 'stream', version } })
@@ -412,7 +412,7 @@ describe('vacuum', () => {
     void vi.spyOn(Date, 'now').mockReturnValue(new Date().getTime() + days * DAY_MS)
   const removed = async (retainMs?: number): Promise<number> => (await vacuum(files, T, { retainMs })).files
 
-  test('removes what the retention has passed, and spares hidden files and other tables', async () => {
+  test('removes unreferenced files past the retention period, but not hidden files or nested tables', async () => {
     await save(`(1, 'a'), (2, 'b')`, 'append', ['p'])
     await save(`(3, 'a')`, 'overwritePartitions')
     const spared = ['_notes/a', '.hidden', 'inner/_delta_log/0.json', 'inner/a.parquet']
@@ -435,7 +435,7 @@ describe('vacuum', () => {
     expect(await ids()).toEqual([2, 3])
   })
 
-  test('a longer retention than that of the table spares files that a checkpoint has forgotten', async () => {
+  test("a retention longer than the table's keeps files whose tombstones a checkpoint has dropped", async () => {
     await save(`(1, 'a')`)
     inDays(40)
     await save(`(2, 'a')`, 'overwrite')
@@ -449,7 +449,7 @@ describe('vacuum', () => {
     expect(await vacuum(files, '/tables/u', { retainMs: 9 * DAY_MS })).toMatchObject({ files: 1 })
   })
 
-  test('spares a running query and an unfinished write', async () => {
+  test('keeps the files of a running query and of an unfinished write', async () => {
     await save(`(1, 'a')`)
     const running = mesh.sql('select id from t')
     await running.count()
@@ -463,7 +463,7 @@ describe('vacuum', () => {
     expect(await running.collect()).toEqual([{ id: 1 }])
   })
 
-  test('ends a write that has waited for a day before it removes its files', async () => {
+  test('aborts a write that has been pending for over a day, then removes its files', async () => {
     await save(`(1, 'a')`)
     atRename(PUBLISH, async rename => {
       inDays(2)

@@ -11,7 +11,7 @@ function local() {
   return { mesh, warnings, textsOf }
 }
 
-test('nested values have the same JSON text as those of an RDD without nested', async () => {
+test('nested values appended to a text column get the same JSON as with nested: false', async () => {
   const { mesh, warnings, textsOf } = local()
   const v = {
     numbers: [1, 1.5, null, -20],
@@ -33,7 +33,7 @@ test('nested values have the same JSON text as those of an RDD without nested', 
   expect(warnings).toEqual([])
 })
 
-test('INSERT stores lists, maps and structs as JSON', async () => {
+test('INSERT into a text column stores lists, maps and structs as JSON', async () => {
   const { mesh, textsOf } = local()
   await mesh.execute(
     `create table t (id int, v varchar);
@@ -56,7 +56,7 @@ test('INSERT stores lists, maps and structs as JSON', async () => {
   ])
 })
 
-test('numbers get one warning, whose statement repairs the column', async () => {
+test('appending numbers to a text column warns once, with a statement that fixes the column type', async () => {
   const { mesh, warnings } = local()
   await mesh.parallelize([{ id: 1, refund: null }]).saveAsTable('orders')
   await mesh
@@ -68,7 +68,7 @@ test('numbers get one warning, whose statement repairs the column', async () => 
   expect(await mesh.sql('select max(refund) m from orders').first()).toEqual({ m: 100 })
 })
 
-test('the statement also repairs nested text, and keeps NOT NULL and the partitioning', async () => {
+test('the suggested statement also fixes nested text fields, and keeps NOT NULL and the partitioning', async () => {
   const { mesh, warnings } = local()
   await mesh.execute(`create table t (id int not null, s struct(l varchar[], name varchar)) partitioned by (id);
     insert into t select 1, {l: [], name: null}`)
@@ -80,7 +80,7 @@ test('the statement also repairs nested text, and keeps NOT NULL and the partiti
   expect(await mesh.sql('from t where id = 2').collect()).toEqual([{ id: 2, s: { l: [9, 100], name: null } }])
 })
 
-test('INSERT warns of numbers and booleans, but not of NULL, text or no rows', async () => {
+test('INSERT into a text column warns about numbers and booleans, but not NULL, text or no rows', async () => {
   const { mesh, warnings } = local()
   await mesh.execute(`create table t (id int, v varchar, part varchar) partitioned by (part);
     insert into t select 1, null, null; insert into t select 1, 2, 3 where false; insert into t select 1, 2::text, 'a'`)

@@ -67,7 +67,7 @@ test.each(
     ['map(int, varchar)', `'{"1": "x"}'::json`, '{1=x}'],
     ['map(varchar, bigint)', `map {1: 2.0}`, '{1=2}'],
   ]),
-)('%s takes %s', async (type, value, stored) => {
+)('a column of type %s accepts %s', async (type, value, stored) => {
   const path = await tableOf(type)
   await insert(path, value)
   expect(await texts(`from '${path}'`)).toEqual([{ v: stored }])
@@ -107,24 +107,27 @@ test.each(
     ['struct(a int)', [`{'a': 1.5}`, `'{"a": 1, "b": 2}'::json`, `'{a: 1, b: 2}'`]],
     ['map(int, int)', [`map {1.5: 1}`, `map {1: 'x'}`]],
   ]),
-)('%s refuses what it would change, and names the column', async (type, values) => {
-  const path = await tableOf(type)
-  const before = mesh.files.list('/')
-  for (const value of values)
-    await expect(insert(path, value), value).rejects.toMatchObject({
-      code: 'SQL_FAILED',
-      message: expect.stringMatching(/column "v[^"]*" is .*does not fit/),
-    })
-  expect(mesh.files.list('/')).toEqual(before)
-})
+)(
+  'a column of type %s rejects values that it cannot store exactly, and the error names the column',
+  async (type, values) => {
+    const path = await tableOf(type)
+    const before = mesh.files.list('/')
+    for (const value of values)
+      await expect(insert(path, value), value).rejects.toMatchObject({
+        code: 'SQL_FAILED',
+        message: expect.stringMatching(/column "v[^"]*" is .*does not fit/),
+      })
+    expect(mesh.files.list('/')).toEqual(before)
+  },
+)
 
-test('a misfit in a CSV file names the column and the value', async () => {
+test('a CSV value that does not fit its column fails with the column and the value in the error', async () => {
   mesh.files.write('/late.csv', 'v\n1\n2.5\n')
   const written = writeTable(mesh.sql(`from '/late.csv'`), await tableOf('int'), { mode: 'append' })
   await expect(written).rejects.toThrow('column "v" is INTEGER, and the value 2.5 does not fit it')
 })
 
-test('a field that the column lacks, and NULL in a column that is NOT NULL, are refused', async () => {
+test('an unknown struct field and a NULL in a NOT NULL column are rejected', async () => {
   await expect(insert(await tableOf('struct(a int)'), `{'b': 1}`)).rejects.toThrow(
     /column "v" .* no field "b"/,
   )
@@ -132,7 +135,7 @@ test('a field that the column lacks, and NULL in a column that is NOT NULL, are 
 })
 
 test.each([`time '10:00'`, 'interval 1 day', `[bit '01']`, '(1, 2)', 'union_value(a := 1)'])(
-  'a table cannot have the type of %s',
+  'a table cannot be created with a column of the type of %s',
   async value => {
     await expect(insert('/refused', value)).rejects.toMatchObject({
       code: 'SQL_INVALID',
@@ -141,13 +144,13 @@ test.each([`time '10:00'`, 'interval 1 day', `[bit '01']`, '(1, 2)', 'union_valu
   },
 )
 
-test('a cast to a list of ENUM says what to write instead', async () => {
+test('a cast to a list of ENUM fails with a suggested alternative', async () => {
   await expect(insert('/refused', `['a']::enum('a')[]`)).rejects.toThrow('cast the items')
   await insert('/enums', `list_transform(['a'], lambda v: v::ENUM('a', 'b'))`)
   expect(await texts(`from '/enums'`)).toEqual([{ v: '[a]' }])
 })
 
-test('statistics bound all row groups exactly, and leave out what they cannot say', async () => {
+test('file statistics cover all row groups exactly, and omit bounds that cannot be represented', async () => {
   const query = `select 9007199254740993 + i as "l,x", (i - 5)::decimal(30,0) * 0.01 d, nullif(i, 0) / 4 f, if(i = 9, 'nan', '1')::double nan,
     repeat('é', 40) s, date '0001-01-01' + i::int - 1 as day, make_timestamp(i - 1) t, i = 1 b, [i] list, null::int n from range(130000) r(i)`
   await writeTable(mesh.sql(query), '/statistics', { mode: 'errorIfExists' })
@@ -170,14 +173,14 @@ test.each([
     ['2020-01-01 00:00:00.500001'],
   ],
   ['string', ['', null], ['null', '1', '1.0']],
-])('partitions of %s are equal by value', (type, same, others) => {
+])('partition values of type %s are compared by value, not by text', (type, same, others) => {
   const keys = (values: (string | null)[]): Set<string> =>
     new Set(values.map(p => partitionKey({ p }, [{ name: 'P', type, nullable: true, metadata: {} }])))
   expect(keys(same).size).toBe(1)
   expect(keys([...same, ...others]).size).toBe(1 + others.length)
 })
 
-test('saved Parquet keeps negative zeros, and its dictionaries where there are none', async () => {
+test('saved Parquet preserves negative zeros, and still uses dictionaries when there are none', async () => {
   const zero = `if(i % 2 = 0, '0', '-0')`
   const shapes = {
     [`${zero}::double`]: 'v',
@@ -202,7 +205,7 @@ test('saved Parquet keeps negative zeros, and its dictionaries where there are n
   expect(mesh.files.read('/zeros/none/part-00000.parquet').length).toBeLessThan(10_000)
 })
 
-test('a dataset keeps negative zeros too', async () => {
+test('a saved dataset preserves negative zeros', async () => {
   const rows = Array.from({ length: 100 }, (_, at) => (at % 2 === 0 ? 0 : -0)).map(v => ({
     v,
     s: { a: [v], b: 'x', c: true },

@@ -98,7 +98,7 @@ test.each([
   expect((await stage(0, 1, 2, 3)).fetchedBytes).toBe(0)
 })
 
-test('data pages of the second version keep their levels', async () => {
+test('V2 data pages keep their definition levels when decompressed', async () => {
   const original = join(folder.path, 'levels')
   const data = Array.from({ length: 20_000 }, (_, at) => (at % 3 === 0 ? null : `name ${(at * 7919) ** 2}`))
   const columnData = [{ name: 'name', data, type: 'STRING' as const }]
@@ -127,7 +127,7 @@ test.each([
   ['remote blocks', { isLocal: false }],
   ['little memory', { tasksBytes: 2 ** 20 }],
   ['a full disk', { diskReserveBytes: 2 ** 60 }],
-])('with %s the first copy stays', async (name, options) => {
+])('with %s, the cached copy stays compressed', async (name, options) => {
   const { stage } = stored(await written(name, 'compression snappy'), options)
   await stage(1)
   const { path, fetchedBytes } = await stage(1)

@@ -15,7 +15,7 @@ import {
 import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Another program as the judge of our files: what Shoal saves DuckDB reads, and what DuckDB writes Shoal reads, with the same values. */
+/** Interoperability: DuckDB and Shoal read the same values from each other's files. */
 
 let duck: Duck
 beforeAll(async () => void (duck = await Duck.open()))
@@ -27,7 +27,7 @@ const ROWS = rowsOf({
   id: LONG,
   ok: fc.boolean(),
   at: DATE,
-  // DuckDB's client takes a byte-order mark out of each text that it hands over.
+  // DuckDB's client strips a leading byte-order mark from each string.
   text: TEXT.filter(text => !text.startsWith('\ufeff')),
   raw: fc.uint8Array({ maxLength: 5 }),
 })
@@ -44,7 +44,7 @@ const IN_SQL = `{ n: 'DOUBLE', id: 'BIGINT', ok: 'BOOLEAN', 'at': 'TIMESTAMP', t
 const allColumns = (rows: readonly Row[]): Row[] =>
   rows.map(row => Object.fromEntries(Object.keys(TYPES).map(name => [name, row[name] ?? null])))
 
-/** Its bytes are Buffers, and text formats have them in base64. */
+/** Text formats store bytes as base64. */
 const asText = (rows: readonly Row[]): Row[] =>
   rows.map(row => ({
     ...row,
@@ -79,7 +79,7 @@ describe('DuckDB reads what Shoal saves', () => {
     })
   })
 
-  test('as CSV; an empty text is NULL there', async () => {
+  test('as CSV, where an empty string becomes NULL', async () => {
     await each(async (rows, parts) => {
       const local = createLocal()
       await local.parallelize(rows, parts).saveAsCsv('/rows', { header: true, columns: Object.keys(TYPES) })
@@ -95,7 +95,7 @@ describe('DuckDB reads what Shoal saves', () => {
 })
 
 describe('Shoal reads what DuckDB writes', () => {
-  /** The rows as a table of DuckDB's; that it reads our Parquet rightly is shown above. */
+  /** Has DuckDB write the rows. They reach it as Shoal's Parquet, which the tests above verify. */
   const written = async (rows: Row[], format: string): Promise<ReturnType<typeof createLocal>> => {
     const local = createLocal()
     await local.parallelize(rows, 1).saveAsParquet('/rows', { columns: TYPES })
@@ -139,7 +139,7 @@ describe('Shoal reads what DuckDB writes', () => {
       rows => rows.map(row => ({ ...row, text: row['text'] ?? '', raw: row['raw'] ?? '' })),
     ))
 
-  test('as JSON lines; dates are text there, and bigints numbers where these are exact', () =>
+  test('as JSON lines, where dates become strings and safe bigints become numbers', () =>
     each(
       'json',
       local =>
@@ -154,7 +154,7 @@ describe('Shoal reads what DuckDB writes', () => {
         }),
     ))
 
-  test('nested values', async () => {
+  test('as JSON lines with nested values', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(JSON_VALUE, { minLength: 1, maxLength: 6 }), async values => {
         const local = createLocal()
@@ -175,27 +175,27 @@ describe('Shoal reads what DuckDB writes', () => {
 })
 
 /**
- * What DuckDB shows and what Shoal makes of its files, where that is not the same value. All other differences are faults.
+ * Values that Shoal reads differently from DuckDB's files by design. Any other difference is a bug.
  * Undefined: the format is like the one before it.
  */
 const DIFFERENCES: readonly [sql: string, why: string, parquet: unknown, csv: string, json: unknown][] = [
   [
     `timestamp '2025-02-03 10:11:12.123456'`,
-    'dates have milliseconds',
+    'a Date has only millisecond precision',
     new Date('2025-02-03T10:11:12.123Z'),
     '2025-02-03 10:11:12.123456',
     '2025-02-03 10:11:12.123456',
   ],
   [
     `date '2025-02-03'`,
-    'days are dates at midnight, UTC',
+    'a DATE becomes a Date at midnight UTC',
     new Date('2025-02-03'),
     '2025-02-03',
     '2025-02-03',
   ],
   [
     `time '10:11:12.5'`,
-    'there is no type for the time of a day: microseconds',
+    'a TIME becomes microseconds, since JavaScript has no such type',
     36_672_500_000n,
     '10:11:12.5',
     '10:11:12.5',
@@ -207,11 +207,11 @@ const DIFFERENCES: readonly [sql: string, why: string, parquet: unknown, csv: st
     '170141183460469231731687303715884105727',
     2n ** 127n - 1n,
   ],
-  [`map {1: 'a'}`, 'names of objects are texts', { 1: 'a' }, '{1=a}', { 1: 'a' }],
-  [`[1, null]`, 'lists in CSV are the text that is there', [1, null], '[1, NULL]', [1, null]],
+  [`map {1: 'a'}`, 'object keys are strings', { 1: 'a' }, '{1=a}', { 1: 'a' }],
+  [`[1, null]`, 'lists in CSV are read as text', [1, null], '[1, NULL]', [1, null]],
 ]
 
-describe('differences that are wanted', () => {
+describe('intended differences from DuckDB', () => {
   test.each(DIFFERENCES)('%s: %s', async (sql, _why, parquet, csv, json) => {
     const local = createLocal()
     for (const format of ['parquet', 'csv', 'json']) {

@@ -9,7 +9,7 @@ const installed = manifest.version
 afterEach(() => void (manifest.version = installed))
 
 test.each(['2.0.0', '1.6.0', '1.50.0', '1.4.4'])(
-  'DuckDB %s is refused by name, with the version to install',
+  'DuckDB %s is rejected with an error that names the version to install',
   async version => {
     manifest.version = `${version}-r.1`
     await using mesh = createLocal()

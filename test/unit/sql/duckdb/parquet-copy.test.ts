@@ -26,7 +26,7 @@ test('workers share the columns that are complete, until the copy is too old or 
   expect(readdirSync(shared)).toEqual([])
 })
 
-test('a worker waits for the one that fills a copy, unless that has died', async () => {
+test('a worker waits while another fills the shared copy, unless that claim is stale', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
   const shared = join(folder.path, 'shared', 'copy')
   const { signal } = new AbortController()

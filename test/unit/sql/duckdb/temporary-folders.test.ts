@@ -13,7 +13,7 @@ const PLANNER = `
   console.log(database.directory())
   process.stdin.resume()`
 
-test('the next process that runs SQL removes the folder of a killed one, and leaves that of a living one', async () => {
+test('a process that runs SQL removes the temporary folders of killed processes, but not of live ones', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-temporary-'))
   async function planner() {
     const env = { ...process.env, TMPDIR: folder.path }

@@ -9,12 +9,12 @@ import { tempFolder } from '../../../support/temp-folder.ts'
 import { runs } from '../../../support/seeds.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Queries over more rows than a task holds. One DuckDB says what is right. */
+/** Queries over more rows than fit in the memory of a task. Single-node DuckDB is the reference. */
 
 const MIB = 2 ** 20
-/** The table weighs some six times this. */
+/** The table is about six times this size. */
 const SMALL_TASKS = { taskBytes: 24_000 }
-/** Windows run several steps over all ranges, so the short run uses fewer ranges. */
+/** Windows run several steps over all ranges, so they use fewer ranges unless `SHOAL_SEEDS=many`. */
 const WINDOW_TASKS = { taskBytes: runs(48_000, 24_000) }
 const mesh = createLocal()
 let judge: Judge
@@ -51,7 +51,7 @@ test.for([
     `select s from t order by if(id % 2 = 0, to_months((id % 5)::int), to_days((id % 150)::int)), id`,
     /by range/,
   ],
-] as const)('a sort beyond the memory of a task: %s', async ([, sql, plan]) => {
+] as const)('a sort of a table larger than task memory is correct: %s', async ([, sql, plan]) => {
   expect(await explained(sql, true)).toMatch(plan)
 })
 
@@ -69,13 +69,13 @@ test.for([
   'encode(w)',
   `['b', 'a', 'c'][id % 3 + 1]::enum('b', 'a', 'c')`,
   '{a: n, b: w}',
-])('a sort by ranges of %s', async key => {
+])('a range-partitioned sort is correct for the key %s', async key => {
   expect(
     await explained(`select id, s, l, ${key} as key from t order by key desc, id::smallint`, true),
   ).toMatch(/by range/)
 })
 
-test('rows that tie are spread over the ranges', async () => {
+test('rows with equal sort keys are spread over the ranges', async () => {
   const sizes = await mesh
     .sql('from t order by k', { tuning: SMALL_TASKS })
     .mapPartitions(rows => [Array.from(rows).length])
@@ -89,7 +89,7 @@ test.for([
   ['DISTINCT', 'select distinct s, k from t'],
   ['EXCEPT', 'select s from t except select s from t where n = 3'],
   ['windows over small partitions', 'select s, rank() over (partition by id % 300 order by s) from t'],
-] as const)('tasks are sized by their memory: %s', async ([, sql]) => {
+] as const)('the number of tasks is derived from task memory: %s', async ([, sql]) => {
   expect(await explained(sql)).toMatch(/by key \([34] tasks\).*$/)
 })
 
@@ -99,11 +99,11 @@ test.for([
   'select id, rank() over w, sum(n) over w, count(n) filter (id > 99) over w, min(s) over w from t window w as (partition by k order by n desc)',
   'select id, max(s) over (partition by k), count(*) over (partition by k), sum(n) over (partition by k order by s rows unbounded preceding) from t',
   `select s, row_number() over (order by x, s) as r from t where w <> 'a' qualify r % 7 = 0`,
-])('a window over a partition beyond the memory of a task: %s', async sql => {
+])('a window partition larger than task memory is split by range: %s', async sql => {
   expect(await explained(sql, false, WINDOW_TASKS)).toMatch(/totals of t.*\n.*by range/)
 })
 
-test('a window without a formula keeps its partitions whole', async () => {
+test('a window function that cannot be split by range keeps each partition in one task', async () => {
   expect(await explained('select id, nth_value(s, 2) over (partition by k order by s) from t')).toMatch(
     /by key.*$/,
   )
@@ -130,20 +130,20 @@ test('a window keeps its WHERE when a sample shows that its partitions fit', asy
   ).toMatch(/a sample of .*\n2. by range/)
 })
 
-test('a query that fits keeps its single task', async () => {
+test('a query that fits in memory runs in a single task', async () => {
   expect(await mesh.sql('from t order by s').explain()).toMatch(/^1. whole/)
 })
 
 describe('tasks that run out of memory', () => {
   const tight = createLocal({ memoryLimitBytes: 96 * MIB })
-  /** The planner knows nothing of these 250 MB: they are computed from 25,000 numbers. */
+  /** The planner cannot foresee these 250 MB: they are computed from 25,000 numbers. */
   const wide = `repeat(id::varchar, 10000 // length(id::varchar))`
   const tuning = { wholeBytes: 0, broadcastBytes: 0, parts: 2, ranges: false }
   beforeAll(async () => {
     await tight.sql('select range as id from range(25000)').saveAsParquet('/ids', { rowGroupRows: 4096 })
   })
 
-  test('are split', async () => {
+  test('are split and return all rows', async () => {
     const sql = `select id, len(list(${wide})) as n from '/ids' a join '/ids' b using (id) group by id`
     const rows = await tight.sql(sql, { tuning, integers: 'number' }).collect()
     expect(new Set(rows.map(({ id }) => id)).size).toBe(25_000)
@@ -156,11 +156,11 @@ describe('tasks that run out of memory', () => {
     ['STRUCT(BIGINT, VARCHAR)[]', false],
     ['STRUCT(TIMESTAMP WITH TIME ZONE)', false],
     ['STRUCT(a STRUCT(DECIMAL(4,1)))', false],
-  ] as const)('are split only if a table holds their rows: %s', ([type, isHeld]) => {
+  ] as const)('are split only if a DuckDB table can store their row type: %s', ([type, isHeld]) => {
     expect(fitsTable(type)).toBe(isHeld)
   })
 
-  test('may give structs without names', async () => {
+  test('can still return structs with unnamed fields', async () => {
     await tight.sql('select range as id from range(8000000)').saveAsParquet('/long')
     const sql = `select (id, count(*)) as pair from '/long' group by id having max(id) < 3`
     expect(await tight.sql(sql, { tuning: { ...tuning, mergeRows: 0 } }).collect()).toHaveLength(3)
@@ -171,7 +171,7 @@ describe('tasks that run out of memory', () => {
     [900, 3_600],
     [3_600, 3_600],
   ] as const)(
-    'fill only buckets that readers expect: %i rows, and %i in slices',
+    'write only to buckets that readers expect: %i rows at first, %i when split',
     async ([plainRows, slicedRows]) => {
       await using database = await Database.open(loadLibrary(duckdbVersion()), {})
       const cut = { by: 'hash', hash: 'hash(id)', buckets: 4, rowsMin: 1_000 } as const
@@ -192,7 +192,7 @@ describe('tasks that run out of memory', () => {
     },
   )
 
-  test('name the cause, and no other', async () => {
+  test('fail with an error that names only the actual cause', async () => {
     const failed = await tight
       .sql(`select len(list(${wide})) from '/ids'`)
       .collect()
@@ -201,7 +201,7 @@ describe('tasks that run out of memory', () => {
     expect(String(failed)).not.toMatch(/median|window|join/)
   })
 
-  test('write smaller row groups, unless the user has named their size', async () => {
+  test('write smaller row groups, unless rowGroupRows is set', async () => {
     const table = tight.sql('select repeat(md5(range::varchar), 60) as s from range(130000)')
     await table.saveAsParquet('/wide')
     expect(await tight.sql(`select count(distinct s) as n from '/wide'`).collect()).toEqual([{ n: 130_000n }])
@@ -211,7 +211,7 @@ describe('tasks that run out of memory', () => {
   })
 })
 
-test('a function over the rows of a large step has the memory of its task', async () => {
+test('mapPartitions over a filtered scan of a large table succeeds under a low memory limit', async () => {
   await using tight = createLocal({ memoryLimitBytes: 96 * MIB })
   await tight
     .sql('select range as id, md5((id % 9)::varchar) as s from range(12000000)')

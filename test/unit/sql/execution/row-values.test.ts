@@ -2,33 +2,38 @@ import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 import { Duck } from '../../../support/sql/duckdb.ts'
 
-test.each(['\uFEFF', '\uFEFFa', `\uFEFF${'long'.repeat(9)}`])('%j keeps its first character', async text => {
-  await using mesh = createLocal()
-  const query = `select s, [s] list, [s]::varchar[1] fixed, {s: s} "struct", map {s: s} "map", s::variant "variant",
+test.each(['\uFEFF', '\uFEFFa', `\uFEFF${'long'.repeat(9)}`])(
+  'the string %j keeps its leading byte-order mark',
+  async text => {
+    await using mesh = createLocal()
+    const query = `select s, [s] list, [s]::varchar[1] fixed, {s: s} "struct", map {s: s} "map", s::variant "variant",
     union_value(s := s) choice from (select $1::varchar s)`
-  expect(await mesh.sql(query, { values: [text] }).collect()).toEqual([
-    {
-      s: text,
-      list: [text],
-      fixed: [text],
-      struct: { s: text },
-      map: { [text]: text },
-      variant: text,
-      choice: text,
-    },
-  ])
-  const rows = [{ part: text, value: text }]
-  await mesh.sql('select $1 part, $1 "value"', { values: [text] }).saveAsTable('t', { partitionBy: ['part'] })
-  expect(await mesh.sql('from t where part = $1 and "value" = $1', { values: [text] }).collect()).toEqual(
-    rows,
-  )
-  expect(await mesh.parquet('/tables/t').collect()).toEqual(rows)
-})
+    expect(await mesh.sql(query, { values: [text] }).collect()).toEqual([
+      {
+        s: text,
+        list: [text],
+        fixed: [text],
+        struct: { s: text },
+        map: { [text]: text },
+        variant: text,
+        choice: text,
+      },
+    ])
+    const rows = [{ part: text, value: text }]
+    await mesh
+      .sql('select $1 part, $1 "value"', { values: [text] })
+      .saveAsTable('t', { partitionBy: ['part'] })
+    expect(await mesh.sql('from t where part = $1 and "value" = $1', { values: [text] }).collect()).toEqual(
+      rows,
+    )
+    expect(await mesh.parquet('/tables/t').collect()).toEqual(rows)
+  },
+)
 
 /** Null in every `n`th row. */
 const orNull = (n: number, value: string): string => `case when hash(i, ${n}) % ${n} > 0 then ${value} end`
 
-test('strings, lists and structs are those of DuckDB, with nulls at every depth and after a filter or sort', async () => {
+test('strings, lists and structs match DuckDB, with nulls at every depth and after a filter or sort', async () => {
   const text = `repeat(['a', 'ü', '東', '🐟', chr(0)][1 + i % 5], i % 17)`
   const list = `list_transform(range(i % 4), lambda j: case when j != 1 then ${text} || j end)`
   const item = `{n: i::int, tags: ${orNull(5, list)}}`
@@ -75,7 +80,7 @@ test.each([{}, { integers: 'number', decimals: 'string' }] as const)(
   },
 )
 
-test('names of columns and fields stay text', async () => {
+test('column and field names are preserved and never evaluated as code', async () => {
   const names = ['__proto__', 'constructor', '"};throw 1//', '\\', '\n\u2028', '${0}`', '7']
   const items = names.map((name, index) => `${index} as "${name.replaceAll('"', '""')}"`)
   await using mesh = createLocal()

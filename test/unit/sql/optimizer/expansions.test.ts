@@ -14,7 +14,7 @@ test.for([
   ['summarize-in-parts', random.summaries],
   ['an inner result', random.nullColumns],
 ] as const)(
-  'random SELECTs with %s have the answers of one DuckDB',
+  'random SELECTs planned with %s match single-node DuckDB',
   { timeout: 120_000 },
   async ([rule, select]) => {
     await checkRule({ rule, select, seeds: runs(1, 30) })
@@ -49,11 +49,11 @@ test.for([
   ],
   [/partial summaries/, `summarize select kind, kind from m`],
   [/partial summaries/, `summarize select kind, null as note from m`],
-] as const)('%s: %s', async ([steps, sql]) => {
+] as const)('the plan matches %s and the result is correct: %s', async ([steps, sql]) => {
   expect(await checked(sql)).toMatch(steps)
 })
 
-test('the quartiles of SUMMARIZE are near the true ones, and its other figures are those of one DuckDB', async () => {
+test('SUMMARIZE approximates the quartiles closely, and its other figures match single-node DuckDB', async () => {
   const source = `select id, n, exp(n / 50) as skewed, ts from m`
   await checked(`select * exclude ("avg", std, q25, q50, q75), std::double from (summarize ${source})`)
   const summary = mesh.sql(`summarize ${source}`, { tuning: WAYS['in place'] })
@@ -67,7 +67,7 @@ test('the quartiles of SUMMARIZE are near the true ones, and its other figures a
   expect(await summary.take(1)).toMatchObject([{ column_name: 'id' }])
 })
 
-test('a PIVOT without values, or with a mistake, runs as it was written', async () => {
+test('a PIVOT without values, or with an unknown column, runs without being rewritten', async () => {
   const tuning = WAYS['by key']
   const none = mesh.sql(
     `pivot (select site, null::varchar as kind from m where id < 1) on kind group by site`,

@@ -9,7 +9,7 @@ import {
 } from '../../../support/sql/random-joins.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 
-/** In one process, each step runs all steps before it again. */
+/** In local mode each step recomputes all earlier steps, so the plans are kept small. */
 const tuning = { parts: 2, mergeRows: 1000 }
 
 test.for([
@@ -25,7 +25,7 @@ test.for([
     'split-subqueries',
     `select id from t where exists (from u where u.k = t.k) or exists (from v where v.id = t.id)`,
   ],
-] as const)('%s: %s', async ([rule, sql]) => {
+] as const)('the plan has "%s" and the result matches single-node DuckDB: %s', async ([rule, sql]) => {
   await checkRule({ rule, select: () => sql, seeds: 1, tuning })
 })
 
@@ -34,11 +34,11 @@ test.for([
   ['joins on different keys', 'split-joins', randomChain],
   ['joins with USING', 'split-joins', randomUsingChain],
   ['filtered joins', 'filter-first', randomUsingChain],
-  ['tests with IN', 'in-as-exists', randomIn],
+  ['IN predicates', 'in-as-exists', randomIn],
   ['correlated aggregates', 'correlated-aggregates', randomCorrelated],
   ['subqueries on different keys', 'split-subqueries', randomSubqueries],
 ] as const)(
-  'random %s have the answers of one DuckDB, and some plan has "%s"',
+  'random %s match single-node DuckDB, and at least one plan has "%s"',
   { timeout: 300_000 },
   async ([, rule, select]) => {
     await checkRule({ rule, select, seeds: 12, tuning })

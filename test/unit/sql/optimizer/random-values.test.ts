@@ -22,17 +22,17 @@ async function drawn(sql: string): Promise<Record<string, unknown>[]> {
 const between = (low: number, high: number): unknown =>
   expect.toSatisfy((value: number) => value >= low && value <= high)
 
-test('random SELECTs with random values have the answers of one DuckDB', { timeout: 120_000 }, async () => {
+test('generated SELECTs with random values match single-node DuckDB', { timeout: 120_000 }, async () => {
   await checkRule({ rule: 'seeded-random', select: randomValues, seeds: runs(1, 40) })
 })
 
-test('each row has its own UUID, which all readers of a WITH see', async () => {
+test('uuid() is unique per row, and all references to a CTE see the same values', async () => {
   const sql = `with w as (select uuid() as u, id from m)
     select count(distinct u) as n, count_if(a.id = b.id) as same, min(uuid_extract_version(u)) as version from w a join w b using (u)`
   expect(await drawn(sql)).toEqual([{ n: 3000, same: 3000, version: 4 }])
 })
 
-test('a sample has its share of the rows, and is aggregated where it is drawn', async () => {
+test('a percentage sample has about that share of the rows, and is aggregated in the scan tasks', async () => {
   const sql = `select count(*) as n, avg(id) as mean from m using sample 50%`
   expect(await drawn(sql)).toEqual([{ n: between(1300, 1700), mean: between(1380, 1620) }])
   expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. in place \(3 tasks\): partial groups of m/)
@@ -47,7 +47,7 @@ test('calls of random() are uniform, and independent of each other and of the ru
   expect(await drawn(sql)).not.toEqual(first)
 })
 
-test('a number of rows is drawn from all files, before WHERE', async () => {
+test('a fixed-size sample is drawn from all files, before WHERE is applied', async () => {
   const ids = (await drawn(`select id from m using sample 300 rows`)).map(({ id }) => Number(id))
   expect(new Set(ids).size).toBe(300)
   expect(ids.filter(id => id < 1500).length).toEqual(between(90, 210))
@@ -66,7 +66,7 @@ test.for([
   expect(await mesh.sql(sql, { tuning }).explain()).toMatch(/^1. whole [^\n]*$/)
 })
 
-test('a row keeps its number when its task gets the rows in another order', async () => {
+test('numbering rows by value gives the same numbers for any input order', async () => {
   const columns = [
     { name: 'kind', type: 'VARCHAR' },
     { name: 'total', type: 'DOUBLE' },
@@ -85,13 +85,16 @@ test.for([
   [true, `select site, uuid() from m group by site`],
   [true, `select a.id, random() from m a join m b using (id)`],
   [true, `select site, uuid() from (select distinct site from m)`],
-] as const)('rows are numbered by their values (%s): %s', async ([isByValues, sql]) => {
-  using run = vi.spyOn(Database.prototype, 'run')
-  await mesh.sql(sql, { tuning }).collect()
-  expect(run.mock.calls.some(([text]) => text.includes('ORDER BY hash('))).toBe(isByValues)
-})
+] as const)(
+  'rows are numbered by value only where their order can vary (%s): %s',
+  async ([isByValues, sql]) => {
+    using run = vi.spyOn(Database.prototype, 'run')
+    await mesh.sql(sql, { tuning }).collect()
+    expect(run.mock.calls.some(([text]) => text.includes('ORDER BY hash('))).toBe(isByValues)
+  },
+)
 
-test('the order of a derived table survives', async () => {
+test('the order of a derived table is preserved when the outer query calls random()', async () => {
   const sql = `select id + floor(random()) as id from (select id from m group by id order by id desc limit 2000)`
   const found = await mesh.sql(sql, { tuning, integers: 'number' }).collect()
   expect(found.map(({ id }) => id)).toEqual(Array.from({ length: 2000 }, (_, at) => 2999 - at))

@@ -16,9 +16,13 @@ test.for([
   ['exists-over-or', existsUnderOr],
   ['join-over-or', joinUnderOr],
   ['subquery-over-groups', subqueryBesideAggregates],
-] as const)('%s keeps the answers of random queries', { timeout: 120_000 }, async ([rule, select]) => {
-  await checkRule({ rule, select })
-})
+] as const)(
+  'the rewrite %s preserves the results of random queries',
+  { timeout: 120_000 },
+  async ([rule, select]) => {
+    await checkRule({ rule, select })
+  },
+)
 
 test('a condition still guards a cast when its join is split', async () => {
   const mesh = createLocal({
@@ -37,7 +41,7 @@ test('a condition still guards a cast when its join is split', async () => {
   expect(await table.explain()).toContain('join-over-or')
 })
 
-test('an equality under OR does not become a key of tables that have keys', async () => {
+test('an equality under OR is not made a join key if the tables already have join keys', async () => {
   const mesh = createLocal({ files: { '/t.csv': 'id,other,kind\n1,2,a\n2,1,a\n' } })
   const sql = `select count(*) from '/t.csv' t, '/t.csv' a, '/t.csv' b where a.id = t.id and b.id = t.other
     and ((a.kind = b.kind and t.id = 1) or (a.kind = b.kind and t.id = 2))`

@@ -12,7 +12,7 @@ test('a constant has no variance, and correlates with nothing', async () => {
   expect(await mesh.sql(sql, { tuning: IN_PLACE }).collect()).toEqual([{ s: 0, v: 0, c: NaN }])
 })
 
-test('statistics of pairs are merged from partial results, also over one row, none, or a constant', async () => {
+test('two-column statistics are merged from partial results, also for one row, no rows or a constant', async () => {
   const names = 'avgx avgy count intercept r2 slope sxx sxy syy'.split(' ').map(name => `regr_${name}`)
   const calls = [...names, 'corr', 'covar_pop', 'covar_samp'].map(name => `${name}(y, x)`)
   const rows = `select least(id, 2) + (id > 2500)::integer + (id > 2800)::integer as g,
@@ -21,11 +21,11 @@ test('statistics of pairs are merged from partial results, also over one row, no
   expect(steps).toMatch(/^1. in place \(3 tasks\): partial groups/)
 })
 
-test('a correlation does not cancel far from zero', async () => {
+test('corr and covar_samp keep their precision for values far from zero', async () => {
   await checked(`select round(corr(far, id % 5 + site), 6), round(covar_samp(far, far), 6) from m`, IN_PLACE)
 })
 
-test('approx_count_distinct gives the estimate of one DuckDB from partial results', async () => {
+test('approx_count_distinct merged from partial results matches single-node DuckDB', async () => {
   const sql = `select kind, approx_count_distinct(ts), approx_count_distinct(site) filter (id < 0) from m group by 1`
   expect(await checked(sql, IN_PLACE)).toMatch(/^1. in place \(3 tasks\): partial groups/)
 })
@@ -48,7 +48,7 @@ const SHAPES = [
   [/values to aggregate/, `select site, median(n), count(distinct n) from m group by rollup (site)`],
 ] as const
 
-test.for(SHAPES)('%s: %s', async ([steps, sql]) => {
+test.for(SHAPES)('the plan matches %s and the result is correct: %s', async ([steps, sql]) => {
   expect(await checked(sql)).toMatch(steps)
 })
 
@@ -57,7 +57,7 @@ test.for([
   ['distinct values', distinctAggregates],
   ['partial groups', statistics],
 ] as const)(
-  'random SELECTs with %s have the answers of one DuckDB',
+  'random SELECTs with %s match single-node DuckDB',
   { timeout: 120_000 },
   async ([rule, select]) => {
     await checkRule({ rule, select })

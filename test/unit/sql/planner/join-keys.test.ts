@@ -49,7 +49,10 @@ const QUICK = [
 const SLOW = [
   ['NULL keys that a join drops', `events join users on buyer_id = users.user_id`],
   ['NULL keys of a full join', `events full join users on buyer_id = users.user_id`],
-  ['NULL keys that the other side lacks', `events join users on buyer_id is not distinct from users.user_id`],
+  [
+    'NULL keys on one side of IS NOT DISTINCT FROM',
+    `events join users on buyer_id is not distinct from users.user_id`,
+  ],
   ['keys of two types', `events e join users u on e.user_id = u.code`],
   ['a field and a method call', `events join users on who.id::varchar = code.trim()`],
   [
@@ -72,16 +75,16 @@ const SLOW = [
     `events e where exists (from users u where u.user_id = e.user_id and exists (from teams t where t.team_id = u.team_id))`,
   ],
   [
-    'a method call after a split',
+    'a method call over joins on different keys',
     `events e join users u using (user_id) join teams t on t.team_id = e.page_id where u.code.length() < t.team_id`,
   ],
   [
-    'a lambda after a split',
+    'a lambda over joins on different keys',
     `events e join users u using (user_id) join teams t on t.team_id = e.page_id where list_filter([u.team_id], lambda id: id < t.team_id) <> []`,
   ],
   ['an ASOF join', `events e asof join users u on e.user_id = u.user_id and e.page_id >= u.team_id`],
   [
-    'an average for each of two kinds',
+    'a correlated average on a key with two values',
     `events e where page_id > (select avg(page_id) from events where kind = e.kind)`,
   ],
   [
@@ -104,7 +107,7 @@ test.for([...QUICK, ...SLOW])('tasks get even loads with %s', async ([, from]) =
   }
 })
 
-test('a key that fails to cast raises the error of one DuckDB, and only if that does', async () => {
+test('a failing cast of a join key raises an error only where single-node DuckDB does', async () => {
   const sql = (users: string): string =>
     `select count(*) from events e join ${users} u on e.user_id = (u.code || 'x')::int`
   await expect(local.sql(sql('users'), { tables, tuning }).collect()).rejects.toThrow(
@@ -124,7 +127,7 @@ test.for([
     'ON',
     `events e join teams t on e.page_id = team_id, users u join users v using (team_id) where e.user_id = u.user_id`,
   ],
-])('a name in %s keeps its meaning when a join beside it has that name in USING', async ([, from]) => {
+])('a column name in %s still resolves correctly when another join has it in USING', async ([, from]) => {
   const sql = `select count(*) as n from ${from}`
   const table = local.sql(sql, { tables, tuning: { ...tuning, broadcastBytes: 0, parts: 2 }, asText: true })
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
@@ -133,14 +136,14 @@ test.for([
 test.for([
   `events e, users u, teams t where e.tenant = u.tenant and e.page_id = t.team_id and u.user_id = t.team_id + 1`,
   `users u join events e on u.tenant = e.tenant join teams t on u.user_id = t.team_id + 1 and e.page_id = t.team_id`,
-])('a key with few values is not joined first in %s', async from => {
+])('a join on a low-cardinality key is not run first in %s', async from => {
   const sql = `select count(*) as n, max(code) as code from ${from}`
   const table = local.sql(sql, { tables, tuning, asText: true })
   expect(await table.explain()).not.toMatch(/(?:e, u|u, e) by tenant/)
   expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered: false })).toBeUndefined()
 })
 
-test('a correlated aggregate fails only for a group that a row asks for', async () => {
+test('a correlated aggregate fails only for a group that an outer row refers to', async () => {
   const sql = (where: string): string =>
     `select count(*) as n from events e where ${where}
        and page_id < (select max(day * 2000000000000000) from days where day = e.user_id)`
@@ -153,7 +156,7 @@ test('a correlated aggregate fails only for a group that a row asks for', async 
   await expect(mesh.sql(sql('user_id > 8000'), options).collect()).rejects.toThrow(/Overflow/)
 })
 
-test('values of two types that are equal have one hash in their compared type', async () => {
+test('equal values of different types have the same hash when cast to their comparison type', async () => {
   const numbers = [
     '0',
     '-0.0',

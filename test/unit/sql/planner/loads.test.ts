@@ -42,8 +42,8 @@ const STAR = 'select town, max(note) from events join shops using (shop) group b
 const UNEQUAL = 'select count(*) from events, visits where note < page and events.id < 10'
 const SKEWED = 'select hot, list(note) from events group by hot'
 
-describe('the fullest task', () => {
-  test('of a scan has its row groups, and a broadcast table is listed apart', async () => {
+describe('the largest task of a step (fullestTask)', () => {
+  test('is counted from the row groups of a scan, with broadcast tables listed separately', async () => {
     const [scan, merge] = await stepsOf(STAR)
     expect(scan).toMatchObject({
       fullestTask: { rows: ROWS / 4 },
@@ -58,7 +58,7 @@ describe('the fullest task', () => {
     })
   })
 
-  test('is in the text only with analyze', async () => {
+  test('appears in explain() only with analyze', async () => {
     const table = mesh.sql(STAR, { tuning: TUNING })
     expect(await table.explain()).not.toContain('fullest')
     expect((await table.explain({ analyze: true })).split('\n')).toEqual([
@@ -69,13 +69,13 @@ describe('the fullest task', () => {
     ])
   })
 
-  test('of a shuffle has all rows of a frequent key', async () => {
+  test('includes all rows of a hot key after a shuffle', async () => {
     const last = (await stepsOf(SKEWED)).at(-1)!
     expect(last).toMatchObject({ how: 'by key', inputs: [{ rows: ROWS }] })
     expect([HOT_ROWS, ROWS]).toContain(last.fullestTask!.rows)
   })
 
-  test('counts rows that were too few to partition for the task that picks them', async () => {
+  test('includes its share of map outputs that were too small to partition', async () => {
     // Only the first task has enough rows for buckets. Each row is a group of its own.
     const sql = 'select note, count(*) from events where id < 4096 or id % 512 = 0 group by 1'
     const table = mesh.sql(sql, { tuning: TUNING })
@@ -87,18 +87,18 @@ describe('the fullest task', () => {
     })
   })
 
-  test('of text files is measured in bytes', async () => {
+  test('is measured in bytes for text files', async () => {
     const text = await mesh.sql(`from '/notes.csv.gz'`).explain({ analyze: true })
     expect(text).toMatch(/\n {3}fullest task: \d+ KiB$/)
   })
 
-  test('is not counted for a plan of 0.2.0, whose output must be the same on all peers', () => {
+  test('is not reported for a 0.2.0 plan, whose output must be identical on all peers', () => {
     const pairs = [...exchangePairs({ rows: 0, files: [], filled: [], uncutRows: [] }, 1)]
     expect(pairs).toStrictEqual([[1, { rows: 0, bytes: 0, filled: [] }]])
   })
 })
 
-describe('a warning', () => {
+describe('the warning about overloaded tasks', () => {
   test.for([
     [
       'a broadcast',
@@ -126,7 +126,7 @@ describe('a warning', () => {
     expect(warnings).toEqual([expect.stringMatching(expected)])
   })
 
-  test('comes from an action, once, and not from a plan that does not run', async () => {
+  test('is issued once by an action, and not by explain()', async () => {
     const table = mesh.sql(SKEWED, { tuning: TUNING })
     await table.explain()
     expect(warnings).toEqual([])
@@ -138,7 +138,7 @@ describe('a warning', () => {
   test.for([
     ['a star join', STAR, {}],
     ['an even shuffle', 'select max(note || page) from events join visits using (id)', {}],
-    ['the first rows', 'from events limit 3', {}],
+    ['a small LIMIT', 'from events limit 3', {}],
     ['a merge that mergeRows allows', 'select note, count(*) from events group by 1', { mergeRows: ROWS }],
     ['a broadcast to two tasks', UNEQUAL, { parts: 2, broadcastBytes: 2 ** 16 }],
     ['one task', SKEWED, { parts: 1 }],
@@ -149,7 +149,7 @@ describe('a warning', () => {
   })
 })
 
-test('a compact result with more rows than a table is not broadcast to filter it', async () => {
+test('a small result is not broadcast to filter a table that has fewer rows than the result', async () => {
   const sql = 'select max(page) from (select shop from events offset 0) e join visits v on v.id = e.shop'
   const inputs = (await stepsOf(sql)).flatMap(step => step.inputs ?? [])
   expect(inputs.filter(({ isBroadcast, rows }) => isBroadcast && rows === ROWS)).toEqual([])

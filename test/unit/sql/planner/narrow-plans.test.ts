@@ -5,7 +5,7 @@ import { nastyTables } from '../../../support/sql/nasty-tables.ts'
 import { scattered } from '../../../support/sql/scattered.ts'
 import type { LocalDatasets } from '../../../../src/sql/api/local-datasets.ts'
 
-/** With `tuning.parts` a join never gives up workers. Here tasks may be tiny instead, so that small tables get such plans. */
+/** `tuning.parts` stops a join from using fewer workers, so these tests lower the minimum task size instead. */
 
 const tables = { t: '/t', u: '/u', v: '/v' }
 const { min } = PART_BYTES
@@ -31,7 +31,7 @@ const QUERIES = [
   'select t.k, count(*) as n, count(v.id) as m from t join u on t.s = u.s left join v on v.k = u.k group by 1',
 ]
 
-test.for(QUERIES)('a join on fewer workers is right: %s', async sql => {
+test.for(QUERIES)('a join that runs on fewer workers matches single-node DuckDB: %s', async sql => {
   const wanted = await judge.answer(sql)
   for (const broadcastBytes of [0, 1e6])
     for (const joinBudget of [0, 0.03]) {
@@ -41,7 +41,7 @@ test.for(QUERIES)('a join on fewer workers is right: %s', async sql => {
     }
 })
 
-test('a join that would exceed its budget has fewer tasks', async () => {
+test('a join that would exceed its network budget runs in fewer tasks', async () => {
   const tasks = (joinBudget: number): Promise<number> =>
     local
       .sql(QUERIES[0]!, { tables, tuning: { wholeBytes: 0, network: true, joinBudget } })

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Duck } from '../../../support/sql/duckdb.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Each rule of the planner, and the case next to it for which the rule does not hold. One DuckDB says what is right. */
+/** Each planner rule, with a similar case where it does not apply. Single-node DuckDB is the reference. */
 
 const IN_PLACE = { wholeBytes: 0, broadcastBytes: Infinity, parts: 2 }
 const BY_KEY = { wholeBytes: 0, broadcastBytes: 0, mergeRows: 0, parts: 2, ranges: false }
@@ -51,44 +51,48 @@ test.each([
     /^1. in place \(2 tasks\): sales$/,
   ],
   [
-    'each task finds its first rows',
+    'each task computes its own top rows for ORDER BY with LIMIT',
     `select item from sales order by -units, id limit 3 offset 2`,
     /→ 10 rows/,
   ],
-  ['a LIMIT looks at the first piece', `from sales limit 3`, /first rows of sales → 3 rows.*\n2. merge/],
   [
-    'and at all when that has too few',
+    'LIMIT reads only the first piece of a table',
+    `from sales limit 3`,
+    /first rows of sales → 3 rows.*\n2. merge/,
+  ],
+  [
+    'LIMIT reads all pieces when the first has too few rows',
     `select id from sales where id > 298 limit 3`,
     /2. in place \(2 tasks\)/,
   ],
   [
-    'no rows make one group',
+    'a global aggregate over no rows returns one row',
     `select count(*), sum(units), avg(price), count(distinct item) from sales where id < 0`,
     /partial groups/,
   ],
   [
-    'HAVING takes an alias',
+    'HAVING prefers an alias to a column of the same name',
     `select shop, sum(units) as units from sales group by 1 having units > 1100 order by 1`,
     /partial groups/,
   ],
   [
-    'GROUP BY takes the column',
+    'GROUP BY prefers a column to an alias of the same name',
     `select shop % 2 as shop, count(*) from sales group by shop order by all`,
     /partial groups/,
   ],
   [
-    'sets are made in the merge',
+    'grouping sets are computed from partial groups',
     `select item, shop, grouping(item), count(*) from sales group by rollup (item), shop order by all`,
     /partial groups/,
   ],
   [
-    'a variance does not cancel',
+    'variance keeps its precision for large values',
     `select round(stddev(weight), 5), round(var_pop(weight) filter (id > 400), 5) from sales`,
     /partial groups/,
   ],
-  ['a mean of dates needs its rows', `select avg(day) from sales`, /values to aggregate/],
+  ['avg of dates is not partially aggregated', `select avg(day) from sales`, /values to aggregate/],
   [
-    'so does a macro over aggregates',
+    'a macro over aggregates is not partially aggregated',
     `select length(json_group_array(id)) from sales`,
     /values to aggregate/,
   ],
@@ -97,19 +101,23 @@ test.each([
     `select to_json(struct_pack(shop)) as j, count(*) from sales group by shop order by 1`,
     /partial groups/,
   ],
-  ['a method names a column', `select count(*) from sales where item.upper() = 'ALE'`, /partial groups/],
   [
-    'WHERE does not filter what a join fills with NULL',
+    'a method call on a column counts as a use of that column',
+    `select count(*) from sales where item.upper() = 'ALE'`,
+    /partial groups/,
+  ],
+  [
+    'WHERE is not pushed down to the nullable side of an outer join',
     `select count(*) from sales left join shops using (shop) where town is null`,
     /^1.*with all of shops/,
   ],
   [
-    'ON does',
+    'ON is pushed down to the nullable side of an outer join',
     `select count(town) from sales s left join shops o on s.shop = o.shop and town > 'town 0'`,
     /of o, filtered/,
   ],
   [
-    'semi-join reduction',
+    'semi-join reduction filters the table of a correlated subquery',
     `select count(*) from sales s join shops o using (shop) where o.shop < 4 and note > (select min(note) from sales t where t.shop = o.shop)`,
     /of t, only keys of o/,
   ],
@@ -119,7 +127,7 @@ test.each([
     /1 of 8 columns of sales/,
   ],
   [
-    'sorted tables meet by range',
+    'tables sorted by the join key are joined by range',
     `select sum(a.units * b.units) from sales a join sales b using (id)`,
     /^1. by range/,
   ],
@@ -129,12 +137,12 @@ test.each([
     /^1. by range/,
   ],
   [
-    'a WITH runs once',
+    'a CTE that is used twice runs once',
     `with t(s, n) as (select shop, count(*) from sales group by 1) select s from t where n = (select max(n) from t) order by 1`,
     /inner result/,
   ],
   [
-    'and may hide a table',
+    'a CTE may shadow a table',
     `with sales as (from sales where id < 9) select count(*) from sales, (values (1), (2))`,
     /partial groups/,
   ],
@@ -150,7 +158,7 @@ test.each([
     /merge/,
   ],
   [
-    'a key of a join may span two files',
+    'a join key may span two files',
     `select count(*), sum(b.id) from sales a join sales b using (day)`,
     /^1. by range/,
   ],
@@ -159,7 +167,7 @@ test.each([
     `select count(*) from sales s where units > (select max(a.rent) from shops a anti join shops b on a.shop = b.shop + 9 where a.shop = s.shop)`,
     /partial groups/,
   ],
-])('in place: %s', async (_claim, sql, steps) => {
+])('with broadcasts allowed, %s', async (_claim, sql, steps) => {
   const text = await explained(sql, IN_PLACE)
   expect(text).toMatch(steps)
   expect(text).not.toMatch(/whole.*because (?!it is small)/)
@@ -167,12 +175,12 @@ test.each([
 
 test.each([
   [
-    'integers of two widths join',
+    'integer keys of different widths are joined',
     `select town, sum(units) from sales join shops using (shop) group by 1 order by 1`,
     /sales, shops by shop/,
   ],
   [
-    'decimals of two scales are hashed in one type',
+    'decimal keys of different scales are hashed as one type',
     `select count(*) from sales join shops on price = rent`,
     /by key .*sales, shops by price/,
   ],
@@ -182,37 +190,45 @@ test.each([
     /by shop/,
   ],
   [
-    'a subquery follows its key',
+    'a correlated subquery is partitioned by its key',
     `select shop from shops o where not exists (from sales s where s.shop = o.shop) order by 1`,
     /by shop/,
   ],
   [
-    'NOT IN follows its key',
+    'NOT IN is partitioned by its key',
     `select count(*) from sales where shop not in (select shop from shops)`,
     /by key .*sales, an inner result by shop[^]*in-as-exists/,
   ],
   [
-    'NULLs of an outer join are one group',
+    'the NULLs of an outer join form one group',
     `select s.shop, count(*) from shops o left join sales s on s.shop = o.shop group by 1 order by 1`,
     /partial groups/,
   ],
   [
-    'medians',
+    'medians are partitioned by the group key',
     `select upper(item) as i, median(units), string_agg(id, '' order by -id) from sales group by i order by i`,
     /by key \(2 tasks\): groups/,
   ],
-  ['distinct values', `select count(distinct units), avg(price) from sales`, /by key.*distinct values/],
   [
-    'windows',
+    'count(DISTINCT) is partitioned by value',
+    `select count(distinct units), avg(price) from sales`,
+    /by key.*distinct values/,
+  ],
+  [
+    'windows are partitioned by their common key',
     `select id, sum(units) over (partition by shop % 3, item) from sales qualify rank() over (partition by shop % 3 order by id) < 3 order by id`,
     /by key/,
   ],
-  ['EXCEPT ALL', `select shop from shops except all select shop from sales order by 1`, /by key.*EXCEPT ALL/],
-])('by key: %s', async (_claim, sql, steps) => {
+  [
+    'EXCEPT ALL is partitioned by key',
+    `select shop from shops except all select shop from sales order by 1`,
+    /by key.*EXCEPT ALL/,
+  ],
+])('with shuffles forced, %s', async (_claim, sql, steps) => {
   expect(await explained(sql, BY_KEY)).toMatch(steps)
 })
 
-test('a table is not shuffled if only the column that filters it is too large to broadcast', async () => {
+test('a table is still broadcast if only its filter column exceeds the broadcast limit', async () => {
   const sql = `select count(id) from shops left join sales on sales.shop = shops.shop and note not like 'ab%'`
   // The steps report their bytes, and buckets have more than one file.
   const broadcast = await explained(sql, IN_PLACE)
@@ -220,7 +236,7 @@ test('a table is not shuffled if only the column that filters it is too large to
   expect(await explained(sql, { ...IN_PLACE, broadcastBytes: 10_000 })).toBe(broadcast)
 })
 
-test('a table is not filtered by the keys of another if reading those takes most of the gain', async () => {
+test('semi-join reduction is skipped if reading the keys costs most of what it saves', async () => {
   const sql = `select count(*) from refunds where sale > 9 and not exists (from sales where id = sale)`
   const tuning = { ...IN_PLACE, ranges: false }
   expect(await explained(sql, tuning)).toMatch(/only keys of refunds/)
@@ -228,7 +244,7 @@ test('a table is not filtered by the keys of another if reading those takes most
   expect(steps).toMatch(/^1. in place \(2 tasks\): partial groups of refunds, with all of sales/)
 })
 
-test('tasks with few groups and tasks with many are merged together', async () => {
+test('partial aggregates are merged correctly when some tasks have few groups and others many', async () => {
   const sql = `select if(id < 300, id % 3, id - 300) as k, count(*) from sales group by k order by k`
   const files = { wholeBytes: 0, mergeRows: 60, parts: 3 }
   const three = `with t as (select id from sales union all select 1) ${sql.replace('sales', 't')}`
@@ -255,7 +271,7 @@ test.each([
   ['cannot be shuffled', `select len(list((shop, item))), mad(id) from sales where weight < 1e400`],
   ['does not print', `select 1. * sum(units) as n from sales`],
   ['PIVOT', `pivot sales on shop in (select 1) using sum(units) group by item order by item`],
-])('whole: %s', async (reason, sql) => {
+])('a query runs in a single task, and explain() gives the reason: %s', async (reason, sql) => {
   expect(await explained(sql, BY_KEY)).toMatch(new RegExp(`whole \\(1 task\\): because .*${reason}`))
 })
 

@@ -3,7 +3,7 @@ import { RANDOM_WINDOWS } from '../../../support/sql/random-windows.ts'
 import { checkRule } from '../../../support/sql/rule-check.ts'
 
 test.for(Object.entries(RANDOM_WINDOWS))(
-  'random SELECTs have the answer of one DuckDB: %s',
+  'random SELECTs match single-node DuckDB: %s',
   { timeout: 180_000 },
   ([rule, select]) => checkRule({ rule, select, seeds: 12 }),
 )

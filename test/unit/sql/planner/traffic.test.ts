@@ -28,19 +28,19 @@ function rowGroups(seed: number, groupBytes: number): Piece[] {
   })
 }
 
-test('all tasks of a scan but one read only what their peers hold, though row groups cross blocks', () => {
+test('a scan usually has at most one task with remote reads, even if row groups span blocks', () => {
   const remoteTasks = SEEDS.map(seed => {
     const groups = rowGroups(seed, 3.5e6)
     const { pieces, peers } = assignPieces(groups, 9, meshOf(1), false)
     expect(pieces.flat().sort((a, b) => a.start - b.start)).toEqual(groups)
     return pieces.filter((own, at) => own.some(({ holders }) => !holders.includes(peers[at]!))).length
   })
-  // With many row groups that nobody holds entirely, one task would be too slow.
+  // If many row groups are not entirely on any peer, a single task for them would be too slow.
   expect(remoteTasks.filter(count => count <= 1).length).toBeGreaterThan(0.8 * SEEDS.length)
 })
 
 test.for(SEEDS.slice(0, 10))(
-  'a shuffle from all replicas writes each bucket of each piece once: %i',
+  'a shuffle that reads from all replicas writes each bucket of each piece once: seed %i',
   seed => {
     const random = seededRandom(seed)
     const groups = rowGroups(seed, 1e6 + below(random, 7e6))
@@ -60,13 +60,13 @@ test.for(SEEDS.slice(0, 10))(
   },
 )
 
-test('with three replicas on nine peers it moves two thirds, not eight ninths', () => {
+test('a shuffle from three replicas on nine peers moves 2/3 of the data instead of 8/9', () => {
   const groups = rowGroups(1, 3e6)
   const { movedBytes } = assignToReplicas(groups, { hash: 'h', buckets: 9 }, PEERS, meshOf(1), 1)!
   expect(movedBytes / bytesOfPieces(groups)).toBeCloseTo(2 / 3)
 })
 
-test('a join gives up workers only for the budget or a notable saving, and a large one keeps enough', () => {
+test('a join uses fewer workers only to meet its budget or save much traffic, with a floor set by its size', () => {
   const chosen = (budget: number) =>
     firstAffordable(
       [200, 105, 100].map(bytes => ({ bytes })),

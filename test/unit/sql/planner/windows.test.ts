@@ -4,7 +4,7 @@ import { answerOf, difference, Judge } from '../../../../scripts/bench/tpch/judg
 import { tempFolder } from '../../../support/temp-folder.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Windows, sorts and quantiles over more rows than one task is to get. One DuckDB says what is right. */
+/** Windows, sorts and quantiles over more rows than one task should get. Single-node DuckDB is the reference. */
 
 const ROWS = 4_000
 const tuning = { wholeBytes: 0, broadcastBytes: 4_000, mergeRows: 100, parts: 3, ranges: false }
@@ -74,7 +74,9 @@ test.for([
     'select id, row_number() over () from events where kind = $$a$$',
     /^in place: totals of events\nin place: events$/,
   ],
-] as const)('in order: %s', ([sql, plan]) => expectSpread(sql, plan, true))
+] as const)('a query is spread over tasks and returns its rows in order: %s', ([sql, plan]) =>
+  expectSpread(sql, plan, true),
+)
 
 describe.for([
   [
@@ -167,7 +169,7 @@ describe.for([
       'select median(amount) filter (ts > 9), median(tenant), median(rare) from events join users using (user_id)',
     ],
   ],
-] as const)('%s', ([rule, queries]) => {
+] as const)('a query is spread over tasks by a plan with "%s"', ([rule, queries]) => {
   test.for(some<string>(queries))('%s', sql => expectSpread(sql, new RegExp(rule)))
 })
 
@@ -180,7 +182,7 @@ test.for([
   'select user_id, median(amount) from events group by 1',
   'select median(distinct amount) from events',
   'select quantile_disc(amount, -0.3), percentile_disc(0.3) within group (order by ts desc) from events',
-])('no rule applies to %s', async sql => {
+])('no rewrite or range partitioning applies to %s', async sql => {
   expect((await planOf(sql)).text).not.toMatch(/rewritten|by range/)
 })
 
@@ -196,7 +198,7 @@ test.for([
   `timestamp '1969-12-31' + to_microseconds(amount::bigint * 1234567)`,
   `timestamptz '2024-01-01' + to_microseconds(amount::bigint * 1234567)`,
   `if(id % 5 = 0, 'nan'::double, amount)`,
-])('quantiles of %s have every digit of those of DuckDB', async value => {
+])('quantiles of %s match single-node DuckDB exactly', async value => {
   const calls = [
     'median(v)',
     'quantile_cont(v, [0, 0.123, 0.55, 0.9, 1])',
@@ -207,12 +209,12 @@ test.for([
   const sql = `select ${items.join(', ')} from events`
   const table = mesh.sql(sql, { tuning, asText: true })
   const { rows } = await answerOf(table)
-  // Lists of 128-bit integers cross no shuffle.
+  // Lists of 128-bit integers cannot be shuffled.
   if (!value.includes('hugeint')) expect(await table.explain()).toContain('exact-quantiles')
   expect(rows).toEqual(await judge.rows(sql))
 })
 
-test('a few parts of a table show that no partition is large', async () => {
+test('a partial sample suffices for evenly sized window partitions, and a skewed one is still split', async () => {
   await using folder = await tempFolder('windows')
   await judge.run(
     `create table long as select id, id % 999 as even, least(id, 40_000) as late from range(100_000) r(id)`,
@@ -231,18 +233,20 @@ test('a few parts of a table show that no partition is large', async () => {
 test.for([
   'select if(id % 5 = 0, page, null) as k, median(amount) as m, count(*) from events group by 1 order by m, k',
   'select tenant, code like $$%5$$ or null, if(id % 5 = 0, code, $$$$), quantile_cont(ts, 0.9) from events where ts > 9 group by all having count(*) > 0 order by all',
-])('one huge group among many: %s', sql => expectSpread(sql, /frequent-groups/, true))
+])('a quantile over one huge group among many small ones is spread over tasks: %s', sql =>
+  expectSpread(sql, /frequent-groups/, true),
+)
 
 test.for([
   'select id, rank() over (order by code::integer) from #',
   'select id, rank() over (partition by code::integer % 500 order by ts) from #',
   'select code::integer % 2, median(amount) from # group by 1',
   'select if(id % 10 = 0, code::integer, code::integer * 0), median(amount) from # group by 1',
-])('a key may fail for rows that a join drops: %s', async sql => {
+])('a key that cannot be cast in rows that a join drops does not fail the query: %s', async sql => {
   await planOf(sql.replace('#', 'events join (values (0), (2)) v(rest) on id % 4 = rest'))
 })
 
-test('a fill gives all rows that tie the same value', async () => {
+test('a forward fill with last_value gives tied rows the same value', async () => {
   await planOf('select id, last_value(if(id = 7, id, null) ignore nulls) over (order by rare) from events')
 })
 
@@ -261,19 +265,19 @@ test('all steps of a window see the same random values', async () => {
   expect(rows).toEqual(wanted)
 })
 
-test('columns without an alias have the names that DuckDB gives', async () => {
+test('columns without an alias get the same names as in DuckDB', async () => {
   const sql = `select list_transform([id], lambda e: e + 1), date '2025-01-01' + interval 7 days, [id].apply(e -> e), $1 from events`
   const columns = await mesh.sql(sql, { values: [1] }).columns()
   const wanted = await judge.rows(`select column_name from (describe ${sql.replace('$1', '1 as "$1"')})`)
   expect(columns.map(({ name }) => [name])).toEqual(wanted)
 })
 
-test('medians of times and intervals', async () => {
+test('medians of times and intervals are computed in parallel', async () => {
   const sql = `select median(time '00:00' + to_seconds(amount)), median(to_seconds(amount)) from events`
   await expectSpread(sql, /exact-quantiles/)
 })
 
-test('a sort by ranges is saved and streamed in order', async () => {
+test('the result of a range-partitioned sort is saved and streamed in order', async () => {
   const table = mesh.sql('select id::integer as id, code from events order by id desc', { tuning })
   const wanted = Array.from({ length: ROWS }, (_, at) => ROWS - 1 - at)
   const streamed = []

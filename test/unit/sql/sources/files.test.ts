@@ -28,31 +28,34 @@ async function parquetOf(sql, options = '') {
 }
 
 test.each([
-  ['a byte-order mark and no last line end', [`\ufeff${CSV.trim()}`]],
+  ['a byte-order mark and no final newline', [`\ufeff${CSV.trim()}`]],
   [
     'UTF-16 with tabs',
     [Buffer.from(`\ufeff${CSV.replaceAll(',', '\t').replaceAll('\n', '\r\n')}`, 'utf16le')],
   ],
   ['mixed line ends and empty lines', ['town,n\r\nKöln,1\n\nOslo,2\r\r\n']],
-  ['gzip, joined', [Buffer.concat([gzipSync(CSV.slice(0, 9)), gzipSync(CSV.slice(9))])]],
+  ['concatenated gzip members', [Buffer.concat([gzipSync(CSV.slice(0, 9)), gzipSync(CSV.slice(9))])]],
   ['spaces at the end', [`${CSV}  \n `]],
-  ['the first line of Excel', [`sep=;\n${CSV.replaceAll(',', ';')}`]],
-  ['comments above', [`# towns, all, of them\n# 2024\n${CSV}`]],
+  ["Excel's sep= line", [`sep=;\n${CSV.replaceAll(',', ';')}`]],
+  ['leading comments', [`# towns, all, of them\n# 2024\n${CSV}`]],
   ['a title', [`Towns of 2024\n${CSV}`]],
   [
-    'files of two dialects, a header alone and nothing',
+    'two dialects, a header-only file and an empty file',
     ['town,n\n', 'town,n\nKöln,1', '', 'n;town\n2;Oslo\n'],
   ],
-  ['a named encoding', [Buffer.from(CSV, 'latin1')], `from read_csv('/t', encoding = 'windows-1252')`],
+  ['an explicit encoding', [Buffer.from(CSV, 'latin1')], `from read_csv('/t', encoding = 'windows-1252')`],
   [
-    'named columns',
+    'explicit columns',
     ['Köln|1\n', 'Oslo|2\n'],
     `from read_csv('/t', header = false, delim := '|', columns = {town: 'text', n: 'int'})`,
   ],
-  ['JSON lines in zstd, with a mark', [zstdCompressSync(`\ufeff${JSONL.replaceAll('\n', '\r\n\r\n')}`)]],
+  [
+    'JSON lines in zstd and a byte-order mark',
+    [zstdCompressSync(`\ufeff${JSONL.replaceAll('\n', '\r\n\r\n')}`)],
+  ],
   ['a JSON array', [JSON.stringify(ROWS, null, 2)]],
   ['a JSON object in each file', ROWS.map(row => JSON.stringify(row, null, 2))],
-])('%s gives the rows of a clean file', async (_form, contents, sql) => {
+])('input with %s returns the same rows as a clean file', async (_form, contents, sql) => {
   expect(await read(contents, sql)).toEqual(ROWS)
 })
 
@@ -62,12 +65,12 @@ const SAMPLED = `select sum(n) as n, min(town) as town from read_csv('/t', sampl
 test.each([
   ['Latin-1', [Buffer.from(CSV, 'latin1')], /^\/t\/0: .*encoding = /],
   ['xz', [Buffer.from('fd377a585a000000', 'hex')], /xz -dc/],
-  ['a long record at the end', ['a,b\n1,2\n3,4,5\n'], /Line: 3/],
-  ['a long record in the middle', ['a,b\n1,2\n3,4,5\n6,7\n'], /Line: 3/],
+  ['a last record with too many fields', ['a,b\n1,2\n3,4,5\n'], /Line: 3/],
+  ['a middle record with too many fields', ['a,b\n1,2\n3,4,5\n6,7\n'], /Line: 3/],
   ['a file that lacks a column', [CSV, 'town\nRome\n'], /^\/t\/1: .*"n".*union_by_name/],
   ['a text after the sample', [LONG, `${LONG}Rome,many\n`], /^\/t\/1: .*Line: 6002.*"many"/, SAMPLED],
   ['a fraction after the sample', [`${LONG}Rome,1.5\n`], /^\/t\/0: column "n" has 1.5/, SAMPLED],
-  ['a line that is no JSON', [`${JSONL}{"town":\n`], /^\/t\/0: .*JSON/],
+  ['a line that is not JSON', [`${JSONL}{"town":\n`], /^\/t\/0: .*JSON/],
   ['a record that may be a comment', ['tag,n\na,1\n#b,2\n# c\nd,4\n'], /comment = '#'/],
   [
     'a key after the sample',
@@ -75,23 +78,23 @@ test.each([
     /key "late"/,
     `from read_json('/t', sample_size = 9)`,
   ],
-  ['a key in two cases', ['{"id":1,"ID":2}\n'], /key "ID"/],
+  ['a pair of keys that differ only in case', ['{"id":1,"ID":2}\n'], /key "ID"/],
   [
     'a nested key after the sample',
     [`${'{"a":[{"b":1}]}\n'.repeat(4_000)}{"a":[{"c":1}]}`],
     /key "a.c"/,
     `from read_json('/t', sample_size = 9)`,
   ],
-  ['half a Parquet file', ['PAR1 and no more'], /truncated/],
-  ['nothing', [''], /empty/],
-])('%s is refused with its cause', async (_form, contents, message, sql) => {
+  ['a truncated Parquet file', ['PAR1 and no more'], /truncated/],
+  ['an empty file', [''], /empty/],
+])('%s is rejected with an error that explains why', async (_form, contents, message, sql) => {
   await expect(read(contents, sql)).rejects.toMatchObject({
     code: 'BAD_CONTENT',
     message: expect.stringMatching(message),
   })
 })
 
-test('the ways out that errors name lead out', async () => {
+test('the options that error messages suggest resolve the errors', async () => {
   expect(await read([`${LONG}Rome,1.5\n`], SAMPLED.replace('100', '-1'))).toMatchObject([{ n: 12_001.5 }])
   expect(
     await read([`${LONG}Rome,1.5\n`], SAMPLED.replace('100', `100, types = {'n': 'DOUBLE'}`)),
@@ -107,7 +110,7 @@ test('the first quote may come after the sample', async () => {
   expect(await read([`${LONG}"A, ""b""\r\nc",1\n`], SAMPLED)).toEqual([{ n: 12_001, town: 'A, "b"\r\nc' }])
 })
 
-test('dates of text files are read as they were sniffed', async () => {
+test('dates in CSV and JSON are parsed with the detected format', async () => {
   const day = new Date('2024-03-13')
   expect(await read(['day,n\n13/03/2024,1\n'])).toEqual([{ day, n: 1 }])
   expect(await read(['{"a":"2024-03-13","b":"2024-03-13T00:00:00Z","c":"13-03-2024"}\n'])).toEqual([
@@ -115,7 +118,7 @@ test('dates of text files are read as they were sniffed', async () => {
   ])
 })
 
-test('line ends come out the same wherever chunks end', async () => {
+test('line endings are normalized the same way wherever chunks are split', async () => {
   const text = Buffer.from('a\r\n"b\r\n""\r",5" c\r\r\nd\r')
   for (let at = 0; at <= text.length; at++)
     expect(String(await buffer(withPlainLineEnds([text.subarray(0, at), text.subarray(at)])))).toBe(
@@ -123,7 +126,7 @@ test('line ends come out the same wherever chunks end', async () => {
     )
 })
 
-test('tasks share the row groups of one Parquet file', async () => {
+test('the row groups of one Parquet file are split among tasks', async () => {
   const file = await parquetOf(
     `select {a: [range], b: 'x'} as nested, range as id, 'k' || range % 5 as k from range(10000)`,
     '(row_group_size 2048)',
@@ -142,7 +145,7 @@ test('tasks share the row groups of one Parquet file', async () => {
   ).toEqual([{ n: 10_000 }])
 })
 
-test('row groups in no order are not partitioned by range', async () => {
+test('row groups with overlapping key ranges are not partitioned by range', async () => {
   const file = await parquetOf(
     'select range % 2048 + range // 2048 as k from range(30000)',
     '(row_group_size 2048)',
@@ -153,7 +156,7 @@ test('row groups in no order are not partitioned by range', async () => {
   expect(await table.explain()).toMatch(/^1. in place/)
 })
 
-test('files with other types and columns lose no value', async () => {
+test('files with different types and columns are merged without losing values', async () => {
   const files = [await parquetOf('select 1 as n'), await parquetOf(`select 'x' as more, 1.5::double as N`)]
   expect(await read(files)).toEqual([{ n: 1 }, { n: 1.5 }])
   expect(await read(files, `from read_parquet('/t', union_by_name = true, filename = true)`)).toEqual([
@@ -162,7 +165,7 @@ test('files with other types and columns lose no value', async () => {
   ])
 })
 
-test('folders name columns, and conditions on them leave files out', async () => {
+test('partition folders become columns, and filters on them prune files', async () => {
   const mesh = createLocal({
     files: { "/t/year=2024/by=o'x/a.csv": CSV, '/t/year=2025/by=a%2Fb/a.csv': CSV },
   })
@@ -193,7 +196,7 @@ test.each([true, false])('the pieces of each scan task are on one peer (in order
   expect(shares).toHaveLength(keepsOrder ? 36 : 12)
 })
 
-test('a record of megabytes is refused in a few words, or read when it is allowed', async () => {
+test('a record of several megabytes fails with a short error, unless max_line_size allows it', async () => {
   const long = [`a,b\n1,${'x'.repeat(2_100_000)}\n`]
   await expect(read(long)).rejects.toThrow(/^.{100,400}max_line_size = 16_000_000\)$/)
   expect(await read(long, `select len(b) as n from read_csv('/t', max_line_size = 16_000_000)`)).toEqual([

@@ -29,16 +29,16 @@ describe('a JSON fraction', () => {
     '{"v":0.30000000000000004}\n{"v":0.00012345678901234567}\n{"v":0.10000000000000000555}\n',
     '{"v":12345678901234.5}\n{"v":1.000000000000000021e-02}\n',
     '{"v":1.0,"text":"say \\"1.00000000000000000001\\", 1.00000000000000000001"}\n',
-  ])('that a DOUBLE holds gets none: %j', async content => {
+  ])('that fits a DOUBLE gets no warning: %j', async content => {
     expect((await ask(content)).warnings).toEqual([])
   })
 
-  test('is rounded without a warning where its type is named', async () => {
+  test('is rounded without a warning if its type is declared', async () => {
     const sql = `from read_json('/t', columns = {v: 'DOUBLE'})`
     expect((await ask('{"v":12345678901234567.89}\n', sql)).warnings).toEqual([])
   })
 
-  test('is found beside lines that ignore_errors leaves out', async () => {
+  test('that loses digits gets a warning also when ignore_errors skips other lines', async () => {
     const sql = `from read_json('/t', ignore_errors = true)`
     expect((await ask('{"v":12345678901234567.89}\n{"v":\n', sql)).warnings).toHaveLength(1)
   })
@@ -50,7 +50,7 @@ describe('JSON integers of both signs', () => {
   test.each([
     ['BIGINT', ['-9223372036854775808', '9223372036854775807']],
     ['HUGEINT', ['-1', '9223372036854775808']],
-  ])('are %s: %j', async (type, values) => {
+  ])('are inferred as %s: %j', async (type, values) => {
     expect(await ask(records(...values), `select v, n[1].v from '/t'`)).toEqual({
       rows: values.map(value => `${value}|${value}`),
       types: `${type}|${type}`,
@@ -58,7 +58,7 @@ describe('JSON integers of both signs', () => {
     })
   })
 
-  test('are never rounded behind the sample', async () => {
+  test('make a fraction after the sample an error instead of rounding it', async () => {
     const content = records(-1, 1).repeat(20_000) + records(1.5)
     await expect(ask(content, `select sum(v) from read_json('/t', sample_size = 100)`)).rejects.toThrow('1.5')
   })
@@ -68,7 +68,7 @@ describe('dates in JSON', () => {
   test.each([
     [`dateformat = '%d/%m/%Y'`, '', '2024-03-25'],
     [`timestampformat = '%d/%m/%Y %H:%M'`, ' 10:00', '2024-03-25 10:00:00'],
-  ])('%s takes no short year for a long one', async (option, time, read) => {
+  ])('%s does not read a two-digit year as a four-digit one', async (option, time, read) => {
     const from = `from read_json('/t', ${option})`
     const record = day => `{"at":"${day}${time}","v":[{"at":"${day}${time}"}]}\n`
     expect(await ask(record('25/03/2024'), `select "at", v[1].at ${from}`)).toMatchObject({
@@ -85,7 +85,7 @@ describe('dates in JSON', () => {
   test.each([
     ['{"a":"2024-01-02","b":"2024-01-02T10:00:00Z"}\n', 'DATE|TIMESTAMP', '2024-01-02|2024-01-02 10:00:00'],
     ['{"a":"22-01-2024"}\n', 'VARCHAR', '22-01-2024'],
-  ])('have a type only in ISO 8601: %j', async (content, types, row) => {
+  ])('are inferred as dates only in ISO 8601 format: %j', async (content, types, row) => {
     expect(await ask(content)).toMatchObject({ types, rows: [row] })
   })
 })
@@ -102,7 +102,7 @@ describe('a first line with numbers', () => {
   })
 
   test.each(['1,2,3\n4,9,6\n', 'a,1,2,3\nb,4,5,6\n', 'Oslo,1,2\nRome,7,3\n', 'Oslo,1,5,6\nRome,7,3,4\n'])(
-    'that is like the others is a record: %j',
+    'that resembles the other lines is read as data: %j',
     async content => {
       expect(await ask(content)).toMatchObject({ rows: { length: 2 }, warnings: [] })
     },
@@ -116,7 +116,7 @@ describe('clean files give no warning', () => {
     ['VARCHAR', [...chromosomes, 'X', 'Y']],
     ['VARCHAR', [...chromosomes, 'X', 'Y', 'MT']],
     ['DOUBLE', ['1.250', '2']],
-  ])('%s: %j', async (type, values) => {
+  ])('a column inferred as %s: %j', async (type, values) => {
     expect(await ask(column(...values))).toMatchObject({ types: `VARCHAR|${type}`, warnings: [] })
   })
 
@@ -136,11 +136,11 @@ test.each([
   ['k\tv\na\t1.250\nb\t2\n', 'thousands'],
   ['v\n1.250\n2\n', 'thousands'],
   ['k,v\n"9,50",1.250\n"1,25",2\n', 'beside decimal commas'],
-])('%j, which is like a clean file, still gets a warning about %s', async (content, text) => {
+])('%j resembles a clean file but still gets a warning about %s', async (content, text) => {
   expect((await ask(content)).warnings).toContainEqual(expect.stringContaining(text))
 })
 
-test('quotes and # behind a sample that has none are read as usual', async () => {
+test('quotes and # are parsed normally when they first appear after the sample', async () => {
   const content = `k,v\n${'a,b\n'.repeat(12_000)}"c,d",e\n#f,g\n`
   const { rows } = await ask(content, `from read_csv('/t', sample_size = 100) where k <> 'a'`)
   expect(rows).toEqual(['c,d|e', '#f|g'])

@@ -17,7 +17,7 @@ test.for([
   'd = 1',
   's.f > 5',
   's.f < 5',
-])('where %s is right although the statistics leave NaN out', async condition => {
+])('WHERE %s is correct although the statistics omit NaN', async condition => {
   expect(await mesh.sql(`from '/t/a.parquet' where ${condition}`).count()).toBe(1)
   expect(await mesh.sql(`from '/t' where ${condition}`).count()).toBe(2)
 })
@@ -41,7 +41,7 @@ test.for(['double', 'float'])('the maximum of a %s column without NaN is a numbe
     })
 })
 
-test('small files are joined into one input, also where the query names the option', async () => {
+test('small files are concatenated into one input even if the query sets can_have_nan', async () => {
   using run = vi.spyOn(Database.prototype, 'run')
   expect(await mesh.sql(`from read_parquet('/t', can_have_nan = true) where d > 5`).count()).toBe(2)
   expect(run.mock.calls.join().match(/\.data'/g)).toHaveLength(1)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-/** Queries of what saves leave in folders: nothing, or values in their names. */
+/** Queries over saved folders that have no rows, or that have partition values in their names. */
 
 /** The part file of 0.3.0 for a dataset without rows. */
 const WITHOUT_COLUMNS = Buffer.from(
@@ -19,7 +19,7 @@ function local() {
   return { mesh, warnings, saveAsReleased, none: mesh.parallelize([{ n: 1 }], 2).filter(() => false) }
 }
 
-test('empty saves beside others add nothing, and keep the columns of their folders', async () => {
+test('empty outputs next to others add no rows, and partition columns are still detected', async () => {
   const { mesh, warnings, saveAsReleased, none } = local()
   saveAsReleased('/days/day=1')
   await mesh.parallelize([{ n: 1, shop: 'a' }]).saveAsParquet('/days/day=2', { partitionBy: ['shop'] })
@@ -35,7 +35,7 @@ test('empty saves beside others add nothing, and keep the columns of their folde
   expect(warnings).toEqual([])
 })
 
-test('an empty save alone is a table without rows', async () => {
+test('a folder with only an empty output is read as a table without rows', async () => {
   const { mesh, warnings, saveAsReleased, none } = local()
   saveAsReleased('/released')
   await none.saveAsParquet('/days/day=1')
@@ -54,7 +54,7 @@ test('an empty save alone is a table without rows', async () => {
   await expect(mesh.execute(`create table u as from '/days'`)).rejects.toThrow('would have no columns')
 })
 
-test('what no save has left is still an error', async () => {
+test('an empty folder or file that no save produced is still an error', async () => {
   const { mesh } = local()
   mesh.files.write('/incoming/.upload', 'a')
   mesh.files.write('/failed/a.csv', '')
@@ -62,7 +62,7 @@ test('what no save has left is still an error', async () => {
   await expect(mesh.sql(`from '/failed'`).count()).rejects.toThrow('it is empty')
 })
 
-test('fractions in folder names get a warning, unless their type is chosen', async () => {
+test('fractions in partition folder names get a warning, unless hive_types sets their type', async () => {
   const { mesh, warnings } = local()
   const rows = [9.5, 19, null].map((rate, n) => ({ n, rate, whole: n, release: `1.${n}.0` }))
   await mesh.parallelize(rows).saveAsParquet('/rates', { partitionBy: ['rate', 'whole', 'release'] })

@@ -59,7 +59,7 @@ describe('clean files keep their types, and give no warning', () => {
     ['VARCHAR', ['9'.repeat(40), '1']],
     ['HUGEINT', ['89490200001234567801', '89490200001234567802']],
     ['DECIMAL(38,2)', ['12345678901234567.89', '0.25']],
-  ])('%s: %j', async (types, rows) => {
+  ])('a column is inferred as %s: %j', async (types, rows) => {
     expect(await ask(column(...rows), V)).toEqual({ types, rows, warnings: [] })
   })
 
@@ -73,7 +73,7 @@ describe('clean files keep their types, and give no warning', () => {
     [['12/31/24'], 'DATE', ['2024-12-31']],
     [['2024/01/02'], 'DATE', ['2024-01-02']],
     [['22/01/2024 10:00:00'], 'TIMESTAMP', ['2024-01-22 10:00:00']],
-  ])('%j', async (values, types, rows) => {
+  ])('the values %j are parsed into the inferred type', async (values, types, rows) => {
     expect(await ask(column(...values), V)).toEqual({ types, rows, warnings: [] })
   })
 
@@ -95,7 +95,7 @@ describe('clean files keep their types, and give no warning', () => {
     ],
     ['amounts per day', 'k,per_day\na,40000\n', `select per_day from '/t'`, ['40000']],
     ['numbers beside lists in JSON', '{"a":[1,2]}\n{"a":[[3]]}\n', `from '/t'`, ['[1, 2]', '[[3]]']],
-    ['JSON to a depth', '{"a":5}\n', `from read_json('/t', maximum_depth = 1)`, ['5']],
+    ['JSON limited by maximum_depth', '{"a":5}\n', `from read_json('/t', maximum_depth = 1)`, ['5']],
     [
       'columns after a list of types',
       'a,b,c\n007,89490200001234567801,NO\n',
@@ -103,7 +103,7 @@ describe('clean files keep their types, and give no warning', () => {
       ['7.0|89490200001234567801|NO'],
     ],
     ['versions in JSON', '{"a":"1-2-3","b":"007"}\n', `from '/t'`, ['1-2-3|007']],
-  ])('%s', async (_what, content, sql, rows) => {
+  ])('a file with %s is read correctly', async (_what, content, sql, rows) => {
     expect(await ask(content, sql)).toMatchObject({ rows, warnings: [] })
   })
 })
@@ -114,8 +114,18 @@ describe('files of one table', () => {
   test.each([
     ['an empty column', [column('9', '100'), 'v,k\n,a\n'], 'max(v)', '100'],
     ['a long file with an empty column', [long, long, column('9', '100')], 'max(v)', '100'],
-    ['one order of day and month', [column('03/25/2025'), 'v,k\n04/01/2025,a\n'], 'max(v)', '2025-04-01'],
-    ['orders that contradict', [column('03/25/2025'), 'v,k\n26/03/2025,a\n'], 'max(v)', '2025-03-26'],
+    [
+      'an ambiguous date that another file disambiguates',
+      [column('03/25/2025'), 'v,k\n04/01/2025,a\n'],
+      'max(v)',
+      '2025-04-01',
+    ],
+    [
+      'dates with different day and month order',
+      [column('03/25/2025'), 'v,k\n26/03/2025,a\n'],
+      'max(v)',
+      '2025-03-26',
+    ],
     [
       'ids beside fractions',
       [column('1234567890123456781', '1234567890123456782'), 'v,k\n1.5,a\n'],
@@ -162,18 +172,18 @@ describe('files of one table', () => {
     ['a new field', ['select {a: [1]} as v', `select {A: [2.5], "B c": 'x'} as v`], 'max(v.a[1])', '2.5'],
     ['an INTEGER beside a FLOAT', ['select 16777217 as v', 'select 1.5::float as v'], 'max(v)', '16777217.0'],
     ['small BIGINTs beside a DOUBLE', ['select 7::bigint as v', 'select 1.5::double as v'], 'sum(v)', '8.5'],
-  ])('%s', async (_what, contents, item, answer) => {
+  ])('are merged without losing values, given %s', async (_what, contents, item, answer) => {
     expect(await ask(contents, `select ${item} from '/t'`)).toMatchObject({ rows: [answer], warnings: [] })
   })
 
   test.each([
     ['select 1234567890123456781 as v', 'select 1.5::double as v', '1234567890123456781'],
     [`select '0.12345678901234567891'::decimal(38,20) as v`, 'select 1.5::double as v', '4567891'],
-  ])('a value that no common type holds is refused: %s', async (first, second, value) => {
+  ])('a value that does not fit the common type exactly is rejected: %s', async (first, second, value) => {
     await expect(ask([first, second])).rejects.toThrow(new RegExp(`^/t/0: column "v" is .*${value} exactly`))
   })
 
-  test('numbers beside text get a warning', async () => {
+  test('a column with numbers in one file and text in another gets a warning', async () => {
     const { warnings } = await ask(['select 9 as v', `select 'x' as v`])
     expect(warnings).toEqual([expect.stringMatching(/^\/t\/0: column "v" is INTEGER here.*VARCHAR/)])
   })
@@ -181,19 +191,22 @@ describe('files of one table', () => {
   test.each([
     ['{a: 9}', `{a: 'x'}`],
     ['[9]', `['x']`],
-  ])('so do nested ones: %s', async (first, second) => {
-    const { warnings } = await ask([`select ${first} as v`, `select ${second} as v`])
-    expect(warnings).toEqual([expect.stringMatching(/^\/t\/0: column "v" is .*INTEGER.* here.*VARCHAR/)])
-  })
+  ])(
+    'a nested field with numbers in one file and text in another gets a warning: %s',
+    async (first, second) => {
+      const { warnings } = await ask([`select ${first} as v`, `select ${second} as v`])
+      expect(warnings).toEqual([expect.stringMatching(/^\/t\/0: column "v" is .*INTEGER.* here.*VARCHAR/)])
+    },
+  )
 
-  test('a Parquet file without rows gives the order of columns, and its own with union_by_name', async () => {
+  test('an empty Parquet file determines the column order, and adds its columns with union_by_name', async () => {
     const filled = 'select 3 as a, 4 as b'
     expect((await ask([`select 'x' as b, 2 as a where false`, filled])).rows).toEqual(['4|3'])
     const sql = `from read_parquet('/t', union_by_name = true)`
     expect((await ask([filled, 'select 1 as c where false'], sql)).rows).toEqual(['3|4|null'])
   })
 
-  test('a ragged record in a later file is reported there', async () => {
+  test('a record with the wrong number of fields is reported with its own file and line', async () => {
     await expect(ask([column('1', '2'), `${column('3')}a,4,5\na,6\n`])).rejects.toThrow(/^\/t\/1: .*Line: 3/)
   })
 })
@@ -233,27 +246,27 @@ test.each([
   ['v,202412,202501\nOslo,5,6\n', 'header = true', ['Oslo']],
   ['k,v,\na,1,\n', `types = {'column2': 'VARCHAR'}`, ['1']],
   [['k\na\n', 'k,v\na,1\n'], 'union_by_name = true', ['null', '1']],
-])('the warning about %j names %s', async (content, option, rows) => {
+])('the warning about %j suggests %s, which resolves it', async (content, option, rows) => {
   const { warnings } = await ask(content)
   expect(warnings).toEqual([expect.stringMatching(/^\/t\/\d: /)])
   expect(warnings[0]).toContain(option)
   expect(await ask(content, `select v from read_csv('/t', ${option})`)).toMatchObject({ rows, warnings: [] })
 })
 
-test('amounts that look like years stay a record', async () => {
+test('a first line of amounts that look like years is read as data, with a warning', async () => {
   const { rows, warnings } = await ask('a,1950,2010\nb,950,1200\n')
   expect(rows).toHaveLength(2)
   expect(warnings).toEqual([expect.stringContaining('header = false')])
 })
 
-test('a named format takes no short year for a long one', async () => {
+test('an explicit dateformat does not read a two-digit year as a four-digit one', async () => {
   const sql = `select v from read_csv('/t', dateformat = '%d/%m/%Y')`
   await expect(ask(column('25/03/2024', '25/03/24'), sql)).rejects.toThrow(
     'column "v" has 25/03/24 in line 3',
   )
 })
 
-test('1.200 beside decimal commas is not 1.2, and the commas stay text', async () => {
+test('1.200 in a file with decimal commas is read as 1200, and the comma values stay text', async () => {
   const { rows, warnings } = await ask(
     'price;pieces\n9,50;1.200\n100,25;950\n',
     `select min(price), sum(pieces) from '/t'`,
@@ -262,7 +275,7 @@ test('1.200 beside decimal commas is not 1.2, and the commas stay text', async (
   expect(warnings.map(text => /"(\w+)"/.exec(text)[1])).toEqual(['price', 'pieces'])
 })
 
-describe('a value after the sample', () => {
+describe('a value after the sample for type inference', () => {
   // Enough of the shortest records to exceed the first read of a sample, 16 KiB.
   const REPEATS = 6_000
   const JSON_REPEATS = 1_200
@@ -292,17 +305,20 @@ describe('a value after the sample', () => {
     ['10:00:00', '10:00:00+02', 'VARCHAR'],
     ['2025-01-02 10:00:00', '2025-01-02 17:30:00+09:00', 'TIMESTAMPTZ', '2025-01-02 08:30:00+00'],
     ['2025-01-02 10:00:00', '2025-01-02 17:30:00.123-05', 'TIMESTAMPTZ', '2025-01-02 22:30:00.123+00'],
-  ])('of CSV is refused: %s, then %s', async (usual, late, type, read = late) => {
-    const { code, message } = await ask(csv(usual, late), last('read_csv')).catch(error => error)
-    expect(code).toBe('BAD_CONTENT')
-    const option = `types = {'v': '${type}'}`
-    for (const part of ['/t/0', 'column "v"', late, String(REPEATS + 2), option])
-      expect(message).toContain(part)
-    expect(await ask(csv(usual, late), last('read_csv', `sample_size = 100, ${option}`))).toMatchObject({
-      rows: [read],
-      warnings: [],
-    })
-  })
+  ])(
+    'is rejected in CSV if it does not fit the inferred type: %s, then %s',
+    async (usual, late, type, read = late) => {
+      const { code, message } = await ask(csv(usual, late), last('read_csv')).catch(error => error)
+      expect(code).toBe('BAD_CONTENT')
+      const option = `types = {'v': '${type}'}`
+      for (const part of ['/t/0', 'column "v"', late, String(REPEATS + 2), option])
+        expect(message).toContain(part)
+      expect(await ask(csv(usual, late), last('read_csv', `sample_size = 100, ${option}`))).toMatchObject({
+        rows: [read],
+        warnings: [],
+      })
+    },
+  )
 
   test.each([
     ['5', '-12', '-12'],
@@ -315,11 +331,11 @@ describe('a value after the sample', () => {
     ['', 'a note', 'a note'],
     ['2024-01-02', '2024-1-2', '2024-01-02'],
     ['2025-01-02 10:00:00', '2025-01-02T17:30:00.500Z', '2025-01-02 17:30:00.5'],
-  ])('of CSV fits: %s, then %s', async (usual, late, read) => {
+  ])('is accepted in CSV if it fits the inferred type: %s, then %s', async (usual, late, read) => {
     expect(await ask(csv(usual, late), last('read_csv'))).toMatchObject({ rows: [read], warnings: [] })
   })
 
-  describe('of a CSV file of plain numbers', () => {
+  describe('in a CSV file of plain numbers', () => {
     const numbers = late => `k,i,f\n${'a,5,0.25\n'.repeat(REPEATS)}${late}`
     const sums = `select sum(i), sum(f), count(k) from read_csv('/t', sample_size = 100)`
 
@@ -327,7 +343,7 @@ describe('a value after the sample', () => {
       ['b,-7,-1.5\n', '29993|1498.5|6001'],
       ['"b,1,2",,\n', '30000|1500.0|6001'],
       ['"b\n",1e+01,1e1', '30010|1510.0|6001'],
-    ])('fits: %j', async (late, row) => {
+    ])('is accepted if it fits: %j', async (late, row) => {
       expect(await ask(numbers(late), sums)).toMatchObject({ rows: [row], warnings: [] })
     })
 
@@ -338,7 +354,7 @@ describe('a value after the sample', () => {
       'b,7,01.5\n',
       '"b,1,2\n",1.5,1\n',
       'b,7,12345678901234567.89\n',
-    ])('is refused beside a file that fits: %j', async late => {
+    ])('is rejected if it would change, even when another file fits: %j', async late => {
       await expect(ask([numbers(''), numbers(late)], sums)).rejects.toThrow(/\/t\/1.*would change/)
     })
   })
@@ -351,7 +367,7 @@ describe('a value after the sample', () => {
     ['[{"n":[1]}]', '[{"n":[1,2.5]}]', 'v[].n[]'],
     ['"2024-01-02"', '"2024-01-02 10:00:00"', 'v'],
     ['{"at":"2024-01-02T10:00:00Z"}', '{"at":"2024-01-02T17:30:00+09:00"}', 'v.at'],
-  ])('of JSON is refused: %s, then %s', async (usual, late, name) => {
+  ])('is rejected in JSON if it does not fit the inferred type: %s, then %s', async (usual, late, name) => {
     const { message } = await ask(json(usual, late), last('read_json')).catch(error => error)
     for (const part of ['/t/0', `column "${name}"`, 'read_json(path, columns = '])
       expect(message).toContain(part)
@@ -366,20 +382,23 @@ describe('a value after the sample', () => {
     ['read_json', json('null', '100'), /column "v" is empty in the first records/],
     ['read_json', json('{"a":[]}', '{"a":[9]}'), /column "v.a\[\]" is empty in the first records/],
     ['read_json', json('1.5', '89490200001234567801'), /column "v" has numbers beyond 2\^53/],
-  ])('gets a warning from %s: %#', async (reader, content, warning) => {
-    expect((await ask(content, last(reader))).warnings).toEqual([expect.stringMatching(warning)])
-  })
+  ])(
+    'gets a warning from %s if its column was empty or it loses digits (case %#)',
+    async (reader, content, warning) => {
+      expect((await ask(content, last(reader))).warnings).toEqual([expect.stringMatching(warning)])
+    },
+  )
 
-  test('is placed in its own line, also where the line before has the same text', async () => {
+  test('is reported with the right line number, even if the previous line contains the same text', async () => {
     await expect(ask(csv('100', '00'), last('read_csv'))).rejects.toThrow(`line ${REPEATS + 2},`)
   })
 
-  test('gets advice that quotes its field, and leaves room for the others', async () => {
+  test('gets a suggested STRUCT type that quotes its field name and elides the other fields', async () => {
     const content = json('{"n":1,"net price":5}', '{"n":1,"net price":1.5}')
     await expect(ask(content, last('read_json'))).rejects.toThrow(`'STRUCT("net price" DOUBLE, …)'`)
   })
 
-  test('with a point among decimal commas gets a type that holds it', async () => {
+  test('gets VARCHAR suggested if it has a point in a column of decimal commas', async () => {
     const sql = last('read_csv', `sample_size = 100, decimal_separator = ','`)
     await expect(ask(csv('"1,5"', '1.200'), sql)).rejects.toThrow(`types = {'v': 'VARCHAR'}`)
   })
@@ -413,7 +432,7 @@ describe('a value after the sample', () => {
     expect((await ask(csv('1', 'many'), sql)).rows).toEqual([`${REPEATS}|${REPEATS}`])
   })
 
-  test('is checked beside the columns that folders name', async () => {
+  test('is read correctly in a table with partition folders', async () => {
     const files = { '/t/day=1/a.csv': csv('1', '2'), '/t/day=2/a.csv': csv('1', '3') }
     await using mesh = createLocal({ files })
     const sql = `select day, max(v) as v from read_csv('/t', sample_size = 100) group by day order by day`

@@ -5,7 +5,7 @@ import { createLocal } from '../../../../src/sql/index.ts'
 const files = { '/pets.csv': 'name,age\nRex,3\nTom,5\n', '/more.csv': 'name,age\nKit,1\n' }
 const entry = (sql: string) => JSON.stringify({ version: 1, type: 'view', sql })
 
-test('a view of catalog format 1 is read, and is still written so', async () => {
+test('a view in catalog format 1 can be read, and new views are written in that format', async () => {
   const stored = readFileSync(new URL('../../../fixtures/catalog-1/older.json', import.meta.url))
   const mesh = createLocal({ files: { ...files, '/tables/older/_view.json': stored } })
   expect(await mesh.table('Older').first()).toEqual({ pet: 'Rex', next: 4n })
@@ -19,24 +19,29 @@ describe('views', () => {
   test.each([
     ['table', 'view', 'rename', /holds other files/],
     ['view', 'table', 'put', /x is a table/],
-  ] as const)('a %s loses its name to a %s that is created meanwhile', async (late, first, step, message) => {
-    const mesh = createLocal()
-    const { store } = mesh.files
-    const overtake = async () => {
-      spy.mockRestore()
-      await mesh.execute(`create ${first} x as select 1 as a`)
-    }
-    const spy =
-      step === 'put'
-        ? vi.spyOn(store, step).mockImplementation((...args) => overtake().then(() => store.put(...args)))
-        : vi.spyOn(store, step).mockImplementation((...args) => overtake().then(() => store.rename(...args)))
-    await expect(mesh.execute(`create ${late} x as select 2 as a`)).rejects.toThrow(message)
-    expect(await mesh.table('x').collect()).toEqual([{ a: 1 }])
-    await mesh.execute(`drop ${first} x`)
-    expect(mesh.files.list('/tables')).toEqual([])
-  })
+  ] as const)(
+    'creating a %s fails if a %s of the same name is created concurrently',
+    async (late, first, step, message) => {
+      const mesh = createLocal()
+      const { store } = mesh.files
+      const overtake = async () => {
+        spy.mockRestore()
+        await mesh.execute(`create ${first} x as select 1 as a`)
+      }
+      const spy =
+        step === 'put'
+          ? vi.spyOn(store, step).mockImplementation((...args) => overtake().then(() => store.put(...args)))
+          : vi
+              .spyOn(store, step)
+              .mockImplementation((...args) => overtake().then(() => store.rename(...args)))
+      await expect(mesh.execute(`create ${late} x as select 2 as a`)).rejects.toThrow(message)
+      expect(await mesh.table('x').collect()).toEqual([{ a: 1 }])
+      await mesh.execute(`drop ${first} x`)
+      expect(mesh.files.list('/tables')).toEqual([])
+    },
+  )
 
-  test('see their own tables, whatever the query around them calls its own', async () => {
+  test('resolve their own table names, unaffected by names in the outer query', async () => {
     const mesh = createLocal({ files })
     await mesh.execute(`
       create table pets as from '/pets.csv';
@@ -73,7 +78,7 @@ describe('views', () => {
     await expect(mesh.table('v').collect()).rejects.toThrow(first)
   })
 
-  test('have a PIVOT, and are read by one', async () => {
+  test('can contain a PIVOT and be the source of one', async () => {
     const mesh = createLocal({ files })
     await mesh.execute(
       `create view Ärzte as from '/pets.csv'; create view p as pivot Ärzte on name using max(age)`,
@@ -81,7 +86,7 @@ describe('views', () => {
     expect(await mesh.sql('select Tom - Rex as d from p').collect()).toEqual([{ d: 2n }])
   })
 
-  test('do not take a column that their table has lost from the outer query', async () => {
+  test('do not resolve a column dropped from their table against the outer query', async () => {
     const mesh = createLocal({ files })
     await mesh.execute(`
       create table t as select 1 as age; create view v as select age as a from t;
@@ -102,7 +107,7 @@ describe('views', () => {
     ['from v33', /at most 32 deep/],
     ['from newer', /newer Shoal.*format 2/],
     ['from damaged', /defines no view/],
-  ])('%s is refused', async (text, message) => {
+  ])('reject an invalid definition or use: %s', async (text, message) => {
     const chain = Array.from({ length: 33 }, (_, at) => [
       `/tables/v${at + 1}/_view.json`,
       entry(at === 0 ? 'select 1' : `from v${at}`),

@@ -37,7 +37,7 @@ describe('ALTER TABLE', () => {
     await expect(mesh.execute('alter table t add ID text')).rejects.toThrow(/"ID" exists already/)
   })
 
-  test('keeps a column that was added meanwhile', async () => {
+  test('keeps a column that was added concurrently', async () => {
     await mesh.execute('create table t (a int)')
     atPublish(async publish => {
       await mesh.execute('alter table t add b int')
@@ -49,7 +49,7 @@ describe('ALTER TABLE', () => {
 })
 
 describe('RESTORE', () => {
-  test('brings back rows and columns as a new version, unless their files are gone', async () => {
+  test('restores rows and columns as a new version, unless their files were vacuumed', async () => {
     await mesh.execute(
       `create table t as select 1 id; create or replace table t as select timestamp '2020-01-01' ts`,
     )
@@ -69,14 +69,14 @@ describe('RESTORE', () => {
     expect((await latest()).version).toBe(3)
   })
 
-  test('refuses an append-only table', async () => {
+  test('rejects an append-only table', async () => {
     await commit(PROTOCOL, metaData({ id: 'long' }, { configuration: { 'delta.appendOnly': 'true' } }))
     await expect(mesh.execute('restore t version as of 0')).rejects.toThrow(/appendOnly/)
   })
 })
 
 describe('OPTIMIZE', () => {
-  test('leaves one file in each partition, beside an append, and changes no row', async () => {
+  test('compacts each partition to one file without changing rows, despite a concurrent append', async () => {
     await mesh.execute(`create table t (id int, p text) partitioned by (p);
       insert into t values (1, 'a'), (2, null), (3, 'alone'); insert into t values (4, 'a'), (5, null)`)
     atPublish(async publish => {
@@ -104,7 +104,7 @@ describe('OPTIMIZE', () => {
     })
   })
 
-  test('does not bring back rows that were replaced meanwhile', async () => {
+  test('does not resurrect rows that were replaced concurrently', async () => {
     await mesh.execute('create table t as select 1 id; insert into t values (2)')
     atPublish(async publish => {
       await mesh.execute('create or replace table t as select 3 id; insert into t values (4)')
@@ -115,7 +115,7 @@ describe('OPTIMIZE', () => {
     expect((await latest()).files.size).toBe(1)
   })
 
-  test('copies instants in any time zone, and texts that exceed their declared length', async () => {
+  test('preserves timestamps in any time zone, and strings that exceed their declared length', async () => {
     const row = { ts: new Date('2025-10-26T00:30Z'), code: 'too long' }
     for (const _ of [1, 2]) await mesh.parallelize([row], 1).saveAsTable('t', { mode: 'append' })
     const { metadata, fields } = await latest()
@@ -154,7 +154,7 @@ describe('OPTIMIZE', () => {
     expect(batches.map(batch => batch.map(({ path }) => path).join())).toEqual(['a0,a2', 'a3,a4,c0,c1'])
   })
 
-  test('is advised once, and only if it would help', async () => {
+  test('is suggested in a warning once, and only if it would help', async () => {
     const many = (name: string, p: (at: number) => number): object[] =>
       Array.from({ length: 1_001 }, (_, at) => add(`${name}${at}`, { partitionValues: { p: `${p(at)}` } }))
     await commit(
@@ -204,10 +204,10 @@ test.each([
   ['optimize t', 'SQL_INVALID', /no table t/],
   ['restore t to version as of -1', 'SQL_INVALID', /number of a version/],
   [`restore t to timestamp as of '2025-01-01'`, 'SQL_REFUSED', /DESCRIBE HISTORY/],
-])('%s fails', async (text, code, message) => {
+])('"%s" is rejected with an explanation', async (text, code, message) => {
   await expect(mesh.execute(text)).rejects.toMatchObject({ code, message: expect.stringMatching(message) })
 })
 
-test(`a query with Spark's time travel is told of AT`, async () => {
+test("Spark's VERSION AS OF syntax fails with a hint to use AT", async () => {
   await expect(mesh.sql('select * from t version as of 1').count()).rejects.toThrow('AT (VERSION => 3)')
 })

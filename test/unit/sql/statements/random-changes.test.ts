@@ -4,7 +4,7 @@ import { compareRandomChanges } from '../../../support/sql/random-changes.ts'
 import { runs } from '../../../support/seeds.ts'
 
 test.each(Array.from({ length: runs(1, 6) }, (_, seed) => seed + 1))(
-  'random statements of seed %i leave the same table as in one DuckDB',
+  'random statements with seed %i leave the same table as in single-node DuckDB',
   async seed => {
     await compareRandomChanges(createLocal({ onWarning: () => undefined }), seed, runs(4, 30))
   },

@@ -41,7 +41,7 @@ const STATEMENTS = [
      when not matched and latest.k is null then insert values (latest.id, 0, 0, null) when not matched then insert *`,
 ]
 
-test.each(STATEMENTS)('%s', async statement => {
+test.each(STATEMENTS)('the table and row count match DuckDB after: %s', async statement => {
   await using duck = await Duck.open()
   const [{ Count: count } = {}] = await duck.query(`${tablesWith('')}; ${statement}`)
   const all = 'select id, k, price::text as price, day from t order by all'
@@ -87,7 +87,7 @@ test('only the files with changed rows are rewritten', async () => {
   expect(files.list('/.sessions')).toEqual([])
 })
 
-test('names that could mean the wrong column are errors', async () => {
+test('ambiguous or missing column references are rejected', async () => {
   await mesh.execute('create table t (id int, a int, b int)')
   const inserting = (source: string): string => `merge into t using ${source} when not matched then insert *`
   for (const [statement, message] of [
@@ -106,7 +106,7 @@ describe('row changes', () => {
   const UPSERT =
     'merge into t using s using (id) when matched then update set * when not matched then insert *'
 
-  test('an RDD is the source of a MERGE', async () => {
+  test('an RDD can be the source of a MERGE, and is computed once', async () => {
     await createTable()
     const calls = mesh.accumulator(0)
     const s = mesh.parallelize([2, 5, 6], 2).map(id => (calls.add(1), { id, n: -id }))
@@ -116,7 +116,7 @@ describe('row changes', () => {
     expect(calls.value).toBe(3)
   })
 
-  test('* matches by position, and a column may be named like its table or __file', async () => {
+  test('SET * matches columns by position, and a column may be named like its table or __file', async () => {
     await mesh.execute(`create table t as select 1 id, 2 t, 3 __file;
       merge into t using (select 1 id, 5, 6) s using (id) when matched then update set *;
       update t set id = abs(t)`)
@@ -138,7 +138,7 @@ describe('row changes', () => {
     expect(await mesh.sql('from t where n = 0').count()).toBe(rowCount)
   })
 
-  test('values keep their digits, and instants their time', async () => {
+  test('MERGE preserves large integers, and reads timestamps in the time zone of the query', async () => {
     await mesh
       .parallelize(
         [
@@ -239,13 +239,13 @@ describe('row changes', () => {
       2,
       '1:50 2:20 3:30 5:50',
     ],
-  ])('%s, beside %s', async (statement, other, attempts, expected) => {
+  ])('"%s" is serializable with a concurrent "%s"', async (statement, other, attempts, expected) => {
     await createTable()
     expect(await attemptsOf(statement, other)).toBe(attempts)
     expect(await contents()).toBe(expected)
   })
 
-  test('a source that has read an older version cannot undo later changes', async () => {
+  test('a MERGE whose source read an older version of the target fails with a conflict', async () => {
     await createTable()
     const s = mesh.sql('select id, n + 1 n from t')
     await s.columns()

@@ -74,7 +74,7 @@ test.each(['http://127.0.0.1:1/a.csv?key=secret', 's3://id:secret@bucket/a.csv']
   },
 )
 
-test('meshOnly refuses local and remote files, by every way in', async () => {
+test('meshOnly rejects local and remote files, however a statement refers to them', async () => {
   const { mesh } = open()
   const remote = 'http://127.0.0.1:1/a.csv'
   mesh.files.write(
@@ -99,7 +99,7 @@ test('meshOnly refuses local and remote files, by every way in', async () => {
     })
 })
 
-describe('in detail', () => {
+describe('SQL statements', () => {
   test('columns, NOT NULL and partitions are declared, described and enforced', async () => {
     const { mesh, rows } = open()
     const described = await rows(`
@@ -128,7 +128,7 @@ describe('in detail', () => {
     expect(await mesh.parquet('/tables/odd', { columns: ['a'] }).collect()).toEqual([{ a: 1 }])
   })
 
-  test('each item of VALUES goes to its column by itself', async () => {
+  test('each item of VALUES is cast to its column type independently of other rows', async () => {
     const { rows } = open()
     expect(
       await rows(
@@ -145,7 +145,7 @@ describe('in detail', () => {
     ])
   })
 
-  test('numbers in lists and structs keep their digits, and bound numbers fit as they do alone', async () => {
+  test('VALUES keeps the digits of numbers in lists and structs, and casts bound numbers individually', async () => {
     const values = [0.1 + 0.2, 1, ` it's, "a" [b] {c} \\ `]
     expect(
       await open().rows(
@@ -162,7 +162,7 @@ describe('in detail', () => {
     ])
   })
 
-  test('VALUES in parentheses, and names with combining marks and symbols', async () => {
+  test('VALUES may be in parentheses, and names may contain combining marks and symbols', async () => {
     expect(
       await open().rows(
         'create table बिक्री (€ text); insert into बिक्री (€) ((values (1.5), (2)));\u200b from बिक्री',
@@ -178,7 +178,7 @@ describe('in detail', () => {
     expect(String(Buffer.from(mesh.files.read('/äö/part-00000.csv')))).toBe('1\u00012\n')
   })
 
-  test('the forms of CREATE and INSERT', async () => {
+  test('all syntax variants of CREATE TABLE, INSERT and VACUUM work', async () => {
     const { mesh, rows } = open()
     await mesh.execute(`
       create table t (a, b not null) as select 1, 'x';
@@ -196,7 +196,7 @@ describe('in detail', () => {
   })
 
   test.each(['Ärzte', 'my "best" table', `it's 100%`, 'a;b,c', '_x', '__t1', 'select'])(
-    'a table is called %s',
+    'a table can be named %s',
     async name => {
       const { mesh, rows } = open()
       const quoted = name === 'Ärzte' ? name : `"${name.replaceAll('"', '""')}"`
@@ -276,7 +276,7 @@ describe('in detail', () => {
     ['from main.t at (version => 0)', 'SQL_REFUSED', /AT clause/],
     ['from u', 'SQL_INVALID', /there are named, t, v\./],
     ['show databases', 'SQL_REFUSED', /SHOW TABLES/],
-  ])('%s is %s', async (text, code, message) => {
+  ])('"%s" fails with %s', async (text, code, message) => {
     await ready()
     await expect(shared.mesh.execute(text, { tables: { named: '/pets.csv' } })).rejects.toMatchObject(
       failure(code, message),
@@ -297,7 +297,7 @@ describe('in detail', () => {
     })
   })
 
-  test('a failing query stops a script, and earlier statements stay', async () => {
+  test('a failing statement stops a script, and earlier statements stay committed', async () => {
     const { mesh, rows } = open()
     await expect(
       mesh.execute(
@@ -318,7 +318,7 @@ describe('in detail', () => {
     expect(await rows('from t')).toEqual([[1]])
   })
 
-  test('a PIVOT that runs in one task keeps its rows in a table and under a name', async () => {
+  test('a single-task PIVOT returns the same rows when saved as a table or registered under a name', async () => {
     const { mesh, rows } = open()
     const pivot = `pivot (select name collate nocase as name, age from '/pets.csv') on name using max(age)`
     expect(await mesh.sql(pivot).explain()).toMatch(/decide the columns/)

@@ -55,7 +55,7 @@ afterAll(async () => {
   await peers[Symbol.asyncDispose]()
 })
 
-/** The answer; of an error its status and message as one line. */
+/** Returns the response body, or for an error its status and message as one line. */
 async function api(method: 'GET' | 'POST', path: string, query: Record<string, string>) {
   const response = await fetch(`${server.url}api/v1/${path}?${new URLSearchParams(query).toString()}`, {
     method,
@@ -89,9 +89,9 @@ async function expectSales(path: string): Promise<void> {
   )
 }
 
-describe('a preview and the offered code', () => {
+describe('file previews and their code snippets', () => {
   // It comes first, since the jobs of other tests are listed with a delay.
-  test('of a TSV file name its delimiter, and run no job', async () => {
+  test('detect the delimiter of a TSV file without running a job', async () => {
     await mesh.fs.put('/b.tsv', 'a\tb\n1\t\n')
     expect(await api('POST', 'files/preview', { path: '/b.tsv' })).toMatchObject({
       rows: [['1', null]],
@@ -133,7 +133,7 @@ describe('a preview and the offered code', () => {
     await expectSales('/csv')
   })
 
-  test('have the columns that folders name', async () => {
+  test('include the columns of partition folders', async () => {
     await mesh.fs.mkdir('/amount=3')
     await mesh.fs.put('/amount=3/a.csv', 'shop\nnorth\n')
     const { rows, delimiter } = await api('POST', 'files/preview', { path: '/amount=3/a.csv' })
@@ -144,7 +144,7 @@ describe('a preview and the offered code', () => {
     ])
   })
 
-  test('of other files read text and bytes', async () => {
+  test('read non-tabular files as text or bytes', async () => {
     await mesh.fs.put('/a,[b].log.gz', gzipSync('one\ntwo\n'))
     expect(await api('GET', 'files', { path: '/a,[b].log.gz' })).not.toHaveProperty('format')
     expect(await api('GET', 'files/head', { path: '/a,[b].log.gz' })).toEqual({ text: 'one\ntwo\n' })
@@ -152,7 +152,7 @@ describe('a preview and the offered code', () => {
     expect((await run(codeOf('/a,[b].log.gz', 'binary')))[0]).toBe('/a,[b].log.gz')
   })
 
-  test('name the cause when there is none', async () => {
+  test('report why a file cannot be previewed', async () => {
     lower(PREVIEW, { documentBytes: 10, filesMax: 0 })
     for (const [path, content, cause] of [
       ['/empty.csv', '', /^422 .*it is empty/],
@@ -185,7 +185,7 @@ describe('a preview and the offered code', () => {
   })
 })
 
-test('a folder is sorted and filtered as a whole, across pages', async () => {
+test('sorting and filtering apply to the entire folder, across pages', async () => {
   lower(PAGE, { entriesAtOnce: 2 })
   await mesh.fs.mkdir('/sorted/c', { parents: true })
   for (const [name, bytes] of Object.entries({ 'c/in': 5, eX: 1, a: 3, dx: 9, bx: 3 }))
@@ -213,12 +213,12 @@ test('a folder is sorted and filtered as a whole, across pages', async () => {
   expect(await api('GET', 'files', { sort: 'colour' })).toBe('400 sort must be name, size or modified')
 })
 
-test('a new folder needs a free name', async () => {
+test('mkdir fails with 409 if the name exists', async () => {
   expect(await api('POST', 'files/mkdir', { path: '/made' })).toMatchObject({ created: true })
   expect(await api('POST', 'files/mkdir', { path: '/made' })).toMatch(/^409/)
 })
 
-test('each removal of a path can be restored, but never over another file', async () => {
+test('each deleted version of a path can be restored, but never over an existing file', async () => {
   for (const content of ['old', 'new']) {
     await mesh.fs.put('/twice', content)
     await mesh.fs.rm('/twice')

@@ -83,7 +83,7 @@ test('only the health checks need no token', async () => {
   expect((await ask('/healthz', {}, 'POST')).status).toBe(401)
 })
 
-test('the token opens as a bearer, a password or a parameter; a wrong one does not', async () => {
+test('the token is accepted as a bearer token, Basic password or query parameter; a wrong one is not', async () => {
   const basic = (password: string): string => `Basic ${Buffer.from(`me:${password}`).toString('base64')}`
   expect((await ask('/nowhere', BEARER)).status).toBe(404)
   expect((await ask('/nowhere', { authorization: basic(TOKEN) })).status).toBe(404)
@@ -94,7 +94,7 @@ test('the token opens as a bearer, a password or a parameter; a wrong one does n
   expect((await ask('/nowhere?token=')).status).toBe(401)
 })
 
-test('a browser gets a cookie for the token, and an address without it; a ticket does it once', async () => {
+test('a token in the URL sets a cookie and redirects without it; a login ticket works only once', async () => {
   const html = { accept: 'text/html,*/*' }
   const came = await ask(`//jobs?t=1&token=${TOKEN}`, html)
   expect(came).toMatchObject({ status: 303, headers: { location: '/jobs?t=1' } })
@@ -113,14 +113,14 @@ test('a browser gets a cookie for the token, and an address without it; a ticket
   expect((await ask(`/?token=${loginTicket(Buffer.alloc(32), Date.now())}`, html)).status).toBe(401)
 })
 
-test('a request that calls the peer by a foreign name is refused, also with the token', async () => {
+test('a request with an unknown Host or a foreign Origin is rejected, even with the token', async () => {
   expect((await ask('/healthz', { host: 'elsewhere.example' })).status).toBe(403)
   expect((await ask('/nowhere', { ...BEARER, host: '10.1.2.3:4040' })).status).toBe(403)
   expect((await ask('/nowhere', { ...BEARER, host: 'LOCALHOST:1' })).status).toBe(404)
   expect((await ask('/nowhere', { ...BEARER, origin: 'http://elsewhere.example' }, 'PUT')).status).toBe(403)
 })
 
-test('an open server allows only anonymous reads, and accepts an extra host name', async () => {
+test('an open server allows anonymous reads but not writes, and accepts a configured host name', async () => {
   await using open = await openAnother({ open: 'read', hosts: ['Shoal.example'] })
   expect((await ask('/nowhere', { host: 'shoal.example' }, 'GET', open.port)).status).toBe(404)
   expect((await ask('/nowhere', {}, 'PUT', open.port)).status).toBe(401)
@@ -149,7 +149,7 @@ test('every route that is not a read needs the token and passes the Origin check
   }
 })
 
-/** Every route that the full token is not needed for. All others must refuse a scoped token. */
+/** The routes that do not need the full token. All others must reject a scoped token. */
 const OPEN_ROUTES = ['GET /healthz', 'GET /readyz']
 const METRICS_ROUTES = [...OPEN_ROUTES, 'GET /metrics']
 const READ_ROUTES = [
@@ -166,8 +166,8 @@ const READ_ROUTES = [
   'GET /webhdfs/v1/*',
 ]
 
-test('each scope opens exactly its routes, as a token and as a cookie', async () => {
-  // The queries that are let in get status 429, and start no process.
+test('each scope grants access to exactly its routes, as a token and as a cookie', async () => {
+  // Authorized queries get status 429, and start no process.
   lower(SQL_API, { runningMax: 0, waitingMax: 0 })
   await using queries = new QueryPool()
   // `fetch` refuses port 4045, which is among the default ones.
@@ -209,7 +209,7 @@ async function logIn(token: string): Promise<string | undefined> {
   return headers['set-cookie']?.[0]?.split(';')[0]
 }
 
-test('the scope and expiry of a token cannot be edited, and an expired one says so', async () => {
+test('a token with an altered scope or expiry is rejected, and an expired one reports its expiry', async () => {
   const expired = accessToken(KEY, { scope: 'read', expiresMs: 1_000 })
   expect(await ask(`/metrics?token=${expired}`)).toMatchObject({
     status: 401,
@@ -228,7 +228,7 @@ test('the scope and expiry of a token cannot be edited, and an expired one says 
   expect(await logIn(expired)).toBeUndefined()
 })
 
-test("a reader's cookie and ticket keep its scope and expiry, and a new key ends its stream", async () => {
+test("a read token's cookie and ticket keep its scope and expiry, and key rotation ends its stream", async () => {
   let key = KEY
   await using other = await openAnother({ at: { port: 0 }, meshKey: () => key })
   const token = accessToken(KEY, { scope: 'read', expiresMs: Date.now() + 3_600_000 })
@@ -246,7 +246,7 @@ test("a reader's cookie and ticket keep its scope and expiry, and a new key ends
   expect((await ask(`/?token=${token}`, {}, 'GET', other.port)).status).toBe(401)
 })
 
-test('the token follows a new key of the mesh', async () => {
+test('after the mesh key is rotated, only the new token is accepted', async () => {
   let key = KEY
   await using other = await openAnother({ meshKey: () => key })
   expect((await ask('/nowhere', BEARER, 'GET', other.port)).status).toBe(404)
@@ -255,7 +255,7 @@ test('the token follows a new key of the mesh', async () => {
   expect((await ask(`/nowhere?token=${accessToken(key)}`, {}, 'GET', other.port)).status).toBe(404)
 })
 
-test('a taken port is skipped, and the one of last time comes first', async () => {
+test('a port in use is skipped, and the previously used port is tried first', async () => {
   const second = await openAnother({ preferredPort: server.port })
   expect(second.port).not.toBe(server.port)
   await second[Symbol.asyncDispose]()
@@ -263,7 +263,7 @@ test('a taken port is skipped, and the one of last time comes first', async () =
   expect(again.port).toBe(second.port)
 })
 
-test('too large a header, what is no HTTP, and no path are refused at once', async () => {
+test('an oversized header, a non-HTTP request and an absolute request URL are rejected', async () => {
   expect((await ask('/healthz', { filler: 'x'.repeat(HTTP_SERVER.headerBytes) })).status).toBe(431)
   expect(await raw('hello\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /)
   expect(await raw('GET http://elsewhere.example/ HTTP/1.1\r\nHost: localhost\r\n\r\n')).toMatch(
@@ -271,7 +271,7 @@ test('too large a header, what is no HTTP, and no path are refused at once', asy
   )
 })
 
-test('a path that is not encoded, a read with a body, and too many requests in a row get their status', async () => {
+test('a badly encoded path gets 400, a GET with a body 413, and too many pipelined requests 429', async () => {
   expect(await ask('/100%', BEARER)).toMatchObject({ status: 400 })
   expect(await ask('/healthz', { 'content-length': '1000000000' })).toMatchObject({ status: 413 })
   const answers = await raw(
@@ -280,7 +280,7 @@ test('a path that is not encoded, a read with a body, and too many requests in a
   expect(answers.match(/(?<=HTTP\/1.1 )\d+/g)!.join(' ')).toBe(`${'200 '.repeat(HTTP_SERVER.requestsMax)}429`)
 })
 
-test('a header that does not come in time gets 408', async () => {
+test('a request whose headers time out gets 408', async () => {
   lower(HTTP_SERVER, { headerMs: 100 })
   await using hasty = await openAnother()
   expect(await raw('GET /healthz HTTP/1.1\r\n', hasty.port)).toMatch(/^HTTP\/1.1 408 /)
@@ -301,7 +301,7 @@ async function raw(text: string, port = server.port): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-test('connections that hang keep nobody out, and do not cost those that were admitted their places', async () => {
+test('stalled connections neither block new clients nor evict authenticated connections', async () => {
   const guest = connect(server.port, '127.0.0.1')
   let heard = ''
   guest.on('data', (chunk: Buffer) => (heard += chunk.toString()))

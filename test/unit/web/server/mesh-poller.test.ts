@@ -3,7 +3,7 @@ import { PAGE } from '../../../../src/web/api/config.ts'
 import { MeshPoller } from '../../../../src/web/api/mesh-poller.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
-test('a large mesh is not asked at every tick, unless a member has changed', async () => {
+test('a large mesh is not polled at every tick, unless a member has changed', async () => {
   const defaults = { ...PAGE }
   onTestFinished(() => void Object.assign(PAGE, defaults))
   Object.assign(PAGE, { meshEveryMs: 1 })

@@ -62,7 +62,7 @@ test('operations on files are counted, with their bytes', async () => {
   })
 })
 
-test('jobs, tasks and workers are counted by how they end', async () => {
+test('jobs and tasks are counted by outcome, and worker restarts are counted', async () => {
   const before = await values()
   await mesh
     .parallelize([1, 2, 3, 4], 2)
@@ -102,7 +102,7 @@ test('the example alerts and dashboard use only series that are served', async (
 })
 
 test.runIf(promtool(['--version']).status === 0)(
-  'promtool has nothing to say of metrics and examples',
+  'promtool accepts the metrics, the example configuration and the alert rules',
   async () => {
     const content = { status: 0, stderr: '' }
     expect(promtool(['check', 'metrics'], await scrape())).toEqual(content)

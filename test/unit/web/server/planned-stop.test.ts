@@ -57,7 +57,7 @@ test('a draining server finishes a running upload, ends live streams, and refuse
   expect(await fs.ls('/')).toMatchObject([{ name: 'f' }])
 })
 
-test('it serves the second step of a transfer until its deadline, which cancels the rest', async () => {
+test('a draining server serves redirected uploads until its deadline, then cancels unfinished ones', async () => {
   lower(HTTP_SERVER, { lingerMs: 60_000 })
   const { peer, server, client } = await start()
   const redirect = await client.ask('PUT', '/f', 'CREATE', { redirect: 'manual' })

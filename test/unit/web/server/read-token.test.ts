@@ -58,7 +58,7 @@ test('an open server lets anonymous readers see all files, as in 0.3.0', async (
   expect(await ask('anonymous', 'webhdfs/v1/data?op=CHECKACCESS&fsaction=rw-')).toMatch(/^403 /)
 })
 
-test('files can be read, except for internal ones', async () => {
+test('a read token can read all files except internal ones', async () => {
   const who = 'read'
   expect(await ask(who, 'webhdfs/v1/data/.jobs/a.csv?op=OPEN&data=true')).toBe('200 n\n1\n2\n')
   expect(await ask(who, 'webhdfs/v1/data?op=CHECKACCESS&fsaction=rw-')).toMatch(/^403 /)
@@ -75,7 +75,7 @@ test('files can be read, except for internal ones', async () => {
     expect(await ask(who, `api/v1/${route}`)).toMatch(/^200 (?!.*plan\.csv)/)
 })
 
-test('an internal file has no preview', async () => {
+test('a read token cannot preview an internal file', async () => {
   for (const path of hidden)
     expect(await ask('read', `api/v1/files/preview?path=${path}`, { method: 'POST' })).toMatch(/^403 /)
 })
@@ -97,7 +97,7 @@ describe('SQL with a read token', () => {
     expect(await ask('read', 'api/v1/tables', post)).toMatch(/^200 (?!.*"word").*"name":"t"/)
   })
 
-  test('changes nothing', async () => {
+  test('cannot change any table or file', async () => {
     const files = async (): Promise<unknown[]> => {
       const entries = []
       for await (const entry of mesh.fs.walk('/'))
@@ -130,7 +130,7 @@ describe('SQL with a read token', () => {
     expect(await files()).toEqual(before)
   })
 
-  test('reads no internal file, by any name', async () => {
+  test('cannot read an internal file by any path, glob or view', async () => {
     const patterns = ['/.jobs', '/.j*/*/*', '/**/.jobs/x/*', '/.trash/*/.jobs', '/.snapshot/s/.p*/**']
     for (const query of [
       ...[...hidden, ...patterns].map(path => `from read_csv('${path}')`),
@@ -144,7 +144,7 @@ describe('SQL with a read token', () => {
     expect(await sql('from plans', 'full')).toContain('secret')
   })
 
-  test("reads none of the peer's own files", async () => {
+  test("cannot read the peer's local files or environment", async () => {
     for (const query of [
       `from read_csv('file:${import.meta.filename}')`,
       `from read_text('${import.meta.filename}')`,

@@ -19,7 +19,7 @@ test.each([
   ['text/csv;q=0', undefined],
   ['text/csv;q=much', undefined],
   ['text/html', undefined],
-])('Accept: %s gives %s', (accept, format) => {
+])('Accept: %s selects the format %s', (accept, format) => {
   expect(acceptedFormat(accept)).toBe(format)
 })
 
@@ -47,6 +47,6 @@ test.each<[string, string | Buffer, RegExp]>([
     `{"sql": "", "values": ${'['.repeat(100_000)}${']'.repeat(100_000)}}`,
     /nested too deeply/,
   ],
-])('a body with %s is refused', (_, body, message) => {
+])('a request body with %s is rejected', (_, body, message) => {
   expect(() => parseRequest(Buffer.from(body))).toThrow(message)
 })

@@ -91,7 +91,7 @@ async function paused(sql: string, accept = 'text/csv'): Promise<IncomingMessage
   return response
 }
 
-/** Those of this process. */
+/** The query processes that are children of this process. */
 function queryProcesses(): number[] {
   return readdirSync('/proc').flatMap(pid => {
     try {
@@ -108,7 +108,7 @@ function queryProcesses(): number[] {
 const runningJobs = async (): Promise<number> =>
   (await peer.mesh.jobs()).filter(({ status }) => status === 'running').length
 
-/** Starts a query that never ends. @returns what makes its client leave */
+/** Starts a query that never ends. @returns a function that disconnects its client */
 async function endless(at = server): Promise<() => void> {
   const leaving = new AbortController()
   onTestFinished(() => leaving.abort())
@@ -117,7 +117,7 @@ async function endless(at = server): Promise<() => void> {
   return () => leaving.abort()
 }
 
-test('a result comes in the format that Accept names', async () => {
+test('a result is returned in the format that the Accept header requests', async () => {
   const sql = "select shop, sum(amount)::int as total from '/sales.csv' group by all order by all"
   const rows = [
     { shop: 'north', total: 8 },
@@ -139,7 +139,7 @@ test('a result comes in the format that Accept names', async () => {
   )
 })
 
-test('a query needs the token, even where readers do not', async () => {
+test('a query needs the token, even on a server that allows anonymous reads', async () => {
   expect((await fetch(`${server.url}api/v1/jobs`)).status).toBe(200)
   const body = '{"sql": "select 1"}'
   expect((await fetch(`${server.url}api/v1/sql`, { method: 'POST', body })).status).toBe(401)
@@ -147,7 +147,7 @@ test('a query needs the token, even where readers do not', async () => {
   expect((await fetch(`${server.url}api/v1/sql`, { method: 'POST', body, headers })).status).toBe(403)
 })
 
-test('files of the peer and remote addresses are refused', async () => {
+test("the peer's local files and remote URLs are rejected", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-http-sql-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'private.csv')
@@ -193,7 +193,7 @@ describe('results', () => {
     expect(await response.text()).toContain('{"n":9223372036854775806}')
   })
 
-  test('JSON is strict, and its rows have the names of its columns', async () => {
+  test('JSON output has NaN and Infinity as strings, and row keys that match the column names', async () => {
     expect(
       await (await post("select 'nan'::double as k, '-inf'::double as k, e'a\\nb' as t")).json(),
     ).toMatchObject({
@@ -216,7 +216,7 @@ describe('results', () => {
     )
   })
 
-  test('warnings come in a header, and at the end of JSON', async () => {
+  test('warnings are sent in a header and in the JSON body', async () => {
     await peer.mesh.fs.put('/größen.jsonl', '{"x": 0.12345678901234567890123}\n')
     const response = await post("from '/größen.jsonl'")
     const { warnings } = JSON.parse(await response.text())
@@ -224,7 +224,7 @@ describe('results', () => {
     expect(JSON.parse(response.headers.get('shoal-warnings')!)).toEqual(warnings)
   })
 
-  test('a large result is whole and in order', async () => {
+  test('a large result is complete and in order', async () => {
     const expected = Array.from({ length: 100_000 }, (_, i) => i)
     const lines = (await csv(`${LARGE} order by i`)).trimEnd().split('\n').slice(1)
     expect(lines.map(line => Number.parseInt(line))).toEqual(expected)
@@ -247,7 +247,7 @@ describe('results', () => {
 })
 
 describe('statements', () => {
-  test('one that is no query gives one row, in each format', async () => {
+  test('a statement that is not a query returns one status row, in each format', async () => {
     expect(await (await post('create table notes (n int)')).json()).toMatchObject({
       command: 'CREATE TABLE',
       columns: [{ name: 'message' }, { name: 'rows' }, { name: 'version' }],
@@ -285,7 +285,7 @@ describe('statements', () => {
     await peer.mesh.execute('drop view listed_broken; drop view listed_view; drop table listed')
   })
 
-  test('SHOW TABLES, DESCRIBE and EXPLAIN are queries', async () => {
+  test('SHOW TABLES, DESCRIBE and EXPLAIN return rows like any query', async () => {
     await post("create view northern as from '/sales.csv' where shop = 'north'")
     expect(await csv('show tables')).toContain('northern,view')
     expect(await csv('describe northern')).toContain('amount,BIGINT')
@@ -354,7 +354,7 @@ describe('errors', () => {
     expect(JSON.parse(body).error.message).toMatch(/^x+… \(\d+ more characters\)$/)
   })
 
-  test('a body has a limit in bytes, announced or not, and in time', async () => {
+  test('an oversized body gets 413, with or without Content-Length, and a stalled one gets 408', async () => {
     lower(SQL_API, { bodyBytes: 100, uploadMs: 200 })
     expect(await failure(post(`select '${'x'.repeat(100)}'`))).toMatch(/^413 TOO_LARGE.* 100 bytes/)
     for (const [bytes, status] of [
@@ -402,7 +402,7 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     await waitFor('the end of earlier jobs', async () => (await runningJobs()) === 0)
   })
 
-  test('a client that leaves cancels its job, and the next query gets its slot', async () => {
+  test('a client that disconnects cancels its job, and the next query gets its slot', async () => {
     lower(SQL_API, { runningMax: 1, waitingMax: 1 })
     const leave = await endless()
     const asked = [post('select 1 as n'), post('select 1 as n')]
@@ -415,7 +415,7 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     await waitFor('the end of the job', async () => (await runningJobs()) === 0)
   })
 
-  test('a reader that pauses holds its query back, and then gets all of it', async () => {
+  test('a paused reader applies backpressure to its query, and later receives the full result', async () => {
     lower(SQL_API, { runningMax: 1, waitMs: 2_000 })
     const response = await paused(LARGE)
     expect(await failure(post('select 1'))).toMatch(/^429 BUSY.*none of them ended/)
@@ -423,14 +423,14 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     expect(await csv('select 1 as n')).toBe('n\n1\n')
   })
 
-  test('the death of one cuts its response off, and the next query works', async () => {
+  test('when a query process dies, its response is aborted and the next query works', async () => {
     const response = await paused(LARGE)
     for (const pid of queryProcesses()) process.kill(pid, 'SIGKILL')
     await expect(text(response)).rejects.toThrow('aborted')
     expect(await csv('select 1 as n')).toBe('n\n1\n')
   })
 
-  test('one that does not react to a cancellation is killed', async () => {
+  test('a query process that ignores a cancellation is killed', async () => {
     lower(SQL_API, { runningMax: 1, cancelMs: 100 })
     const before = queryProcesses()
     await using own = await newServer()
@@ -442,7 +442,7 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     expect(queryProcesses()).not.toContain(stopped)
   })
 
-  test('one that exceeds its memory is killed, and the error says so', async () => {
+  test('a query process that exceeds its memory limit is killed, and the error names the limit', async () => {
     lower(SQL_API, { memoryBytes: 400 * 2 ** 20 })
     await using own = await newServer()
     const sql = "from read_csv('/' || md5(repeat('x', 600000000)) || '.csv')"
@@ -450,7 +450,7 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     expect((await post('select 1', { at: own })).status).toBe(200)
   })
 
-  test('one that cannot start fails its query with the cause', async () => {
+  test('a query process that cannot start fails its query with the cause', async () => {
     lower(SQL_API, { runningMax: 1 })
     await using own = await newServer()
     const { execPath } = process
@@ -460,7 +460,7 @@ describe.runIf(process.platform === 'linux')('query processes', () => {
     expect((await post('select 1', { at: own })).status).toBe(200)
   })
 
-  test('one is reused, ends when it idles, and none outlives the server', async () => {
+  test('a query process is reused, exits when idle, and does not outlive the server', async () => {
     const before = queryProcesses()
     const started = (): number[] => queryProcesses().filter(pid => !before.includes(pid))
     {

@@ -53,7 +53,7 @@ async function raw(method: string, path: string, query: string, rest = '\r\n') {
   return await text(socket)
 }
 
-test('a file is made in two steps, with the attributes that were asked for', async () => {
+test('CREATE redirects, then creates the file with the requested attributes', async () => {
   const path = `${dir}/new/large`
   const first = await hdfs.ask(
     'PUT',
@@ -91,7 +91,7 @@ test('a file is made in two steps, with the attributes that were asked for', asy
   })
 })
 
-test('a client that asks first is sent on before its body, to the address that it used', async () => {
+test('a client that expects 100-continue is redirected before it sends its body, to the host it used', async () => {
   const headers = { expect: '100-continue', host: 'localhost:81', 'x-forwarded-proto': 'https' }
   const onContinue = vi.fn<() => void>()
   const first = request(hdfs.address(`${dir}/g`, 'CREATE'), { method: 'PUT', headers }).on(
@@ -110,7 +110,7 @@ test('a client that asks first is sent on before its body, to the address that i
   first.destroy()
 })
 
-test('the address of CREATE becomes one for many appends, as fsspec makes it', async () => {
+test('the redirect URL of CREATE can be reused for several appends, as fsspec does', async () => {
   const path = `${dir}/CREATE`
   const { Location } = (await hdfs.json('PUT', path, 'CREATE&noredirect=true')) as { Location: string }
   await fetch(Location, { method: 'PUT' })
@@ -119,7 +119,7 @@ test('the address of CREATE becomes one for many appends, as fsspec makes it', a
   expect(await text(fs.get(path))).toBe('onetwo')
 })
 
-test('parts of a file are read by parameters and by ranges', async () => {
+test('OPEN reads part of a file by offset and length, or by a Range header', async () => {
   expect(await read('OPEN&offset=2&length=3')).toBe('200 234')
   expect(await read('OPEN&offset=8&length=9223372036854775807')).toBe('200 89')
   expect(await read('OPEN&offset=8&length=null')).toBe('200 89')
@@ -136,7 +136,7 @@ test('parts of a file are read by parameters and by ranges', async () => {
 test.each([
   ['OPEN', /^200 new$/],
   ['GETFILECHECKSUM', /^200 .*FileChecksum/],
-])('%s reads the new file when a rename replaces the one that it has looked up', async (op, expected) => {
+])('%s reads the new file if a rename replaces it between lookup and read', async (op, expected) => {
   await fs.put(`${dir}/next`, 'new')
   const get = fs.get.bind(fs)
   using _ = vi.spyOn(fs, 'get').mockImplementationOnce(async function* (...request) {
@@ -146,7 +146,7 @@ test.each([
   expect(await read(op)).toMatch(expected)
 })
 
-test('a read goes on when the mesh has given up on a reader that paused', async () => {
+test('a read resumes after the mesh times out a paused reader', async () => {
   using _ = vi.spyOn(fs, 'get').mockImplementationOnce(async function* () {
     yield Buffer.from('012')
     throw new ShoalError('TIMEOUT', { what: 'a body', timeoutMs: 60_000 })
@@ -155,7 +155,7 @@ test('a read goes on when the mesh has given up on a reader that paused', async 
 })
 
 test.each(['a b+c', '100%25', 'ü€😀', 'k=v;w?x#y', 'a\\b', '"\r\nx: y', '*'])(
-  'the name %j stays as it is',
+  'the file name %j survives a round trip',
   async name => {
     await hdfs.ask('PUT', `${dir}/in/${name}`, 'CREATE', { body: name })
     expect(await names(`${dir}/in`)).toEqual([name])
@@ -163,7 +163,7 @@ test.each(['a b+c', '100%25', 'ü€😀', 'k=v;w?x#y', 'a\\b', '"\r\nx: y', '*'
   },
 )
 
-test('Hadoop’s client comes in with its form of the token, and with letters that it does not encode', async () => {
+test('Hadoop’s delegation token format and unencoded non-ASCII paths are accepted', async () => {
   const delegation = (token: string) => {
     const bytes = hadoopTokenFile(token, [{ name: 'h:1', isSecure: false }])
     return `delegation=${bytes.subarray(bytes.indexOf('h:1') + 3, -1).toString('base64url')}`
@@ -179,7 +179,7 @@ test('Hadoop’s client comes in with its form of the token, and with letters th
   expect(await names()).toEqual(['f', 'ü€'])
 })
 
-test('a directory is listed whole or in batches, and a file as itself', async () => {
+test('a directory is listed at once or in batches, and listing a file returns that file', async () => {
   lower(WEBHDFS, { listedMax: 50 })
   const made = Array.from({ length: 99 }, (_, at) => `d${100 + at}`)
   for (const answer of await Promise.all(made.map(name => hdfs.json('PUT', `${dir}/${name}`, 'MKDIRS'))))
@@ -201,7 +201,7 @@ test('a directory is listed whole or in batches, and a file as itself', async ()
     })
 })
 
-test('renames and removals answer true and false as HDFS does', async () => {
+test('RENAME and DELETE return true or false as in HDFS', async () => {
   await fs.put(`${dir}/d/g`, 'g', { parents: true })
   const rename = (from: string, to: string) =>
     hdfs.json('PUT', `${dir}/${from}`, `RENAME&destination=${dir}/${to}`)
@@ -223,7 +223,7 @@ test('renames and removals answer true and false as HDFS does', async () => {
   expect(await text(fs.get(`${dir}/d/g`))).toBe('0123456789')
 })
 
-test('attributes, quotas and snapshots are those of the mesh', async () => {
+test('attribute, quota and snapshot operations apply to the files of the mesh', async () => {
   for (const query of [
     'SETPERMISSION&permission=1750',
     'SETOWNER&group=staff',
@@ -282,18 +282,18 @@ test.each([
   ['POST', '/f', 'CONCAT&sources=/none', /^404 FileNotFound.*: \/none/],
   ['GET', '/f', 'constructor', /^400 .*no operation/],
   ['GET', '/f', '', /^400 .*"op": it is missing/],
-])('%s %s %s is refused', async (method, path, query, expected) => {
+])('%s %s with op=%s is rejected with the matching exception', async (method, path, query, expected) => {
   expect(await hdfs.failure(method, dir + path, query)).toMatch(expected)
   expect(await names()).toEqual(['f'])
 })
 
-test('a wrong token is refused in the form of WebHDFS', async () => {
+test('a wrong token is rejected with a WebHDFS SecurityException', async () => {
   expect(await new WebHdfsClient(hdfs.url, 'wrong').failure('GET', file, 'OPEN')).toMatch(
     /^401 SecurityException.*shoal token/,
   )
 })
 
-test('an upload that breaks off, is malformed or stands still leaves the old file', async () => {
+test('an aborted, malformed or stalled upload leaves the old file intact', async () => {
   const { body } = hdfs.upload(file, '&overwrite=true')
   body.write(LARGE)
   await waitFor('the write to begin', async () => (await fs.openWrites(dir)).length === 1)
@@ -308,7 +308,7 @@ test('an upload that breaks off, is malformed or stands still leaves the old fil
   expect(await text(fs.get(file))).toBe('0123456789')
 })
 
-test('a client that sends all before it reads hears why its upload was refused', async () => {
+test('a client that sends its entire body before reading still receives the error response', async () => {
   const socket = dial().pause()
   socket.write(
     `PUT /webhdfs/v1${file}?op=CREATE&data=true&token=${hdfs.token} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${32 * MIB}\r\n\r\n`,
@@ -317,7 +317,7 @@ test('a client that sends all before it reads hears why its upload was refused',
   expect(await text(socket)).toContain('FileAlreadyExistsException')
 })
 
-test('uploads and reads beyond their own limits get a retriable error', async () => {
+test('uploads and reads over their separate concurrency limits get a retriable error', async () => {
   lower(WEBHDFS, { uploadsMax: 1, readsMax: 1 })
   const { body, status } = hdfs.upload(`${dir}/g`)
   body.write('g')
@@ -331,7 +331,7 @@ test('uploads and reads beyond their own limits get a retriable error', async ()
   expect(await hdfs.failure('GET', file, 'OPEN')).toMatch(/^403 Retriable.*0 open reads/)
 })
 
-test('what is created gets its user and its directory’s group, and so do implied parents', async () => {
+test('new files and implied parents get the user as owner and inherit the directory’s group', async () => {
   await fs.setAttributes(dir, { owner: 'root', group: 'staff' })
   await hdfs.ask('PUT', `${dir}/a/b/f`, 'CREATE&user.name=ann&permission=600', { body: 'f' })
   await hdfs.ask('PUT', `${dir}/a/c/d`, 'MKDIRS&user.name=bob')
@@ -346,13 +346,13 @@ test('what is created gets its user and its directory’s group, and so do impli
   expect(await fs.stat(`${dir}/a/b`)).not.toHaveProperty('mode')
 })
 
-test('the server’s defaults have the sizes of buffers', async () => {
+test('GETSERVERDEFAULTS reports the buffer and packet sizes', async () => {
   expect(await hdfs.json('GET', '/', 'GETSERVERDEFAULTS')).toMatchObject({
     FsServerDefaults: { fileBufferSize: 4096, writePacketSize: 65_536 },
   })
 })
 
-test('no reader misses a name that is being replaced', async () => {
+test('a rename with OVERWRITE is atomic, so concurrent readers always find the file', async () => {
   const over = new AbortController()
   const look = async (): Promise<void> => {
     while (!over.signal.aborted) await fs.stat(file)
@@ -367,7 +367,7 @@ test('no reader misses a name that is being replaced', async () => {
   expect(await read('OPEN')).toBe('200 4')
 })
 
-test('files are joined and cut, with the answers of HDFS', async () => {
+test('CONCAT and TRUNCATE work and respond as in HDFS', async () => {
   await Promise.all(['a', 'b'].map(name => fs.put(`${dir}/${name}`, name)))
   for (const source of [file, `${dir}/a,${dir}/a`])
     expect(await hdfs.failure('POST', file, `CONCAT&sources=${source}`)).toMatch(/^400 HadoopIllegalArgument/)
@@ -378,7 +378,7 @@ test('files are joined and cut, with the answers of HDFS', async () => {
   expect(await read('OPEN')).toBe('200 0123')
 })
 
-test('a file that is being appended to is not cut', async () => {
+test('TRUNCATE is rejected while the file is being appended to', async () => {
   const source = new PassThrough()
   const appending = fs.append(file, source)
   await waitFor('the append to begin', async () => (await fs.openWrites(dir)).length === 1)
